@@ -50,6 +50,7 @@ internal static class OwnNetwork
     }
 
     private static bool IsOfThisMachine(string variable) => variable.StartsWith("AWS_", StringComparison.Ordinal)
+        || variable.StartsWith("AZURE_", StringComparison.Ordinal)
         || variable.EndsWith("_proxy", StringComparison.OrdinalIgnoreCase);
 
     private static string? FindObstacle()

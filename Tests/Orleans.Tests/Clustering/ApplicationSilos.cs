@@ -51,8 +51,10 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
     public Task<IHost> StartAsync(string name, int seedPort, int[] seeds) => StartAsync(name, options =>
         (options.Name, options.SeedPort, options.Seeds) = (name, seedPort, ReservedPorts.AsSeeds(seeds)));
 
-    public Task<IHost> ConnectAsync(params int[] seeds) => StartAsync(new HostBuilder().UseOrleansClient(client =>
-        client.UseOrleansRaft(ReservedPorts.AsSeeds(seeds), options => options.Client = RaftTestCluster.Patient)));
+    public Task<IHost> ConnectAsync(params int[] seeds) => ConnectAsync(RaftTestCluster.Patient, seeds);
+
+    public Task<IHost> ConnectAsync(KeyValue.KvClientOptions calls, params int[] seeds) => StartAsync(new HostBuilder().UseOrleansClient(
+        client => client.UseOrleansRaft(ReservedPorts.AsSeeds(seeds), options => options.Client = calls)));
 
     public async Task StopAsync(IHost host, bool isOrderly = true)
     {

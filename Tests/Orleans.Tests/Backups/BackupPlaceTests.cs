@@ -1,0 +1,195 @@
+using System.Security.Cryptography;
+using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Backups.Azure;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>One contract for every kind of destination. Each kind runs all of it in one test, so that its server starts once.</summary>
+public sealed class BackupPlaceTests
+{
+    /// <summary>S3 and Azure need several requests for this.</summary>
+    private const int LargeBytes = 17 << 20;
+
+    private static readonly Func<IBackupPlace, Task>[] s_contract =
+    [
+        Files_are_listed_found_read_and_deleted, A_write_that_fails_leaves_no_file, Exactly_one_rival_creates_a_file,
+        A_large_file_is_created_only_once, A_log_gives_each_position_to_one_segment,
+    ];
+
+    [Fact]
+    public async Task A_folder_keeps_the_contract()
+    {
+        await using var silos = new ApplicationSilos();
+        await CheckAsync(name => Directory.CreateDirectory(silos.DirectoryOf(name)).FullName, silos.DirectoryOf("missing"));
+    }
+
+    [S3Fact]
+    public Task S3_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
+    {
+        using var server = new S3Server();
+        await server.ReadyAsync();
+        await CheckAsync(name => server.PlaceOf(name), server.PlaceOf("app", "missing"));
+    });
+
+    [AzuriteFact]
+    public Task Azure_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
+    {
+        using var server = new AzuriteServer();
+        await server.ReadyAsync();
+        await CheckAsync(name => $"azure://{AzuriteServer.Container}/{name}", "azure://missing/app");
+    });
+
+    /// <summary>This sends nothing.</summary>
+    [OwnNetworkFact]
+    public Task Azure_says_what_is_wrong_with_its_sign_in_and_quotes_no_secret() => OwnNetwork.RunAsync(static async () =>
+    {
+        Assert.Contains("names no account", await FailureAsync("azure://backups/app"));
+        Assert.Contains("cannot sign in without https", await FailureAsync("azure://backups/app?endpoint=http://127.0.0.1:1"));
+        Environment.SetEnvironmentVariable(AzurePlace.ConnectionVariable, "a-made-up-secret");
+        Assert.Equal($"{AzurePlace.ConnectionVariable} is not a connection string of Azure Storage.", await FailureAsync("azure://backups/app"));
+
+        static async Task<string> FailureAsync(string address)
+        {
+            using IBackupPlace place = BackupPlace.Open(address);
+            return (await Assert.ThrowsAsync<IOException>(() => place.FindAsync("a", default))).Message;
+        }
+    });
+
+    /// <param name="addressOf">Returns the address of an empty destination with the given name.</param>
+    private static async Task CheckAsync(Func<string, string> addressOf, string missing)
+    {
+        foreach ((int number, Func<IBackupPlace, Task> rule) in s_contract.Index())
+        {
+            using IBackupPlace place = BackupPlace.Open(addressOf($"rule-{number}"));
+            await place.PrepareAsync("store/", mayCreate: true, default);
+            await rule(place);
+        }
+        await A_missing_destination_fails_and_does_not_look_empty(missing);
+        await A_standby_follows_and_is_promoted(addressOf("cluster"));
+    }
+
+    private static async Task Files_are_listed_found_read_and_deleted(IBackupPlace place)
+    {
+        Assert.Empty(await ListAsync(place, "", isDeep: true));
+        Assert.Null(await place.FindAsync("store/a.bak", default));
+        await place.WriteAsync("store/a.bak", Fill([1, 2, 3, 4, 5]), default);
+        Assert.True(await place.TryCreateAsync("store/log/deep/b.seg", Fill([6]), default));
+        Assert.True(await place.TryCreateAsync("store-2/marker", Fill([7]), default));
+        await place.PrepareAsync("store/", mayCreate: false, default);
+
+        Assert.Equal(["store-2/marker:1", "store/a.bak:5", "store/log/deep/b.seg:1"], await ListAsync(place, "", isDeep: true));
+        Assert.Equal(["store/a.bak:5", "store/log/deep/b.seg:1"], await ListAsync(place, "store/", isDeep: true));
+        Assert.Equal(["store/a.bak:5"], await ListAsync(place, "store/", isDeep: false));
+        Assert.Empty(await ListAsync(place, "other/", isDeep: false));
+        Assert.NotNull((await place.FindAsync("store/a.bak", default))!.Written);
+        Assert.Null(await place.FindAsync("store/a", default));
+        byte[] middle = new byte[3];
+        await place.ReadAsync("store/a.bak", 1, middle, default);
+        Assert.Equal([2, 3, 4], middle);
+        await Assert.ThrowsAnyAsync<IOException>(() => place.ReadAsync("store/a.bak", 3, middle, default));
+
+        // Two silos may remove the same file.
+        for (int i = 0; i < 2; i++) await place.DeleteAsync("store/log/deep/b.seg", default);
+        Assert.Equal(["store/a.bak:5"], await ListAsync(place, "store/", isDeep: true));
+        await Assert.ThrowsAnyAsync<IOException>(() => place.ReadAsync("store/log/deep/b.seg", 0, middle, default));
+    }
+
+    private static async Task A_write_that_fails_leaves_no_file(IBackupPlace place)
+    {
+        await Assert.ThrowsAsync<TimeoutException>(() => place.TryCreateAsync("store/a.seg", async write =>
+        {
+            await write(new byte[LargeBytes]);
+            Assert.Empty(await ListAsync(place, "", isDeep: true));
+            throw new TimeoutException();
+        }, default));
+        Assert.Null(await place.FindAsync("store/a.seg", default));
+        Assert.True(await place.TryCreateAsync("store/a.seg", Fill([1]), default));
+    }
+
+    private static async Task Exactly_one_rival_creates_a_file(IBackupPlace place)
+    {
+        for (int round = 0; round < 10; round++)
+        {
+            string name = $"store/log/{round}/a.seg";
+            bool[] won = await Task.WhenAll(Enumerable.Range(0, 6).Select(rival => place.TryCreateAsync(name, Fill([(byte)rival]), default)));
+            Assert.Single(won, isWinner => isWinner);
+            Assert.False(await place.TryCreateAsync(name, Fill([99]), default));
+            Assert.Equal([(byte)Array.IndexOf(won, true)], await ReadAsync(place, name));
+        }
+    }
+
+    private static async Task A_large_file_is_created_only_once(IBackupPlace place)
+    {
+        byte[] content = RandomNumberGenerator.GetBytes(LargeBytes);
+        // The rival begins later, and ends sooner.
+        Assert.False(await place.TryCreateAsync("store/a.seg", async write =>
+        {
+            await Fill(new byte[LargeBytes])(write);
+            Assert.True(await place.TryCreateAsync("store/a.seg", Fill(content), default));
+        }, default));
+        Assert.Equal(SHA256.HashData(content), SHA256.HashData(await ReadAsync(place, "store/a.seg")));
+    }
+
+    private static async Task A_log_gives_each_position_to_one_segment(IBackupPlace place)
+    {
+        // The positions lie in two folders.
+        const long First = LogFile.SegmentsInFolder - 2, Last = First + 3;
+        SegmentLog writer = new(place, "store/", () => null), reader = new(place, "store/", () => null);
+        await writer.RequireConditionalWritesAsync(default);
+        await writer.AddVerifiedAsync(LogFileKind.Full, First, HeadAt(First), AsyncEnumerable.Empty<BackupRow>(), null, default);
+        for (long position = First + 1; position <= Last; position++) Assert.True(await TryAddAsync(position));
+        Assert.False(await TryAddAsync(Last));
+        await writer.AddMarkerAsync(Guid.NewGuid(), default);
+
+        await reader.ListAsync(default);
+        Assert.True(reader.HasMarker);
+        Assert.Equal(HeadAt(Last).Id, (await reader.OpenCutAsync(Last, default)).Head.Id);
+        Assert.Null(await reader.FindSegmentAsync(Last + 1, default));
+        await writer.RemoveAsync((await writer.FindSegmentAsync(Last - 1, default))!, default);
+        await reader.ListFromAsync(First + 1, default);
+        Assert.Contains("lacks a file", (await Assert.ThrowsAsync<BackupException>(() => reader.OpenCutAsync(Last, default))).Message);
+
+        async Task<bool> TryAddAsync(long position) => await writer.TryAddAsync(
+            LogFileKind.Second, position - 1, HeadAt(position), AsyncEnumerable.Empty<BackupRow>(), null, default) is not null;
+
+        static BackupHead HeadAt(long position) => new(LogFile.NewId(position, 1), DateTimeOffset.UnixEpoch.AddSeconds(position), position,
+            position == First ? null : LogFile.NewId(position - 1, 1), null)
+        { Log = new LogStamp(position, 1000 * position, 0), Sections = position == First ? null : [new BackupSection(default, 0)] };
+    }
+
+    private static async Task A_missing_destination_fails_and_does_not_look_empty(string address)
+    {
+        using IBackupPlace place = BackupPlace.Open(address);
+        await Assert.ThrowsAnyAsync<IOException>(() => place.ListAsync("", isDeep: true, default));
+        await Assert.ThrowsAnyAsync<IOException>(() => place.PrepareAsync("store/", mayCreate: false, default));
+        await Assert.ThrowsAnyAsync<IOException>(() => place.FindAsync("store/a.seg", default));
+    }
+
+    private static async Task A_standby_follows_and_is_promoted(string address)
+    {
+        await using var silos = new ApplicationSilos();
+        IHost first = await silos.StartShippingAsync("first", address), standby = await silos.StartStandbyAsync("standby", address);
+        await standby.CatchUpWithAsync(first);
+        await first.Store().PutAsync("a", "1");
+        await first.RunAsync(["demote", "--yes"]);
+        await standby.RunAsync(["promote", "--yes"]);
+        Assert.Equal("1", (await standby.Store().ReadAsync("a"))?.Text);
+    }
+
+    private static Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> Fill(byte[] content) => async write =>
+    {
+        foreach (byte[] block in content.Chunk(BackupFormat.BlockBytes)) await write(block);
+    };
+
+    private static async Task<IEnumerable<string>> ListAsync(IBackupPlace place, string folder, bool isDeep) =>
+        (await place.ListAsync(folder, isDeep, default)).Select(file => $"{file.Name}:{file.Length}").Order(StringComparer.Ordinal);
+
+    private static async Task<byte[]> ReadAsync(IBackupPlace place, string name)
+    {
+        byte[] content = new byte[(await place.FindAsync(name, default))!.Length];
+        await place.ReadAsync(name, 0, content, default);
+        return content;
+    }
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Applications with <c>Follow</c>, and the commands <c>promote</c> and <c>demote</c>.</summary>
+public sealed class StandbyTests : IAsyncLifetime
+{
+    /// <summary>A call repeats a refused request until its deadline, and names the reason if a refusal has arrived by then.</summary>
+    private static readonly KvClientOptions s_impatient = new() { Timeout = TimeSpan.FromMilliseconds(300) };
+
+    private readonly ApplicationSilos _silos = new();
+
+    private string Place => Directory.CreateDirectory(_silos.DirectoryOf("backups")).FullName;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _silos.DisposeAsync();
+
+    [Fact]
+    public async Task A_standby_runs_no_application_and_cannot_be_promoted_before_its_first_load()
+    {
+        IHost standby = await _silos.StartStandbyAsync("standby", Place);
+        Assert.Contains("has not loaded its first backup", await standby.RunAsync(["promote", "--yes"], exitCode: 1));
+        await standby.WaitForStatusAsync("state=loading");
+        Assert.Equal(HealthStatus.Degraded, (await standby.BackupHealthAsync()).Status);
+
+        IHost first = await _silos.StartShippingAsync("first", Place);
+        await first.Alarm().Arm("one");
+        await RaftTestCluster.WaitAsync("the reminder fires", () => first.Get<AlarmBell>().HasRung);
+        await standby.CatchUpWithAsync(first);
+        await standby.ReachAsync(HealthStatus.Healthy);
+
+        Assert.Contains("this standby holds the store as of", (await standby.BackupHealthAsync()).Description);
+        await standby.WaitForStatusAsync(@"standby follows=\S*backups\S* state=following moment=\S+Z behind_seconds=\d+");
+        await AssertClosedAsync(standby, "is a standby");
+        Assert.Contains("Nothing was changed", await standby.RunAsync(["promote"]));
+        Assert.Contains("is not a standby", await first.RunAsync(["promote", "--yes"], exitCode: 1));
+        await standby.CatchUpWithAsync(first);
+        Assert.Equal((false, false), (standby.Get<AlarmBell>().HasRung, standby.Get<AlarmBell>().HasStarted));
+    }
+
+    [Fact]
+    public async Task A_planned_switch_loses_nothing_and_states_and_reminders_work_after_it()
+    {
+        IHost first = await _silos.StartShippingAsync("first", Place);
+        await first.Alarm().Arm("one");
+        IHost standby = await _silos.StartStandbyAsync("standby", Place);
+        await standby.CatchUpWithAsync(first);
+        await _silos.StopAsync(standby);
+        await first.Alarm(1).Arm("two");
+        standby = await _silos.StartStandbyAsync("standby", Place);
+        await first.Store().PutAsync("count", "0");
+        long version = (await first.Store().ReadAsync("count"))!.Version;
+
+        using var demoted = new CancellationTokenSource();
+        IHost tool = await ConnectAsync(first, RaftTestCluster.Patient);
+        Task<int> counting = CountAsync((await ConnectAsync(first, s_impatient)).Store(), demoted.Token);
+        Assert.Contains("has all its writes", await tool.RunAsync(["demote", "--yes"]));
+        await tool.WaitForStatusAsync("retired state=demoted");
+        await demoted.CancelAsync();
+        int acknowledged = await counting;
+        Assert.Contains("No write was lost", await standby.RunAsync(["promote", "--yes"]));
+
+        await RaftTestCluster.WaitAsync("the reminder fires", () => standby.Get<AlarmBell>().HasRung);
+        Assert.True(standby.Get<AlarmBell>().HasStarted);
+        Assert.InRange(int.Parse((await standby.Store().ReadAsync("count"))!.Text, CultureInfo.InvariantCulture), acknowledged, acknowledged + 1);
+        Assert.Equal(("one", "two"), (await standby.Alarm().Read(), await standby.Alarm(1).Read()));
+        await standby.Alarm().Arm("three");
+        await standby.Store().PutAsync("count", "new");
+        Assert.True((await standby.Store().ReadAsync("count"))!.Version > version + acknowledged);
+
+        // The setting stays, and has no effect any more.
+        await _silos.StopAsync(standby);
+        standby = await _silos.StartStandbyAsync("standby", Place);
+        Assert.Equal("three", await standby.Alarm().Read());
+        Assert.DoesNotContain("standby follows", await standby.RunAsync(["backups"]));
+    }
+
+    [Fact]
+    public async Task An_idle_cluster_notices_the_promotion_of_its_standby_and_comes_back_only_as_a_new_standby()
+    {
+        IHost first = await _silos.StartShippingAsync("first", Place);
+        await first.Store().PutAsync("a", "1");
+        // This activation could answer from its memory.
+        await first.Alarm().Read();
+        IHost standby = await _silos.StartStandbyAsync("standby", Place, shipsTo: Place);
+        await standby.CatchUpWithAsync(first);
+
+        Assert.Contains("Stop the first cluster", await standby.RunAsync(["promote", "--yes"]));
+        await RaftTestCluster.WaitAsync("the first cluster closes", () => first.Get<OrleansRaftHealth>().WhyNotReady is not null);
+        await AssertClosedAsync(first, "a standby was promoted");
+        await _silos.StopAsync(first);
+        first = await _silos.StartShippingAsync("first", Place);
+        await AssertClosedAsync(first, "a standby was promoted");
+        IHost tool = await ConnectAsync(first, RaftTestCluster.Patient);
+        await tool.WaitForStatusAsync("retired state=replaced");
+        await _silos.StopAsync(tool);
+        Assert.False(first.Get<AlarmBell>().HasStarted);
+        await _silos.StopAsync(first);
+        Assert.Contains("begin with empty data directories",
+            (await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartStandbyAsync("first", Place))).Message);
+
+        IHost again = await _silos.StartStandbyAsync("again", Place);
+        await standby.Store().PutAsync("b", "2");
+        await again.CatchUpWithAsync(standby);
+        await again.RunAsync(["promote", "--yes"]);
+        await RaftTestCluster.WaitAsync("the application starts", () => again.Get<AlarmBell>().HasStarted);
+        Assert.Equal(("1", "2"), ((await again.Store().ReadAsync("a"))?.Text, (await again.Store().ReadAsync("b"))?.Text));
+    }
+
+    [Fact]
+    public async Task A_cluster_that_was_down_during_the_promotion_does_not_serve_again()
+    {
+        IHost first = await _silos.StartShippingAsync("first", Place);
+        IHost standby = await _silos.StartStandbyAsync("standby", Place);
+        await standby.CatchUpWithAsync(first);
+        await _silos.StopAsync(first);
+        await standby.RunAsync(["promote", "--yes"]);
+
+        first = await _silos.StartShippingAsync("first", Place);
+        Assert.False(first.Get<AlarmBell>().HasStarted);
+        await AssertClosedAsync(first, "a standby was promoted");
+    }
+
+    private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
+        _silos.ConnectAsync(calls, silo.Get<IOptions<OrleansRaftSiloOptions>>().Value.SeedPort!.Value);
+
+    private async Task AssertClosedAsync(IHost silo, string reason)
+    {
+        IHost client = await ConnectAsync(silo, s_impatient);
+        foreach (Func<Task> call in new Func<Task>[] { () => client.Store().ReadAsync("a"), () => client.Store().PutAsync("a", "2") })
+        {
+            await RaftTestCluster.WaitAsync($"a call fails, because {reason}",
+                async () => (await Assert.ThrowsAnyAsync<KeyValueException>(call)).Message.Contains(reason, StringComparison.Ordinal));
+        }
+        await _silos.StopAsync(client);
+        Assert.Contains(reason, (await Assert.ThrowsAnyAsync<Exception>(silo.Alarm().Read)).Message);
+    }
+
+    /// <returns>The last number whose write was acknowledged.</returns>
+    private static async Task<int> CountAsync(IKeyValueStore store, CancellationToken token)
+    {
+        int count = 0;
+        while (!token.IsCancellationRequested)
+        {
+            if (await Record.ExceptionAsync(() => store.PutAsync("count", $"{count + 1}", cancellationToken: CancellationToken.None)) is null) count++;
+        }
+        return count;
+    }
+}
