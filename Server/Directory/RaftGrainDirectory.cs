@@ -69,6 +69,8 @@ internal sealed partial class RaftGrainDirectory(
 
     public async Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken)
     {
+        // The sweeper removes them once the store is open.
+        if (IsClosed()) return;
         HashSet<SiloAddress?> dead = [.. siloAddresses];
         try
         {

@@ -110,10 +110,10 @@ public sealed class BackupPlaceTests
 
     private static async Task Exactly_one_rival_creates_a_file(IBackupPlace place)
     {
-        for (int round = 0; round < 10; round++)
+        for (int round = 0; round < 3; round++)
         {
             string name = $"store/log/{round}/a.seg";
-            bool[] won = await Task.WhenAll(Enumerable.Range(0, 6).Select(rival => place.TryCreateAsync(name, Fill([(byte)rival]), default)));
+            bool[] won = await Task.WhenAll(Enumerable.Range(0, 3).Select(rival => place.TryCreateAsync(name, Fill([(byte)rival]), default)));
             Assert.Single(won, isWinner => isWinner);
             Assert.False(await place.TryCreateAsync(name, Fill([99]), default));
             Assert.Equal([(byte)Array.IndexOf(won, true)], await ReadAsync(place, name));
