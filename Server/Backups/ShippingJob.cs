@@ -1,4 +1,3 @@
-using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
