@@ -22,10 +22,30 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
     /// <summary>Lets the next hole cause a full listing at once.</summary>
     public void AllowListing() => _allListedAt = null;
 
-    public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
+    /// <summary>Opens and verifies a cut with its chain; null if the log no longer has it.</summary>
+    public async Task<BackupFile?> TryOpenCutAsync(long position, CancellationToken token)
     {
         await log.ListAsync(token);
-        return await log.OpenCutAsync(position, token);
+        try
+        {
+            BackupFile cut = await log.OpenCutAsync(position, token);
+            for (BackupFile? file = cut; file is not null; file = file.Earlier) await file.VerifyAsync(token);
+            return cut;
+        }
+        catch (BackupException gone) when (gone.Code is HoleCode or "BadBackup")
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Opens and verifies the latest full backup, which must be at least at a position.</summary>
+    public async Task<BackupFile> OpenFullAsync(long position, CancellationToken token)
+    {
+        await log.ListAsync(token);
+        if (log.Index.All(LogFileKind.Full) is not [.., var latest] || latest.To < position) throw Hole(position);
+        BackupFile full = await log.OpenAsync(latest, token);
+        await full.VerifyAsync(token);
+        return full;
     }
 
     /// <summary>The head of the last file that the listings have shown.</summary>

@@ -94,9 +94,17 @@ internal sealed class LogFollower(
 
     private async Task LoadFirstAsync(CancellationToken token)
     {
-        (string folder, BackupFile cut) = _record.Cut is null
+        (string folder, BackupFile? cut) = _record.Cut is null
             ? await ChooseAsync(token)
-            : (_record.Folder!, await Cursor.OpenCutAsync(Position, token));
+            : (_record.Folder!, _record.Target is null ? await Cursor.TryOpenCutAsync(Position, token) : null);
+        if (cut is null)
+        {
+            // The chosen cut has gone since the load began. A later full backup replaces the rows that were loaded.
+            BackupFile full = await Cursor.OpenFullAsync(_record.Target ?? Position, token);
+            await SaveAsync(_record with { Target = full.Head.Log!.Position }, token);
+            await ApplyAsync(full, token);
+            return;
+        }
         var loading = new ClusterRestore(client, cut) { Filler = await restore.MakeFillerAsync(token) };
         if (_record.Cut is null)
         {
@@ -149,10 +157,14 @@ internal sealed class LogFollower(
             return _record.Target is null ? false : throw Cursor.Hole(Position);
         LogStamp stamp = file.Head.Log!;
         if (stamp.Successor is { } successor && (successor != _record.Store || stamp.Position == Position + 1))
-        {
             await EndAsync(file.Head, token);
-            return true;
-        }
+        else await ApplyAsync(file, token);
+        return true;
+    }
+
+    private async Task ApplyAsync(BackupFile file, CancellationToken token)
+    {
+        LogStamp stamp = file.Head.Log!;
         await BeginLoadsAsync(file.Head.HighestVersion, token);
         await SaveAsync(_record with { Target = Math.Max(_record.Target ?? 0, stamp.Position) }, token);
         try
@@ -174,7 +186,6 @@ internal sealed class LogFollower(
             CaughtUp = await Cursor.IsLastAsync(stamp.Position, token) ? Time.GetUtcNow() : _record.CaughtUp,
             Problem = null,
         }, token);
-        return true;
     }
 
     private async Task BeginLoadsAsync(long highestVersion, CancellationToken token)

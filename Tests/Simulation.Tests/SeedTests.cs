@@ -64,6 +64,10 @@ public class FixedSeedTests(ITestOutputHelper output)
     [Fact]
     public void No_violation_with_streams() => RunUntilSeen(Short with { Streams = true }, [.. StreamWorld.AllWork]);
 
+    [Fact]
+    public void No_violation_with_a_continuous_backup_and_a_standby() =>
+        RunUntilSeen(Short with { Shipping = true }, [.. ShippingWorld.AllWork]);
+
     /// <summary>Runs seeds until the application has done every kind of its work.</summary>
     private void RunUntilSeen(SimulationOptions options, List<string> unseen)
     {
@@ -92,13 +96,14 @@ public class FreshSeedTests(ITestOutputHelper output)
     [InlineData(4)]
     [InlineData(5, true)]
     [InlineData(6, true)]
-    public void No_violation_with_a_fresh_seed(int number, bool states = false)
+    [InlineData(7, false, true)]
+    public void No_violation_with_a_fresh_seed(int number, bool states = false, bool shipping = false)
     {
         ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
         output.WriteLine($"fresh seed {seed} (run {number})");
         var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
-        SeedRun.RequireOk(
-            new SimulationOptions { Seed = seed, Duration = duration, States = states, LateFollowers = number % 2 == 0 }, output);
+        var options = new SimulationOptions { Seed = seed, Duration = duration, States = states, Shipping = shipping };
+        SeedRun.RequireOk(options with { LateFollowers = number % 2 == 0 }, output);
     }
 }
 

@@ -179,6 +179,30 @@ tests:
               description: "See 'kv backups'."
   - interval: 1m
     input_series:
+      - {series: 'raft_backup_at_risk_seconds{job="shop", instance="s1"}', values: 1x9 400x60}
+    alert_rule_test:
+      - {alertname: RaftWritesAtRisk, eval_time: 9m}
+      - alertname: RaftWritesAtRisk
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: shop}
+            exp_annotations:
+              summary: "The continuous backup of shop is more than a minute behind."
+              description: "See the reason in 'kv backups'."
+  - interval: 1m
+    input_series:
+      - {series: 'raft_standby_behind_seconds{job="shop", instance="s1"}', values: 1x9 400x60}
+    alert_rule_test:
+      - {alertname: RaftStandbyBehind, eval_time: 9m}
+      - alertname: RaftStandbyBehind
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop}
+            exp_annotations:
+              summary: "The standby shop is more than a minute behind its destination."
+              description: "See the reason in 'kv status'."
+  - interval: 1m
+    input_series:
       - {series: 'raft_stream_lag_seconds{job="shop", instance="s1"}', values: 0x9 400x60}
     alert_rule_test:
       - {alertname: RaftStreamLag, eval_time: 9m}

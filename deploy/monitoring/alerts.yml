@@ -104,6 +104,21 @@ groups:
         annotations:
           summary: "The last good backup of {{ $labels.job }} is more than two days old."
           description: "See 'kv backups'."
+      # Set this above Backup:ShipEvery.
+      - alert: RaftWritesAtRisk
+        expr: max by (job) (raft_backup_at_risk_seconds) > 60
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The continuous backup of {{ $labels.job }} is more than a minute behind."
+          description: "See the reason in 'kv backups'."
+      - alert: RaftStandbyBehind
+        expr: max by (job) (raft_standby_behind_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.job }} is more than a minute behind its destination."
+          description: "See the reason in 'kv status'."
       - alert: RaftStreamLag
         expr: max by (job) (raft_stream_lag_seconds) > 300
         for: 5m

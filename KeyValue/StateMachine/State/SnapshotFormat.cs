@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue;
 /// <code>
 /// content  = magic 4, version 4, head length 4, head, chunk*, session* (by id), family*, [open], end magic 4
 /// head     = descriptor block, limits block, term 8, index 8, group time 8, next session 4, session count 4,
-///            expired count 4, expired*, merges, [level block, last version 8]
+///            expired count 4, expired*, merges, [level block, last version 8, sealed 1 if it is]
 /// expired  = group 4, its newest expired session 4
 /// merges   = last merge 8, outcome 1,
 ///            is frozen 1 (if so: merge 8, target 4),

@@ -22,6 +22,7 @@ internal sealed class BackupFileTarget : FuzzTarget
         var head = new BackupHead(Guid.Empty, DateTimeOffset.UnixEpoch, HighestVersion: 9, Guid.Empty, "earlier")
         {
             Sections = random.OneIn(2) ? null : [new(default, random.Below(9)), new(new byte[] { 1 }, null)],
+            Log = random.OneIn(2) ? null : new LogStamp(7, 8, 1) { Marks = [new GroupMark(1, [2], 3, 4, 5, 6)], IsSealed = random.OneIn(2) },
         };
         IEnumerable<BackupRow> rows = Enumerable.Range(0, random.Below(4)).Select(number => new BackupRow(
             FuzzBatches.Family(random), new[] { (byte)number }, FuzzBatches.Value(random), random.Below(4), 0));
@@ -95,7 +96,8 @@ internal sealed class BackupTextTarget : FuzzTarget
         {
             "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00",
             "2026-03-01T14:30:00+02:00", Convert.ToBase64String(new byte[32]), new string('a', 64),
-            $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak",
+            $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak", "azure://container/a?account=name",
+            LogFile.NameOf("a/", LogFileKind.Second, 6, 7), LogFile.NameOf("", LogFileKind.Hour, 0, 3600),
             $"a/20260301T143000.000Z-019caa00000081{new string('0', 18)}-since-{Guid.Empty:N}.bak",
         }.Select(Encoding.UTF8.GetBytes),
         BackupRecords.Restore.Encode(new RestoreRecord(Guid.Empty, 7, HasEnded: false)).ToArray(),
@@ -105,6 +107,12 @@ internal sealed class BackupTextTarget : FuzzTarget
             NotRemoved = new RefusedRemoval(3, "why"),
             Chains = [new ChainSummary(default, default, 1, 2)],
         }).ToArray(),
+        BackupRecords.Standby.Encode(new StandbyRecord(Guid.Empty) { Cut = Guid.Empty, Target = 3 }).ToArray(),
+        BackupRecords.Retirement.Encode(new RetirementRecord(IsReplaced: true)).ToArray(),
+        LogEndsRequest.Encode([new LogEnd(new(1), new(2), new(3))]),
+        new MaintenanceRequest(MaintenanceStep.Mark, 1) { Groups = [new(1)], Shipped = [2] }.Encode().Batch.ToArray(),
+        SplitCounting.Encode([.. Enumerable.Repeat(new RowTotals(1, 2, 3), IRows.Families)]),
+        new MarkSummary(new ImageSummary(new GroupDescriptor(new(2), [1], [], 2, 0, []), 3, [], []), new(9, 1, 2, []), new(4), 5, true).Encode(),
         new ChangeSummary(9, 1, 2, [KeyRange.Between("a", "b")]).Encode(),
         new MaintenanceRequest(MaintenanceStep.ReadChanges, 1) { Earlier = 2 }.Encode().Batch.ToArray(),
     ];
@@ -123,7 +131,9 @@ internal sealed class BackupTextTarget : FuzzTarget
             CloudAddress.Parse(text), LogFile.Of(new PlacedFile(text, 1)), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text),
             BackupKey.Parse(input), StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
             Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
-            Try(() => ChangeSummary.Decode(input)),
+            Try(() => BackupRecords.Standby.Decode(input)), Try(() => BackupRecords.Retirement.Decode(input)),
+            Try(() => ChangeSummary.Decode(input)), Try(() => LogEndsRequest.Decode(input)), SplitCounting.Decode(input),
+            Try(() => MarkSummary.Decode(input)),
         ];
         return new Reading(read.Any(found => found is not null));
     }

@@ -80,14 +80,15 @@ public sealed class ChangesTests
     }
 
     [Fact]
-    public void A_group_that_has_too_many_changes_for_its_memory_gives_all_its_rows()
+    public void A_group_that_has_too_many_changes_for_its_memory_still_gives_only_those()
     {
         var scene = new Scene(new() { Groups = 2, Replica = new() { NodeLogBytes = 1 << 20 } });
         scene.BackUp();
         scene.Cluster.Run(() => scene.Client.BatchAsync(
             [.. Enumerable.Range(0, 5000).Select(i => new WriteOperation(Bytes.Of($"B{i}"), Bytes.Of("1")))]));
         string moved = scene.BackUp();
-        Assert.StartsWith("A0 A1 ", moved);
+        Assert.Equal(5000, moved.Split(' ').Count(key => key.StartsWith('B')));
+        Assert.DoesNotContain("A0", moved);
         Assert.DoesNotContain("z0", moved);
         scene.Cluster.Put(scene.Client, "A1", "again");
         Assert.Equal("A1", scene.BackUp());

@@ -12,12 +12,18 @@ internal sealed class BackupProcess : ILogEvents
     private readonly ClientProcess _process;
     private Action? _endLife;
 
+    // The first load is short, so a death within it needs better odds.
+    private int _loads;
+
     public BackupProcess(StoreCluster cluster, Destination destination, Random random, Action<string> trace)
     {
         (_cluster, _trace, Place) = (cluster, trace, destination.Connect(cluster.Time, random));
-        _process = new ClientProcess(cluster, (process, _) =>
+        _process = new ClientProcess(cluster, (process, request) =>
         {
-            if (destination.HasFaults && random.Next(30) == 0)
+            // Other groups may change between the survey of the quiet ones and the hold.
+            bool holds = request.Kind == RequestKind.Maintain && MaintenanceRequest.Decode(request.Batch.Span)?.Step == MaintenanceStep.Hold;
+            if (destination.HasFaults && request.Kind == RequestKind.Restore && random.Next(++_loads < 8 ? 4 : 100) == 0) Kill();
+            else if (destination.HasFaults && random.Next(holds ? 4 : 30) == 0)
                 process.Stall(TimeSpan.FromMilliseconds(random.Next(random.Next(100) == 0 ? 3000 : 100)));
         });
     }

@@ -23,7 +23,7 @@ internal sealed class CausalChain(StoreCluster cluster, Workload workload, Rando
     public async Task RunAsync(Func<bool> ends)
     {
         await using KvClient client = cluster.CreateClient();
-        int longestPause = 50 << random.Next(5);
+        int longestPause = 100 << random.Next(5);
         while (!ends())
         {
             bool deletes = _deletable is not [] && random.Next(3) == 0;

@@ -26,6 +26,7 @@ internal sealed class ShippingWorld
     private readonly ContinuousBackup?[] _backups = new ContinuousBackup?[3];
     private readonly SimulatedStandby _standby;
     private readonly Dictionary<string, int> _work = AllWork.ToDictionary(name => name, _ => 0);
+    private readonly int _longestCalm;
     private TimeSpan? _faultAt;
     private string _awaited = "the end";
 
@@ -33,11 +34,11 @@ internal sealed class ShippingWorld
     public ShippingWorld(StoreCluster cluster, Workload workload, FaultPoints faults, Random random, SimulationTrace trace,
         Action<string> violation, Action<BackupRow[]> check)
     {
-        (_cluster, _random, _violation) = (cluster, random, violation);
-        _settings = new LogSettings(TimeSpan.FromMilliseconds(100 << random.Next(3)), TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(8))
+        (_cluster, _random, _violation, _longestCalm) = (cluster, random, violation, 1000 << random.Next(3));
+        _settings = new LogSettings(TimeSpan.FromMilliseconds(100 << random.Next(3)), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(4))
         {
-            Merged = (3, 6),
-            KeeperPause = TimeSpan.FromMilliseconds(random.Next(200, 2000)),
+            Merged = (2, 4),
+            KeeperPause = TimeSpan.FromMilliseconds(random.Next(100, 1000)),
             LeastChangeBytes = 2000,
             TakeOverAfter = TimeSpan.FromMilliseconds(200 << random.Next(3)),
             Faults = faults,
@@ -77,7 +78,8 @@ internal sealed class ShippingWorld
         Running<bool> chain = _cluster.Begin(() => _chain.RunAsync(() => _cluster.Time.Now >= end));
         return
         [
-            chain, _cluster.Begin(_standby.RunAsync), .. _shippers.Select((_, number) => _cluster.Begin(() => ShipAsync(number))),
+            chain, _cluster.Begin(() => _standby.RunAsync((end - _cluster.Time.Now) * _random.NextDouble() / 2)),
+            .. _shippers.Select((_, number) => _cluster.Begin(() => ShipAsync(number))),
             _cluster.Begin(() => SwitchAsync(maySeal ? (Ending)_random.Next(3) : Ending.CaughtUp, end, chain)),
         ];
     }
@@ -86,7 +88,7 @@ internal sealed class ShippingWorld
     public void Step()
     {
         if (!(_cluster.Time.Now >= _faultAt)) return;
-        _faultAt = _cluster.Time.Now + TimeSpan.FromMilliseconds(_random.Next(1200));
+        _faultAt = _cluster.Time.Now + TimeSpan.FromMilliseconds(_random.Next(_longestCalm));
         BackupProcess writer = _shippers[Math.Max(0, Array.IndexOf(_backups, Writer))];
         switch (_random.Next(12))
         {
@@ -128,7 +130,7 @@ internal sealed class ShippingWorld
     {
         TimeSpan rest = end - _cluster.Time.Now;
         await _cluster.Time.AfterAsync(ending == Ending.CaughtUp ? rest
-            : ending == Ending.Failover && _random.Next(4) == 0 ? TimeSpan.Zero : rest * (1 + _random.NextDouble()) / 2);
+            : ending == Ending.Failover && _random.Next(2) == 0 ? TimeSpan.Zero : rest * (1 + _random.NextDouble()) / 2);
         await using KvClient client = _cluster.CreateClient();
         _awaited = "the demotion";
         if (ending == Ending.PlannedSwitch) await _standby.RepeatAsync(() => new StandbyControl(client, _cluster.Time).DemoteAsync(default));

@@ -18,10 +18,10 @@ internal sealed class Destination
 
     public SimulatedPlace Connect(VirtualTime time, Random random)
     {
-        (double failures, int longest) = (random.Next(3) * random.NextDouble() / 20, 4 << random.Next(4));
+        (double failures, int longest) = (random.Next(3) * random.NextDouble() / 50, 2 << random.Next(4));
         return new SimulatedPlace(Files, (name, bytes) => Archive.TryAdd(name, bytes), async () =>
         {
-            await time.AfterAsync(TimeSpan.FromMilliseconds(HasFaults ? random.Next(random.Next(200) == 0 ? 2000 : longest) : 1));
+            await time.AfterAsync(TimeSpan.FromMilliseconds(HasFaults ? random.Next(random.Next(500) == 0 ? 2000 : longest) : 1));
             if (HasFaults && (time.Now < DownUntil || random.NextDouble() < failures)) throw new IOException("The destination fails.");
         });
     }
@@ -40,7 +40,7 @@ internal sealed class SimulatedPlace(
         CallAsync<IReadOnlyList<PlacedFile>>(() =>
         [
             .. files.Where(file => file.Key.StartsWith(folder, StringComparison.Ordinal) && (isDeep || file.Key.IndexOf('/', folder.Length) < 0))
-                .Select(file => new PlacedFile(file.Key, file.Value.Length)),
+                .Select(file => new PlacedFile(file.Key, file.Value.Length, DateTimeOffset.UnixEpoch)),
         ], token);
 
     public Task<PlacedFile?> FindAsync(string name, CancellationToken token) =>

@@ -34,9 +34,11 @@ internal sealed class SimulatedStandby
             new BackupProcess(_cluster, destination, new Random(random.Next()), what => trace.Note($"follower {number}: {what}")))];
     }
 
-    public async Task RunAsync()
+    /// <param name="after">When it begins to follow.</param>
+    public async Task RunAsync(TimeSpan after)
     {
         Heal();
+        await _cluster.Time.AfterAsync(after);
         await using KvClient client = _cluster.CreateClient();
         await RepeatAsync(() => StandbyControl.EnlistAsync(client, default));
         _cluster.ClientLoss = _random.NextDouble() * 0.02;

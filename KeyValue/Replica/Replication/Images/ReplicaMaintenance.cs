@@ -39,7 +39,9 @@ internal sealed class ReplicaMaintenance(Replica replica)
     {
         MaintenanceRequest? request = MaintenanceRequest.Decode(input.Request.Batch.Span);
         // A group that stays awake writes the time into its log, and would so cause the next mark.
-        if (request?.Step is not (MaintenanceStep.Hold or MaintenanceStep.Mark or MaintenanceStep.DescribeMark)) replica.KeepAwake();
+        if (request?.Step is not (MaintenanceStep.Locate or MaintenanceStep.Hold or MaintenanceStep.Mark
+            or MaintenanceStep.DescribeMark or MaintenanceStep.ReadChanges))
+            replica.KeepAwake();
         if (ActivityRequest.Decode(input.Request) is { } asked)
         {
             replica.Answer(input, DescribeActivity(asked) with { LeaderHint = replica.LeaderNode });

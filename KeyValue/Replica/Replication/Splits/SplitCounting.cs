@@ -61,7 +61,7 @@ internal static class SplitCounting
         return proposed is not null && (await proposed).Status == GroupReplyStatus.Answered;
     }
 
-    private static byte[] Encode(RowTotals[] families)
+    internal static byte[] Encode(RowTotals[] families)
     {
         var buffer = new ByteBuffer();
         foreach (RowTotals totals in families)
@@ -73,7 +73,7 @@ internal static class SplitCounting
         return buffer.ToArray();
     }
 
-    private static RowTotals[]? Decode(ReadOnlySpan<byte> bytes)
+    internal static RowTotals[]? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         var families = new RowTotals[IRows.Families];

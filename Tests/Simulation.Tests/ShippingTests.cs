@@ -1,0 +1,158 @@
+using System.Text;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Simulator;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Simulation.Tests;
+
+/// <summary>Situations of a continuous backup that random runs rarely or never reach.</summary>
+public sealed class ShippingTests
+{
+    /// <summary>A full backup of A and b in format 3, and a segment that deletes b and puts z.</summary>
+    private static readonly (string Name, string Content)[] FormatSample =
+    [
+        ("log/full/000000000000.seg", """
+            T1JBRlRCQUsDAAAA6wAAAEcBAAAotS/9YEcADQcAgg8wIUBJrANyh9zuD1Ij9AYFuo4Az3eKRKkxFHkTr6+YMQzDgIuFlNF0r9TahjBantrK57g3LV8v
+            NlmoT3mV4MngbptJYdsoZVT6GXjiGy1FXOH+0AM7abywIVoLmq702kZ4utEQ5jzYmIMD1eqGYZDGVIMGsx63u3el93lQkrgPIWU03RvOuDw190mjra1w
+            bSeeaPB0gIVwwGLH7JgTFqvF6mDM7n5nQ1R5ugDrAzZr49CHYowZFCMMUczMiu/eJFcECwBAKOLPjcprdOZtGKifzBssqE1oEhKQD8BsxgVxVi2CkxcA
+            AAAOAAAAKLUv/SAOcQAAAAIAAQFBMQACAAEBYjJClaYvCQAAAAAAAAAotS/9IAABAAC//KTP
+            """),
+        ("log/seconds/000000000/000000000001.seg", """
+            T1JBRlRCQUsDAAAAewEAAI0CAAAotS/9YI0BjQsA1phLJDBtnANgxe9sLel7DOl1yGk29yIDd7A41r77e9My+HgoKSiIAz8AQwBCAB0lyLkyv0sSmlMz
+            ULMfHNDB9QALc0Cyb/ftKvAu3qWwZX+npH5IxfXscU9H2DYyzWqQGWsZxize3bV/fxKPBJGG9ylJiIr9kFPB05OkZidc7xrDGjA2RtOIi/thMJjGVouO
+            wXDb33uSlNMO+EhcowgivT9QcPGFtRKbtWtaWYyxZAPcDgkmXK/8HgGRkwHEBBXXfYcTwVVh29oxcKWgKRePvDskwtWhUto2AYGBBa32fT6SjD2hKIIU
+            T88JF9f/nZog5TxVFUUQ6X2Sc3aMEOfaM4KN96cj2M5MXB2qJdmEmVm2KSxhxS3M8i5KW6YVY8sPSOHKrm7hZte53aYs3CSMSwIYAHGgOMQBxzKvyQH7
+            slEUPvSCaWmJLWBqN6+jHA8bAhbyIVjYXapmH4UFRmgSCuOGSQCpsoVB8IZ2AGYzLogDigF6VRYAAAANAAAAKLUv/SANaQAAAAAAAQBiAAsAAQF6M1nv
+            4csJAAAAAAAAACi1L/0gAAEAAOVoR78=
+            """),
+    ];
+
+    [Fact]
+    public void A_log_of_backup_format_3_is_restored()
+    {
+        var scene = new Scene();
+        foreach ((string name, string content) in FormatSample) scene.Files[name] = Convert.FromBase64String(content);
+        Assert.Equal("A=1 z=3", scene.Restore());
+    }
+
+    [Fact]
+    public void Idle_groups_stay_silent_and_nothing_is_written()
+    {
+        var scene = new Scene(groups: Effort.Of(30, thorough: 1000));
+        scene.Write("A", "1");
+        scene.Write("B", "expires", TimeSpan.FromHours(1));
+        scene.Ship(seconds: 20);
+        int files = scene.Files.Count;
+        Replica[] replicas = [.. scene.Cluster.Nodes.Values.SelectMany(node => node.Replicas)
+            .Where(replica => replica.Group != GroupId.Meta && !replica.State.Descriptor.Contains(StoreRecords.Prefix))];
+        EntryId[] before = Array.ConvertAll(replicas, replica => replica.Core.LastEntry);
+        for (int second = 0; second < 10; second++)
+        {
+            scene.Ship(seconds: 1);
+            Assert.All(replicas, replica => Assert.True(replica.Core.IsSilent, $"{replica.Group} is awake"));
+        }
+        Assert.Equal(before, replicas.Select(replica => replica.Core.LastEntry));
+        Assert.Equal(files, scene.Files.Count);
+        Assert.InRange(scene.Backup.Record!.SecondsAtRisk(scene.Cluster.Time.GetUtcNow())!.Value, 0, 2);
+    }
+
+    [Fact]
+    public void Shipping_and_merging_go_on_after_a_new_key()
+    {
+        var scene = new Scene();
+        for (int i = 0; i < 40; i++)
+        {
+            if (i == 8) scene.Key = BackupKey.Parse([0xFF, .. new byte[31]]);
+            scene.Write("A", $"{i}");
+            scene.Ship(seconds: 1);
+        }
+        Assert.Equal("A=39", scene.Restore());
+        Assert.Contains(scene.Files, file => LogFile.Of(new PlacedFile(file.Key, 1)) is { Kind: LogFileKind.Hour, From: > 24 });
+    }
+
+    [Fact]
+    public void A_committed_transaction_whose_client_has_died_is_shipped_whole() => AbandonCommit(default);
+
+    internal static void AbandonCommit(FaultPoints faults)
+    {
+        var scene = new Scene(groups: 4, faults);
+        scene.Ship(seconds: 3);
+        var processes = new ClientProcesses(scene.Cluster);
+        KvClient client = processes.Start().Client;
+        processes.Trap = (OperationKind.Decide, commit =>
+        {
+            commit.Process.Stall(TimeSpan.FromMilliseconds(400));
+            processes.Trap = (OperationKind.Finish, decided => processes.Kill(decided.Process));
+        });
+        scene.Cluster.Begin(() => new StoreTransaction(client).Put("!", "1").Put("A", "1").CommitAsync());
+        scene.Cluster.RunUntil(() => processes.Trap?.Step == OperationKind.Finish, TimeSpan.FromSeconds(5), "a part is prepared");
+        scene.Cluster.RunFor(TimeSpan.FromMilliseconds(200));
+        scene.Step();
+        scene.Cluster.RunUntil(() => processes.Trap is null, TimeSpan.FromSeconds(5), "the transaction has committed");
+        scene.Step();
+        Assert.True(scene.Restore() == "!=1 A=1", $"the transaction is torn: {scene.Restore()}");
+    }
+
+    /// <summary>One silo that ships to a destination without faults.</summary>
+    private sealed class Scene : ILogEvents
+    {
+        public Scene(int groups = 2, FaultPoints faults = default)
+        {
+            Cluster = StoreCluster.Start(new() { Groups = groups });
+            Client = Cluster.CreateClient();
+            var settings = new LogSettings(TimeSpan.Zero, TimeSpan.FromDays(1), TimeSpan.FromDays(7))
+            {
+                Merged = (3, 6),
+                KeeperPause = TimeSpan.FromSeconds(1),
+                Faults = faults,
+            };
+            Backup = new ContinuousBackup(Cluster.CreateClient(), new SimulatedPlace(Files), () => Key, settings, "silo", this);
+        }
+
+        public StoreCluster Cluster { get; }
+
+        public KvClient Client { get; }
+
+        public ContinuousBackup Backup { get; }
+
+        public SortedDictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
+
+        public BackupKey? Key { get; set; }
+
+        public void Write(string key, string value, TimeSpan? timeToLive = null) =>
+            Cluster.Run(() => new StoreTransaction(Client).Put(key, value, timeToLive).CommitAsync());
+
+        public void Step() => Cluster.Run(() => Backup.StepAsync(default));
+
+        public void Ship(int seconds)
+        {
+            for (int second = 0; second < seconds; second++)
+            {
+                Cluster.RunFor(TimeSpan.FromSeconds(1));
+                Step();
+            }
+        }
+
+        public string Restore() => Cluster.Run(async () =>
+        {
+            using var source = new BackupSource(new SimulatedPlace(Files), Key);
+            BackupFile latest = (await source.OpenLatestAsync(latest: null, Cluster.Time.GetUtcNow(), default))!;
+            return string.Join(' ', await latest.ReadAsync(default)
+                .Select(row => $"{Encoding.UTF8.GetString(row.Key.Span)}={Encoding.UTF8.GetString(row.Value.Span)}").ToArrayAsync());
+        });
+
+        public void Inform(string what)
+        {
+        }
+
+        public void Warn(string what)
+        {
+        }
+
+        public void NoteProgress(string work, long done, long total)
+        {
+        }
+    }
+}
