@@ -46,6 +46,7 @@ internal static class ScaleCommand
                 : steps[next] == ScaleStep.Hot ? HotKeys.RunAsync(plan, cancellation)
                 : steps[next] == ScaleStep.Backup ? ScheduledBackups.BackUpAsync(plan, cancellation)
                 : steps[next] == ScaleStep.Restore ? ScheduledBackups.RestoreAsync(plan, cancellation)
+                : steps[next] == ScaleStep.Continuous ? ContinuousBackups.RunAsync(plan, cancellation)
                 : IdleGroups.RunAsync(plan, groups, cancellation));
             next += Math.Max(1, large.Length);
         }

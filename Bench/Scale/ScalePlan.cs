@@ -22,4 +22,5 @@ internal enum ScaleStep
     Idle,
     Backup,
     Restore,
+    Continuous,
 }
