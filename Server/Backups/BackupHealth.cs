@@ -30,8 +30,11 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
                 "The time since a standby last held all that its destination had.");
         }
         if (settings.To is null) return;
-        _meter.CreateObservableGauge("raft.backup_at_risk_seconds", () => AtRisk.TotalSeconds, "s",
-            "How many seconds of writes a loss of all disks would cost.");
+        if (settings.Continuous is not null)
+        {
+            _meter.CreateObservableGauge("raft.backup_at_risk_seconds", () => AtRisk.TotalSeconds, "s",
+                "How many seconds of writes a loss of all disks would cost.");
+        }
         _meter.CreateObservableGauge("raft.backup_age_seconds", () => Age.TotalSeconds, "s",
             "The age of the last good scheduled backup, or of the silo while there is none.");
         _meter.CreateObservableGauge("raft.backup_failed_attempts", () => _record?.Failure is { } failure

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// silo at a time does the work, and the others wait. A silo without a source only checks that none is unfinished.
 /// </summary>
 internal sealed partial class SiloRestore(
-    BackupSettings settings, SiloNodes nodes, SiloStore store, StoreProgress progress, ILogger<SiloRestore> logger)
+    BackupSettings settings, SiloNodes nodes, SiloStore store, SiloRole role, StoreProgress progress, ILogger<SiloRestore> logger)
 {
     public const string Reason = "the store may have to be restored first";
 
@@ -91,6 +91,7 @@ internal sealed partial class SiloRestore(
         try
         {
             while (!await TryFollowAsync(client, place, token)) await Task.Delay(RetryPause, token);
+            if (nodes.Serving.IsCompleted || settings.Continuous is not null) await role.LookForRetirementAsync(token);
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
         }
         catch (Exception failure) when (failure is not OperationCanceledException && !nodes.Serving.IsFaulted)
@@ -139,7 +140,11 @@ internal sealed partial class SiloRestore(
         try
         {
             var restore = new StartRestore(client, TimeProvider.System);
-            if (await restore.FindUnfinishedAsync(token) is not { } why) return true;
+            if (await restore.FindUnfinishedAsync(token) is not { } why)
+            {
+                await role.LookForRetirementAsync(token);
+                return true;
+            }
             nodes.WhyHeldBack = why;
             throw Refuse(why);
         }

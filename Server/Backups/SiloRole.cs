@@ -20,6 +20,8 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     /// <summary>A cluster that is cut off from its destination keeps serving, so its start does not wait for that either.</summary>
     private static readonly TimeSpan LongestLook = TimeSpan.FromSeconds(30);
 
+    private readonly Lock _lock = new();
+    private Task? _look, _opening;
     private KvClient? _client;
     private IBackupPlace? _place;
     private ContinuousBackup? _backup;
@@ -41,6 +43,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             LogClosed(logger, IsStandby);
             return;
         }
+        // Without that setting, the check for an unfinished restore has looked, if the store answers.
         if (settings.Continuous is not null) await LookForRetirementAsync(token);
         if (standby is not null) await OpenAsync(token);
     }
@@ -55,7 +58,9 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             {
                 // A promotion is final, so knowing of it needs no majority.
                 StandbyRecord? known = (await BackupRecords.Standby.ReadAsync(Client, Consistency.Stale, token)).Record;
-                return health.Note(known is { IsPromoted: true } ? known : await StandbyControl.EnlistAsync(Client, token));
+                known = known is { IsPromoted: true } ? known : await StandbyControl.EnlistAsync(Client, token);
+                NoteClosed(IsStandby);
+                return health.Note(known);
             }
             catch (BackupException refusal)
             {
@@ -63,7 +68,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             }
             catch (KeyValueException outage) when (outage is UnavailableException or OutcomeUnknownException)
             {
-                nodes.Options.WhyClosed = $"this cluster may be a standby, but its store does not answer ({outage.Message.TrimEnd('.')})";
+                NoteClosed($"this cluster may be a standby, but its store does not answer ({outage.Message.TrimEnd('.')})");
             }
         }
     }
@@ -71,9 +76,20 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     /// <summary>Lets the application start, unless the store is retired already.</summary>
     public async Task OpenAsync(CancellationToken token)
     {
+        await LookForRetirementAsync(token);
         if (health.Retirement is not null) return;
-        nodes.Options.WhyClosed = null;
-        await gate.OpenAsync(token);
+        lock (_lock)
+        {
+            if (_opening is null) nodes.Options.WhyClosed = null;
+            _opening ??= Task.Run(() => gate.OpenAsync(token), token);
+        }
+        await _opening;
+    }
+
+    /// <summary>Closes this silo if the store or its destination says that the store is retired. Only the first call asks.</summary>
+    public Task LookForRetirementAsync(CancellationToken token)
+    {
+        lock (_lock) return _look ??= Task.Run(() => LookAsync(token), token);
     }
 
     public void NoteRetirement(RetirementRecord? retirement)
@@ -92,20 +108,29 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
         _place?.Dispose();
     }
 
-    private async Task LookForRetirementAsync(CancellationToken token)
+    /// <summary>The start and a job both enlist. The slower one must not close a silo that the other has opened.</summary>
+    private void NoteClosed(string why)
+    {
+        lock (_lock)
+            if (_opening is null && health.Retirement is null) nodes.Options.WhyClosed = why;
+    }
+
+    private async Task LookAsync(CancellationToken token)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
         limit.CancelAfter(LongestLook);
         try
         {
-            await Backup.LookForRetirementAsync(limit.Token);
+            // A store stays retired if its backups are switched off.
+            if (settings.Continuous is null) NoteRetirement((await BackupRecords.Retirement.ReadAsync(Client, limit.Token)).Record);
+            else await Backup.LookForRetirementAsync(limit.Token);
         }
         catch (Exception failure) when (!token.IsCancellationRequested && failure
             is IOException or UnauthorizedAccessException or KeyValueException or BackupException or OperationCanceledException)
         {
             LogNotChecked(logger, failure.Message);
         }
-        NoteRetirement(Backup.Retirement);
+        NoteRetirement(_backup?.Retirement);
     }
 
     [LoggerMessage(640, LogLevel.Warning, "This silo runs no grains: {Reason}.")]

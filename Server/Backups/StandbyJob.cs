@@ -28,6 +28,8 @@ internal sealed partial class StandbyJob(BackupSettings settings, BackupHealth h
         Pause = PollPeriod;
         StandbyRecord record = health.Standby is null
             ? await StopOnFailureAsync(() => role.EnlistAsync(token), token)
+            // A stale read may not show yet what the start has found.
+            : health.Standby.IsPromoted ? health.Standby
             : health.Note((await BackupRecords.Standby.ReadAsync(role.Client, Consistency.Stale, token)).Record ?? health.Standby);
         if (record.IsPromoted)
         {
@@ -40,7 +42,6 @@ internal sealed partial class StandbyJob(BackupSettings settings, BackupHealth h
             }, token);
             return;
         }
-        nodes.Options.WhyClosed = SiloRole.IsStandby;
         if (_following.IsCompleted)
         {
             Task ended = _following;
