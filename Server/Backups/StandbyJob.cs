@@ -48,7 +48,7 @@ internal sealed partial class StandbyJob(BackupSettings settings, BackupHealth h
             _following = FollowAloneAsync(token);
             await ended;
         }
-        if (record.Problem is { } problem) throw new JobWaitsException($"The standby does not advance: {problem}.");
+        if (record.Problem is { } problem) throw new JobWaitsException($"The standby does not advance: {problem.TrimEnd('.')}.");
     }
 
     /// <summary>What would have failed the start stops the host instead.</summary>
