@@ -9,8 +9,6 @@ public sealed partial class GroupState
     /// <summary>A read waits instead of returning a row whose deadline passed at least this long ago.</summary>
     private const int LatestMilliseconds = 750;
 
-    private readonly List<byte[]> _due = [];
-
     /// <summary>No row is due before this group time; <see cref="long.MaxValue"/> if none has a deadline.</summary>
     internal long NextDeadlineMilliseconds
     {
@@ -32,14 +30,13 @@ public sealed partial class GroupState
     internal bool HasRemovable(long timeMilliseconds)
     {
         if (NextDeadlineMilliseconds > timeMilliseconds) return false;
-        _due.Clear();
-        for (int i = 0; i < IRows.Families && _due.Count == 0; i++)
+        for (int i = 0; i < IRows.Families; i++)
         {
             // The entry that the leader then proposes reads the disk outside the turn, and may remove nothing.
             if (Rows.OnDisk?.KnowsDue((ColumnFamily)i, timeMilliseconds, WithLocked(1)) == false) return true;
-            FindRemovable((ColumnFamily)i, timeMilliseconds, 1);
+            if (FindRemovable((ColumnFamily)i, timeMilliseconds, 1).Count > 0) return true;
         }
-        return _due.Count > 0;
+        return false;
     }
 
     /// <summary>
@@ -82,16 +79,17 @@ public sealed partial class GroupState
         header.DeadlineMilliseconds == 0 ? 0 : 1 + _time.Until(header.DeadlineMilliseconds);
 
     /// <summary>
-    /// Collects expired keys in <see cref="_due"/>. Locked rows are skipped, because a transaction's condition on a row
+    /// Finds expired keys. Locked rows are skipped, because a transaction's condition on a row
     /// must stay true until the transaction is finished.
     /// </summary>
-    private void FindRemovable(ColumnFamily family, long timeMilliseconds, int most)
+    private List<byte[]> FindRemovable(ColumnFamily family, long timeMilliseconds, int most)
     {
         KeyLocks locks = Transactions.Locks;
-        _due.Clear();
-        Rows.FindDue(family, timeMilliseconds, WithLocked(most), _due);
-        if (!Faults.Has(FaultPoint.LockedRowExpires)) _due.RemoveAll(key => locks.Blocks(family, key, isWrite: true));
-        if (_due.Count > most) _due.RemoveRange(most, _due.Count - most);
+        List<byte[]> due = [];
+        Rows.FindDue(family, timeMilliseconds, WithLocked(most), due);
+        if (!Faults.Has(FaultPoint.LockedRowExpires)) due.RemoveAll(key => locks.Blocks(family, key, isWrite: true));
+        if (due.Count > most) due.RemoveRange(most, due.Count - most);
+        return due;
     }
 
     /// <summary>How many due rows must be found to get this many that are not locked.</summary>
@@ -104,15 +102,14 @@ public sealed partial class GroupState
         ulong version = 0;
         for (int i = 0; i < IRows.Families && most > 0; i++)
         {
-            FindRemovable((ColumnFamily)i, expire.Number, most);
-            most -= _due.Count;
-            foreach (byte[] key in _due)
+            List<byte[]> due = FindRemovable((ColumnFamily)i, expire.Number, most);
+            most -= due.Count;
+            foreach (byte[] key in due)
             {
                 if (version == 0) version = TakeVersion();
                 Delete((ColumnFamily)i, key, version);
             }
         }
-        _due.Clear();
         FoundMostDue = most == 0;
     }
 }

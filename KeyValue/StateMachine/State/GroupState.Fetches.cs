@@ -93,8 +93,8 @@ public sealed partial class GroupState
             case OperationKind.Expire:
                 for (int i = 0; i < IRows.Families; i++)
                 {
-                    FindRemovable((ColumnFamily)i, operation.Number, (int)operation.TotalBytes);
-                    foreach (byte[] key in _due) fetch.AddKey((ColumnFamily)i, key);
+                    List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Number, (int)operation.TotalBytes);
+                    foreach (byte[] key in due) fetch.AddKey((ColumnFamily)i, key);
                 }
                 break;
             case OperationKind.Split when CanSplitAt(operation.Key):

@@ -31,8 +31,9 @@ public sealed partial class TelemetryTests
         listener.SetMeasurementEventCallback<long>((instrument, value, _, _) => Add(instrument, value));
         listener.SetMeasurementEventCallback<double>((instrument, value, _, _) => Add(instrument, value));
         listener.Start();
-        // Only a silo with scheduled backups has their metrics.
-        using var backups = new BackupHealth(BackupSettings.Of(new OrleansRaftSiloOptions { Backup = { To = "any" } }));
+        // Only a silo with backups or a standby has their metrics.
+        using var backups = new BackupHealth(
+            BackupSettings.Of(new OrleansRaftSiloOptions { Backup = { To = "any", Continuous = true }, Follow = "any" }));
         // The first use of a grain storage creates the metrics of states.
         RuntimeHelpers.RunClassConstructor(typeof(StateTelemetry).TypeHandle);
         var cluster = new RaftTestCluster();
