@@ -145,8 +145,10 @@ internal sealed partial class InvariantChecker(
     private void CheckStop(NodeName node, StoreNode host, Replica replica, ReplicaRecord record)
     {
         // A snapshot file error stops only its replica, not the node. A fenced replica reports "stopped", not "failed".
+        // A replica can be split off after its node's engine has failed.
+        long failedBefore = host.States.Engine?.Failure is null ? record.FailedBefore : 0;
         if (replica.Status.Role == "failed" && host.Storage.Failure is null
-            && !(cluster.MediumOf(node).FailedOperations > record.FailedBefore
+            && !(cluster.MediumOf(node).FailedOperations > failedBefore
                 && replica.StopReason!.StartsWith("its storage failed", StringComparison.Ordinal)))
             violated($"{node} {replica.Group} {replica.Status.Role}: {replica.StopReason}");
     }
