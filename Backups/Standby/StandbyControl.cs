@@ -37,7 +37,8 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     {
         null => throw new BackupException("Refused", "this cluster is not a standby"),
         { IsPromoted: true } promoted => $"This cluster was promoted already. {Describe(promoted)}",
-        { Moment: null } when !faults.Has(FaultPoint.PromotedBeforeLoad) => throw new BackupException("Refused", NotLoaded),
+        { Moment: null } loading when !faults.Has(FaultPoint.PromotedBeforeLoad) =>
+            throw new BackupException("Refused", loading.Problem is null ? NotLoaded : $"{NotLoaded} ({loading.Problem.TrimEnd('.')})"),
         { IsComplete: true } standby =>
             $"The standby will serve the store as of {standby.Moment?.UtcDateTime:s}Z. The first cluster is demoted, so no write is lost.",
         var standby => $"The standby will serve the store as of {standby.Moment?.UtcDateTime:s}Z, or of a later moment that reaches the "
@@ -65,6 +66,8 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     {
         if ((await BackupRecords.Retirement.ReadAsync(store, token)).Record is { } retired)
             return retired.IsReplaced ? throw new BackupException("Refused", retired.Reason) : "This cluster was demoted already.";
+        if ((await BackupRecords.Standby.ReadAsync(store, token)).Record is { IsPromoted: false })
+            throw new BackupException("Refused", "this cluster is a standby; demote the one that it follows");
         return (await BackupRecords.Schedule.ReadAsync(store, token)).Record switch
         {
             { Log.AwaitsFull: false, Good: not null, Failure: null } record =>

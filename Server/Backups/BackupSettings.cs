@@ -16,7 +16,7 @@ internal sealed record BackupSettings(
     public string? Follow { get; init; }
 
     /// <summary>Whether the store may be, or become, one that serves no application.</summary>
-    public bool MayClose => Continuous is not null || Follow is not null;
+    public bool MayClose => To is not null || Follow is not null;
 
     /// <param name="options">Must be valid.</param>
     public static BackupSettings Of(OrleansRaftSiloOptions options) => new(options.Backup.To, options.Backup.Every,

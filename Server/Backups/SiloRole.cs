@@ -29,9 +29,10 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     /// <summary>Reaches the store although it is closed.</summary>
     public KvClient Client => (KvClient)(health.Store = LazyInitializer.EnsureInitialized(ref _client, store.CreateRestoreClient));
 
-    /// <summary>The backups must be continuous.</summary>
+    /// <summary>The silo must have a destination. Without continuous backups, it is only asked for a retirement.</summary>
     public ContinuousBackup Backup => _backup ??= new(
-        Client, _place = BackupPlace.Open(settings.To!), settings.ReadKey, settings.Continuous!, nodes.SiloName, events);
+        Client, _place = BackupPlace.Open(settings.To!), settings.ReadKey,
+        settings.Continuous ?? new(default, default, default), nodes.SiloName, events);
 
     /// <summary>Finds out, before the application starts, whether it may.</summary>
     /// <exception cref="IOException">The store cannot be a standby.</exception>
@@ -121,9 +122,11 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
         limit.CancelAfter(LongestLook);
         try
         {
-            // A store stays retired if its backups are switched off.
-            if (settings.Continuous is null) NoteRetirement((await BackupRecords.Retirement.ReadAsync(Client, limit.Token)).Record);
-            else await Backup.LookForRetirementAsync(limit.Token);
+            // A store is retired also if its backups are no longer continuous.
+            if (settings.Continuous is not null
+                || (settings.To is not null && (await BackupRecords.Schedule.ReadAsync(Client, limit.Token)).Record is { Log: not null }))
+                await Backup.LookForRetirementAsync(limit.Token);
+            else NoteRetirement((await BackupRecords.Retirement.ReadAsync(Client, limit.Token)).Record);
         }
         catch (Exception failure) when (!token.IsCancellationRequested && failure
             is IOException or UnauthorizedAccessException or KeyValueException or BackupException or OperationCanceledException)

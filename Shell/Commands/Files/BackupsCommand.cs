@@ -45,7 +45,7 @@ internal sealed class BackupsCommand : ShellCommand
         foreach (ChainSummary chain in record?.Chains ?? [])
             context.Output.Line(
                 $"chain first={Time(chain.First)} last={Time(chain.Last)} files={chain.Files} bytes={chain.Bytes}");
-        context.Output.Line($"({record?.Chains?.Sum(chain => chain.Files) ?? record?.Log?.Files ?? 0} backups)");
+        context.Output.Line($"({record?.Chains?.Sum(chain => chain.Files) ?? (record?.Log?.First is null ? 0 : 1)} backups)");
     }
 
     public static string Describe(ScheduleRecord record, DateTimeOffset now) =>
@@ -116,7 +116,7 @@ internal sealed class BackupsCommand : ShellCommand
             output.Line($"log first={Time(log.First)} last={Time(log.Last)} files={log.Files.Length} bytes={log.Bytes} "
                 + $"restorable={(log.IsWhole ? "yes" : "no")} path={Fields.Of(log.Path)}");
         }
-        output.Line($"({catalog.All.Count + logs.Sum(log => log.Files.Length)} backups)");
+        output.Line($"({catalog.All.Count + logs.Count} backups)");
     }
 
     public static string Time(DateTimeOffset? moment) => moment is null ? "" : $"{moment.Value.UtcDateTime:s}Z";

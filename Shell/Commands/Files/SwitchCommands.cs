@@ -47,7 +47,7 @@ internal abstract class SwitchCommand : ShellCommand
         bool isConfirmed = arguments.Has("yes");
         string text = await RunAsync(new StandbyControl(context.Store, context.Options.TimeProvider), isConfirmed, cancellationToken);
         if (context.Output.Json is { } json) json.Flag("ok", isConfirmed).Text("text", text);
-        else context.Output.Text(isConfirmed ? $"OK {text}" : $"{text}\nNothing was changed. Add --yes to do it.");
+        else context.Output.Text(isConfirmed ? $"OK {text}" : $"{text} Nothing was changed. Add --yes to do it.");
     }
 
     protected abstract Task<string> RunAsync(StandbyControl control, bool isConfirmed, CancellationToken token);

@@ -12,8 +12,8 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Starts clusters of one silo that ship or follow a continuous backup, and operates them.</summary>
 internal static class ContinuousSilos
 {
-    public static Task<IHost> StartShippingAsync(this ApplicationSilos silos, string folder, string place) =>
-        silos.StartAsync(folder, options => (options.Backup.To, options.Backup.Continuous) = (place, true), AddApplication);
+    public static Task<IHost> StartShippingAsync(this ApplicationSilos silos, string folder, string place, bool isContinuous = true) =>
+        silos.StartAsync(folder, options => (options.Backup.To, options.Backup.Continuous) = (place, isContinuous), AddApplication);
 
     /// <param name="shipsTo">Where the standby ships its own changes once it is promoted.</param>
     public static Task<IHost> StartStandbyAsync(this ApplicationSilos silos, string folder, string place, string? shipsTo = null) =>

@@ -112,8 +112,10 @@ public sealed class StandbyTests : IAsyncLifetime
         Assert.Equal(("1", "2"), ((await again.Store().ReadAsync("a"))?.Text, (await again.Store().ReadAsync("b"))?.Text));
     }
 
-    [Fact]
-    public async Task A_cluster_that_was_down_during_the_promotion_does_not_serve_again()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cluster_that_was_down_during_the_promotion_does_not_serve_again(bool isStillContinuous)
     {
         IHost first = await _silos.StartShippingAsync("first", Place);
         IHost standby = await _silos.StartStandbyAsync("standby", Place);
@@ -121,7 +123,7 @@ public sealed class StandbyTests : IAsyncLifetime
         await _silos.StopAsync(first);
         await standby.RunAsync(["promote", "--yes"]);
 
-        first = await _silos.StartShippingAsync("first", Place);
+        first = await _silos.StartShippingAsync("first", Place, isStillContinuous);
         Assert.False(first.Get<AlarmBell>().HasStarted);
         await AssertClosedAsync(first, "a standby was promoted");
     }
