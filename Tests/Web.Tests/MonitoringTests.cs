@@ -65,7 +65,9 @@ public sealed partial class MonitoringTests : IDisposable
     [ProgramFact("prometheus")]
     public async Task Every_query_finds_its_series_in_a_scrape_of_a_silo()
     {
-        await using WebApplication web = await StartSiloAsync();
+        await using WebApplication web = await StartSiloAsync(isStandby: false);
+        // Only a standby has the metric of its lag. A scrape shows the instruments of the whole process.
+        await using WebApplication standby = await StartSiloAsync(isStandby: true);
         using var silo = new Api(web.Urls.First());
         // Histograms count from the first scrape.
         await silo.SendAsync("GET /raft/metrics");
@@ -88,6 +90,7 @@ public sealed partial class MonitoringTests : IDisposable
         foreach (string bucket in (string[])["raft_flush_duration_seconds_bucket{le=\"0.001\"}",
             "raft_state_duration_seconds_bucket{le=\"0.001\",grain_type=\"visit\"}"])
             await Wait.UntilAsync(() => HasResultAsync(prometheus, bucket), bucket);
+        await standby.StopAsync();
         await web.StopAsync();
     }
 
@@ -99,14 +102,15 @@ public sealed partial class MonitoringTests : IDisposable
     private static async Task<bool> HasResultAsync(Api prometheus, string query) =>
         (await prometheus.GetAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}"))["data"]!["result"]!.AsArray().Count > 0;
 
-    private async Task<WebApplication> StartSiloAsync()
+    private async Task<WebApplication> StartSiloAsync(bool isStandby)
     {
         WebApplicationBuilder builder = Application.CreateBuilder(Environments.Development);
         builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
         {
-            ["OrleansRaft:DataDirectory"] = Path.Combine(_directory, "data"),
-            ["OrleansRaft:Backup:To"] = Directory.CreateDirectory(Path.Combine(_directory, "backups")).FullName,
-            ["OrleansRaft:Backup:Every"] = "1d",
+            ["OrleansRaft:DataDirectory"] = Path.Combine(_directory, isStandby ? "standby" : "data"),
+            [isStandby ? "OrleansRaft:Follow" : "OrleansRaft:Backup:To"] =
+                Directory.CreateDirectory(Path.Combine(_directory, "backups")).FullName,
+            ["OrleansRaft:Backup:Continuous"] = $"{!isStandby}",
         });
         builder.UseOrleans(silo => silo.UseLocalhostClustering(Ports.FreePort(), Ports.FreePort())
             .AddOrleansRaftGrainStorageAsDefault().AddOrleansRaftGrainStorage("PubSubStore")
