@@ -44,7 +44,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             LogClosed(logger, IsStandby);
             return;
         }
-        // Without that setting, the check for an unfinished restore has looked, if the store answers.
+        // A silo without continuous backups does not wait here. SiloRestore makes it look once the store answers.
         if (settings.Continuous is not null) await LookForRetirementAsync(token);
         if (standby is not null) await OpenAsync(token);
     }

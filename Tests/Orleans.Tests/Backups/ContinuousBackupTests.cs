@@ -46,6 +46,21 @@ public sealed class ContinuousBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task One_state_is_restored_as_of_a_moment()
+    {
+        IHost silo = await _silos.StartShippingAsync("first", Place);
+        await silo.Alarm().Arm("before");
+        await RestoreAtStartTests.WaitForBackupAsync(silo);
+        string between = $"{TimeProvider.System.GetUtcNow().UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z";
+        await RestoreAtStartTests.WaitForBackupAsync(silo);
+        await silo.Alarm().Arm("after");
+        await RestoreAtStartTests.WaitForBackupAsync(silo);
+
+        await silo.RunAsync(["state", "restore", "alarm", "0", "--from", Place.Replace('\\', '/'), "--at", between]);
+        Assert.Contains("before", await silo.RunAsync(["state", "get", "alarm", "0"]));
+    }
+
+    [Fact]
     public async Task Backups_and_the_health_show_the_span_and_the_seconds_at_risk()
     {
         IHost silo = await _silos.StartShippingAsync("first", Place);

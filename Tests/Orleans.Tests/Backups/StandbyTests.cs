@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -126,6 +127,15 @@ public sealed class StandbyTests : IAsyncLifetime
         first = await _silos.StartShippingAsync("first", Place, isStillContinuous);
         Assert.False(first.Get<AlarmBell>().HasStarted);
         await AssertClosedAsync(first, "a standby was promoted");
+    }
+
+    [Fact]
+    public async Task A_silo_without_continuous_backups_closes_when_another_retires_the_store()
+    {
+        IHost silo = await _silos.StartShippingAsync("first", Place, isContinuous: false);
+        await BackupRecords.Retirement.WriteAsync(silo.Store(), new RetirementRecord(IsReplaced: true), default);
+        await RaftTestCluster.WaitAsync("the silo closes", () => silo.Get<OrleansRaftHealth>().WhyNotReady is not null);
+        await AssertClosedAsync(silo, "a standby was promoted");
     }
 
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
