@@ -90,6 +90,8 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
 
     public async Task<bool> HasBeenWrittenAsync(CancellationToken token)
     {
+        // A retired store answers no scan.
+        if ((await BackupRecords.Retirement.ReadAsync(client, token)).Record is not null) return true;
         foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
             if (await client.ScanAsync(default, default, new ScanOptions(family, Limit: 1), token).AnyAsync(token))
                 return true;

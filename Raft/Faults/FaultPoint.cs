@@ -769,4 +769,9 @@ internal enum FaultPoint
     /// A sealed group applies writes. Breaks: a planned switch loses no acknowledged write.
     /// </summary>
     WriteAfterSeal,
+
+    /// <summary>
+    /// A sealed group serves reads. Breaks: a retired cluster serves no stale read.
+    /// </summary>
+    ReadAfterSeal,
 }

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// last backup takes the next one too, and another takes over if that does not happen.
 /// </summary>
 internal sealed partial class BackupSchedule(BackupSettings settings, BackupHealth health, RestoreConfirmation restore,
-    SiloRole role, SiloNodes nodes, SiloStore store, ProviderRuntime runtime, ILogger<BackupSchedule> logger)
+    SiloNodes nodes, SiloStore store, ProviderRuntime runtime, ILogger<BackupSchedule> logger)
     : Job("backups", TimeSpan.Zero), IDisposable
 {
     private const string Work = "backup";
@@ -30,8 +30,6 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     {
         Pause = LongestPause;
         await restore.Confirmed.WaitAsync(token);
-        // While Continuous is deployed silo by silo, another silo may retire the store.
-        role.NoteRetirement((await BackupRecords.Retirement.ReadAsync(store.Client, Consistency.Stale, token)).Record);
         if (health.Retirement is not null) return;
         IBackupPlace place = _place ??= BackupPlace.Open(settings.To!);
         ScheduleRecord? record = health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record);

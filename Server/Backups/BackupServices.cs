@@ -12,7 +12,7 @@ internal static class BackupServices
     public static void AddBackups(this IServiceCollection services, Func<IServiceProvider, BackupSettings> settings)
     {
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
-        services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>();
+        services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>().AddJob<RetirementJob>();
         services.AddSingleton(provider => new ApplicationGate(isOpen: provider.GetRequiredService<BackupSettings>().Follow is null));
         services.AddSingleton<SiloRole>().AddSingleton<SiloLogEvents>().AddJob<ShippingJob>().AddJob<StandbyJob>();
         services.AddSingleton<ClosedActivations>().AddSingleton(DeferringLifecycle.Choose);

@@ -7,8 +7,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Refuses to activate the application's grains while the store is closed, also those that have no state.</summary>
-internal sealed class ClosedActivations(BackupSettings settings, IOptions<OrleansRaftOptions> options, GrainClassMap classes)
-    : IConfigureGrainTypeComponents
+internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, GrainClassMap classes) : IConfigureGrainTypeComponents
 {
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
 
@@ -20,7 +19,7 @@ internal sealed class ClosedActivations(BackupSettings settings, IOptions<Orlean
 
     public void Configure(GrainType grainType, GrainProperties properties, GrainTypeSharedContext shared)
     {
-        if (!settings.MayClose || !classes.TryGetGrainClass(grainType, out Type? type)
+        if (!classes.TryGetGrainClass(grainType, out Type? type)
             || type.Assembly == typeof(SiloNodes).Assembly || type.Assembly == typeof(ClosedActivations).Assembly
             || type.Assembly == typeof(SiloLifecycleSubject).Assembly)
             return;

@@ -244,6 +244,19 @@ public sealed class Simulation
         RunUntil(() => _faults.HasEnded, ConvergenceLimit, () => $"all faults and repairs have ended "
             + $"({_faults.DescribeOpen()}; {Rest.WhatIsMissing(_cluster, _invariants)})");
         RunUntilRest();
+        // The standby has been compared instead.
+        if (_shipping is not { IsSealed: true }) ReadLast();
+        RunUntilRest();
+        foreach (GroupDescriptor group in _invariants.Groups)
+            if (_violations.Count == 0) CompareReplicas(group);
+
+        // The image of an interrupted backup stays for its whole lifetime.
+        RunUntil(() => _cluster.FindOpenViews() is null, PinnedImages.Lifetime + ConvergenceLimit,
+            () => $"every view of rows is disposed ({_cluster.FindOpenViews()})");
+    }
+
+    private void ReadLast()
+    {
         _trace.Note("the last reads begin");
         IEnumerable<Func<Task>> lastReads =
             _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
@@ -256,15 +269,7 @@ public sealed class Simulation
             RunUntil(() => reading.HasEnded, ConvergenceLimit, "the last reads ended");
             if (reading.Failure is { } failure) NoteViolation($"the last reads failed: {failure}");
         }
-        // That check writes.
-        if (_shipping is not { IsSealed: true }) CheckTransactions();
-        RunUntilRest();
-        foreach (GroupDescriptor group in _invariants.Groups)
-            if (_violations.Count == 0) CompareReplicas(group);
-
-        // The image of an interrupted backup stays for its whole lifetime.
-        RunUntil(() => _cluster.FindOpenViews() is null, PinnedImages.Lifetime + ConvergenceLimit,
-            () => $"every view of rows is disposed ({_cluster.FindOpenViews()})");
+        CheckTransactions();
     }
 
     private void RunUntilRest() => RunUntil(() => Rest.WhatIsMissing(_cluster, _invariants) is null, ConvergenceLimit,

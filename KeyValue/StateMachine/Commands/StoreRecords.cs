@@ -14,6 +14,8 @@ internal static class StoreRecords
         return true;
     }
 
+    public static bool IsReadOf(in ReadBatchReader read) => !read.IsScan && read.Key.StartsWith(Prefix);
+
     /// <summary>Whether a batch of writes touches no other rows.</summary>
     public static bool AreAllWritten(ReadOnlySpan<byte> batch, StoreLimits limits)
     {
@@ -31,7 +33,7 @@ internal static class StoreRecords
     {
         if (!ReadBatchReader.IsWellFormed(batch, limits, out _, out _)) return false;
         for (var reads = new ReadBatchReader(batch); reads.MoveNext();)
-            if (reads.IsScan || !reads.Key.StartsWith(Prefix)) return false;
+            if (!IsReadOf(in reads)) return false;
         return true;
     }
 }

@@ -37,6 +37,7 @@ public sealed partial class GroupState
             AnswerStatus status = reads.Check(Limits);
             if (status != AnswerStatus.Ok) answers.Add(status);
             else if (answers.Length > answersEnd) answers.Add(AnswerStatus.Busy);
+            else if (IsSealed && !isStale && RefusesSealed(in reads)) answers.Add(AnswerStatus.Frozen);
             else if (!isStale && WouldServeOverdue(in reads)) answers.AddLocked(_encodedDescriptor);
             else if (reads.IsScan) answersEnd -= Scan(in reads, locks?.FirstWritten(in reads), answers);
             else if (!Descriptor.Contains(reads.Key)) answers.AddWrongRange(_encodedDescriptor);

@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 public sealed partial class GroupState
 {
     /// <summary>
-    /// Whether the group refuses the writes of applications. Invariant: it never becomes false again, and splits and merges
-    /// pass it on.
+    /// Whether the group refuses the reads and writes of applications. Invariant: it never becomes false again, and splits and
+    /// merges pass it on.
     /// </summary>
     internal bool IsSealed { get; private set; }
 
@@ -17,4 +17,7 @@ public sealed partial class GroupState
     /// <summary>A transaction that has committed is still finished, and the store's own records are still written.</summary>
     private bool RefusesSealed(in ParsedOperation operation) => !Faults.Has(FaultPoint.WriteAfterSeal)
         && !Operation.IsResolving(operation.Kind) && !StoreRecords.IsWriteOf(in operation, Limits);
+
+    /// <summary>The standby may have newer rows by now, and the caller's silo may not know that yet.</summary>
+    private bool RefusesSealed(in ReadBatchReader read) => !Faults.Has(FaultPoint.ReadAfterSeal) && !StoreRecords.IsReadOf(in read);
 }

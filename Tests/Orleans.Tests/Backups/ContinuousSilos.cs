@@ -12,7 +12,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Starts clusters of one silo that ship or follow a continuous backup, and operates them.</summary>
 internal static class ContinuousSilos
 {
-    public static Task<IHost> StartShippingAsync(this ApplicationSilos silos, string folder, string place, bool isContinuous = true) =>
+    public static Task<IHost> StartShippingAsync(this ApplicationSilos silos, string folder, string? place, bool isContinuous = true) =>
         silos.StartAsync(folder, options => (options.Backup.To, options.Backup.Continuous) = (place, isContinuous), AddApplication);
 
     /// <param name="shipsTo">Where the standby ships its own changes once it is promoted.</param>

@@ -129,10 +129,14 @@ public sealed class StandbyTests : IAsyncLifetime
         await AssertClosedAsync(first, "a standby was promoted");
     }
 
-    [Fact]
-    public async Task A_silo_without_continuous_backups_closes_when_another_retires_the_store()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_silo_without_continuous_backups_closes_when_another_retires_the_store(bool hasDestination)
     {
-        IHost silo = await _silos.StartShippingAsync("first", Place, isContinuous: false);
+        IHost silo = await _silos.StartShippingAsync("first", hasDestination ? Place : null, isContinuous: false);
+        // This activation could answer from its memory.
+        await silo.Alarm().Read();
         await BackupRecords.Retirement.WriteAsync(silo.Store(), new RetirementRecord(IsReplaced: true), default);
         await RaftTestCluster.WaitAsync("the silo closes", () => silo.Get<OrleansRaftHealth>().WhyNotReady is not null);
         await AssertClosedAsync(silo, "a standby was promoted");

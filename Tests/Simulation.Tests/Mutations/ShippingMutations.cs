@@ -45,4 +45,8 @@ public sealed class ShippingMutations
     [Fact]
     public void Detects_a_write_that_is_acknowledged_after_a_demotion() => Mutation.IsFound(
         FaultPoint.WriteAfterSeal, "the simulator finds", Mutation.Simulate(firstSeed: 4));
+
+    [Fact]
+    public void Detects_a_read_that_a_retired_cluster_serves() => Mutation.IsFound(
+        FaultPoint.ReadAfterSeal, "the retired cluster has served a read", Mutation.Simulate(firstSeed: 4));
 }

@@ -13,7 +13,7 @@ internal sealed class ShippingWorld
 {
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork =
-        ["restored cuts", "quiet groups", "removed files", "damaged files", .. Enum.GetNames<Ending>()];
+        ["restored cuts", "quiet groups", "removed files", "damaged files", "refused reads", .. Enum.GetNames<Ending>()];
 
     private readonly StoreCluster _cluster;
     private readonly Random _random;
@@ -64,7 +64,7 @@ internal sealed class ShippingWorld
 
     public IEnumerable<KeyValuePair<string, int>> Work => _work;
 
-    /// <summary>Whether the first cluster refuses writes in the end.</summary>
+    /// <summary>Whether the first cluster refuses reads and writes in the end.</summary>
     public bool IsSealed => _work[nameof(Ending.CaughtUp)] == 0;
 
     public string DescribeOpen() => $"shipping waits for {_awaited} ({_standby.LastFailure}; {Writer?.Record?.Failure}; {Writer?.Record?.Log})";
@@ -138,6 +138,7 @@ internal sealed class ShippingWorld
         _awaited = "the promotion";
         (StandbyRecord record, BackupRow[] rows, long version) = await _standby.PromoteAsync();
         await WaitAsync("the retirement", async () => ending == Ending.CaughtUp || await IsRetiredAsync(client));
+        if (ending != Ending.CaughtUp) await RequireNoReadAsync(client);
         foreach (BackupProcess shipper in _shippers) shipper.Ends = true;
         await WaitAsync("the chain", () => Task.FromResult(chain.HasEnded));
 
@@ -167,6 +168,19 @@ internal sealed class ShippingWorld
     {
         await using ClusterCut cut = await _standby.RepeatAsync(() => new ClusterCutter(client, []).CutAsync(marksAll: true, default));
         return cut.IsSealed && _backups.All(backup => backup?.Retirement is { IsReplaced: true });
+    }
+
+    private async Task RequireNoReadAsync(KvClient client)
+    {
+        try
+        {
+            await client.GetAsync(new[] { (byte)_random.Next(256) });
+            _violation("the retired cluster has served a read");
+        }
+        catch (UnavailableException)
+        {
+            _work["refused reads"]++;
+        }
     }
 
     private async Task WaitAsync(string what, Func<Task<bool>> holds)
