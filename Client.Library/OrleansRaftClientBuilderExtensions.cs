@@ -43,6 +43,7 @@ public static class OrleansRaftClientBuilderExtensions
             new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()),
             provider.GetRequiredService<IGrainFactory>()));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
+        services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

@@ -112,6 +112,7 @@ public static class OrleansRaftStreamExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => AdapterOf(provider, name));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new Announcement(provider.GetRequiredService<IOptions<ClusterOptions>>(), name));
+        services.AddKeyedSingleton<IFeedProvider>(name, (provider, _) => provider.GetRequiredKeyedService<Publisher>(name));
         services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, Backoff>(name);
         services.PostConfigure<StreamLifecycleOptions>(
             name, options => options.StartStage = Math.Max(options.StartStage, QueueAdapter.AgentsStage));

@@ -20,6 +20,7 @@ internal static class ReservedKeyTable
         ("waived/", Owner.Application),
         ("transactional/", Owner.Application),
         ("reminders/", Owner.Application),
+        ("reminder-notices/", Owner.Application),
         ("cache/", Owner.Application),
         ("streams/", Owner.Application),
         ("stream-providers/", Owner.Application),

@@ -34,6 +34,36 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             ?? throw NoStorage(provider);
     }
 
+    public IAsyncEnumerable<StateVersion<TState>> ListVersionsAsync<TState>(
+        GrainId grain, string stateName, string provider = "Default", CancellationToken cancellationToken = default) =>
+        ProviderSpans.Query("ListVersions", grain.Type.ToString()!, index: null,
+            VersionsAsync<TState>(QueryOf(grain, stateName, provider), cancellationToken));
+
+    public Task<StateVersion<TState>?> ReadAsOfAsync<TState>(GrainId grain, string stateName, DateTimeOffset moment,
+        string provider = "Default", CancellationToken cancellationToken = default) =>
+        ProviderSpans.Query("ReadAsOf", grain.Type.ToString()!, index: null,
+                VersionsAsync<TState>(QueryOf(grain, stateName, provider) with { Moment = moment }, cancellationToken))
+            .FirstOrDefaultAsync(cancellationToken).AsTask();
+
+    public async Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default)
+    {
+        RequireId(grain);
+        return await calls.EraseHistory(grain, cancellationToken) ?? throw NoStorage("Default");
+    }
+
+    private static void RequireId(GrainId grain)
+    {
+        if (grain.IsDefault) throw new ArgumentException("This names no grain. Pass the result of GetGrainId().", nameof(grain));
+    }
+
+    private static VersionQuery QueryOf(GrainId grain, string stateName, string provider)
+    {
+        RequireId(grain);
+        ArgumentNullException.ThrowIfNull(stateName);
+        ArgumentException.ThrowIfNullOrWhiteSpace(provider);
+        return new(grain, stateName, provider);
+    }
+
     private static InvalidOperationException NoStorage(string provider) =>
         new($"Orleans.Raft has no storage with the name '{provider}', or a move to or from it is under way.");
 
@@ -48,6 +78,17 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             after = page.Next;
         }
         while (after is not null);
+    }
+
+    private async IAsyncEnumerable<StateVersion<T>> VersionsAsync<T>(VersionQuery query, [EnumeratorCancellation] CancellationToken token)
+    {
+        while (true)
+        {
+            VersionPage<T> page = await calls.History<T>(query, token) ?? throw NoStorage(query.Provider);
+            foreach (StateVersion<T> version in page.Versions) yield return version;
+            if (!page.HasMore) yield break;
+            query = query with { Before = page.Versions[^1].Version };
+        }
     }
 
     private sealed class StateIndex<T>(IStateCalls calls, string name) : IStateIndex<T>
@@ -71,10 +112,33 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             object? first, object? before, string? after = null, CancellationToken cancellationToken = default) =>
             RunAsync(IndexQuery.Between(name, first, before, after), cancellationToken);
 
+        public IAsyncEnumerable<StoredState<T>> ReverseRangeAsync(
+            object? first, object? before, int limit, string? after = null, CancellationToken cancellationToken = default)
+        {
+            ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
+            return RunAsync(IndexQuery.Between(name, first, before, after) with { IsReversed = true, Limit = limit }, cancellationToken)
+                .Take(limit);
+        }
+
+        public Task<long> CountAsync(object value, CancellationToken cancellationToken = default)
+        {
+            ArgumentNullException.ThrowIfNull(value);
+            return CountAsync(IndexQuery.Of(name, value, after: null), cancellationToken);
+        }
+
+        public Task<long> CountRangeAsync(object? first, object? before, CancellationToken cancellationToken = default) =>
+            CountAsync(IndexQuery.Between(name, first, before, after: null), cancellationToken);
+
+        private Task<long> CountAsync(IndexQuery query, CancellationToken token) =>
+            ProviderSpans.Query("CountStates", typeof(T).Name, name, AsyncEnumerable.Repeat(query, 1)
+                    .Select(async (one, ending) => await QueryMessages.CountAsync(one, AskAsync, ending)))
+                .SingleAsync(token).AsTask();
+
         private IAsyncEnumerable<StoredState<T>> RunAsync(IndexQuery query, CancellationToken cancellationToken) =>
-            ProviderSpans.Query("QueryStates", typeof(T).Name, name, QueryMessages.RunAsync(query,
-                async (step, token) => await calls.Query<T>(step, token) ?? throw new InvalidOperationException(
-                    $"The class {typeof(T)} has no index '{name}'. Add it to the silos with AddStateIndex."),
-                cancellationToken));
+            ProviderSpans.Query("QueryStates", typeof(T).Name, name, QueryMessages.RunAsync(query, AskAsync, cancellationToken));
+
+        private async Task<StatePage<T>> AskAsync(IndexQuery step, CancellationToken token) =>
+            await calls.Query<T>(step, token)
+            ?? throw new InvalidOperationException($"The class {typeof(T)} has no index '{name}'. Add it to the silos with AddStateIndex.");
     }
 }

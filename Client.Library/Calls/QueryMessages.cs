@@ -1,5 +1,6 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
@@ -9,9 +10,19 @@ internal static class QueryMessages
 {
     public static IAsyncEnumerable<StoredState<T>> RunAsync<T>(
         IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, CancellationToken token) =>
-        ExactQuery.RunAsync(async (step, ending) => PageOf(await ask(
+        ExactQuery.RunAsync(async (step, ending) => PageOf(query, await ask(
             query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending)),
             query.After, token).Select(hit => hit.State);
+
+    public static async Task<long> CountAsync<T>(
+        IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, CancellationToken token) =>
+        (await ask(query with { Counts = true }, token)).Count ?? throw OldSilo("A count");
+
+    private static UpgradeNeededException OldSilo(string what) => new($"{what} needs all silos to run version 0.4.0 or later.");
+
+    private static QueryPage<StoredState<T>> PageOf<T>(IndexQuery query, StatePage<T> page) => query.IsReversed != page.IsReversed
+        ? throw OldSilo("A query in reverse order")
+        : PageOf(page);
 
     private static QueryPage<StoredState<T>> PageOf<T>(StatePage<T> page) => new(
         [.. page.States.Select((state, i) =>

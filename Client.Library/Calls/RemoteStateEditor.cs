@@ -23,10 +23,18 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
             : null;
 
     public async Task<IndexHits?> QueryAsync(
-        string service, IndexShape index, IndexSearch search, CancellationToken token) =>
-        await _calls.Grain.Find(service, index.Class, QueryOf(index, search), token) is var (states, next)
-            ? new IndexHits(states, next)
-            : null;
+        string service, IndexShape index, IndexSearch search, CancellationToken token)
+    {
+        IndexQuery query = QueryOf(index, search);
+        // Version 0.3.0 has only the first of these calls, and would ignore the order.
+        if (!query.IsReversed)
+            return await _calls.Grain.Find(service, index.Class, query, token) is var (states, next) ? new IndexHits(states, next) : null;
+        StatePage<byte[]> page = await FindStepAsync(service, index, query, token);
+        return new IndexHits(Array.ConvertAll(page.States, state => (state.State, state.Place)), page.Next);
+    }
+
+    public Task<long> CountAsync(string service, IndexShape index, IndexSearch search, CancellationToken token) =>
+        QueryMessages.CountAsync(QueryOf(index, search), (step, ending) => FindStepAsync(service, index, step, ending), token);
 
     public IAsyncEnumerable<byte[]> QueryAllAsync(
         string service, IndexShape index, IndexSearch search, CancellationToken token) =>
@@ -74,7 +82,7 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
         IndexQuery query = search.Value is { } value
             ? IndexQuery.Of(index.Name, value, search.After)
             : IndexQuery.Between(index.Name, search.First, search.Before, search.After);
-        return query with { Limit = search.Limit };
+        return query with { Limit = search.Limit, IsReversed = search.IsReversed };
     }
 
     private async Task<StatePage<byte[]>> FindStepAsync(

@@ -20,6 +20,10 @@ internal interface IStateEditor
     IAsyncEnumerable<byte[]> QueryAllAsync(
         string service, IndexShape index, IndexSearch search, CancellationToken token);
 
+    /// <summary>Counts the matches of a search.</summary>
+    /// <inheritdoc cref="QueryAllAsync"/>
+    Task<long> CountAsync(string service, IndexShape index, IndexSearch search, CancellationToken token);
+
     /// <summary>Also null if the grain's class has interfaces with different kinds of keys.</summary>
     /// <exception cref="KeyValue.UpgradeNeededException">The question has reached a silo before version 0.4.0.</exception>
     Task<GrainKeyKind?> FindKeyKindAsync(byte[] grainType, CancellationToken token);
@@ -38,7 +42,11 @@ internal sealed record SlowRequest(string Silo, DateTimeOffset Time, TimeSpan Du
 internal sealed record IndexCheck(int Rows, string[] Problems, byte[]? Next);
 
 /// <summary>Asks for one value or the start of a tuple, or else for a range whose ends may be open.</summary>
-internal sealed record IndexSearch(object? Value, object? First, object? Before, string? After, int Limit);
+internal sealed record IndexSearch(object? Value, object? First, object? Before, string? After, int Limit)
+{
+    /// <summary>Whether the highest values come first.</summary>
+    public bool IsReversed { get; init; }
+}
 
 /// <param name="Next">Null after the last page.</param>
 internal sealed record IndexHits((byte[] RowKey, string Place)[] States, string? Next);

@@ -21,7 +21,7 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
     /// <summary>The buckets whose guards one write holds. A simulation names only those of its few states.</summary>
     public int[][] GuardWrites { get; set; } = AllBuckets;
 
-    /// <summary>The content of a kind's guards for a catalog; null if it has never had an index.</summary>
+    /// <summary>The content of a kind's guards for a catalog; null if it has never had an index or a recorder.</summary>
     public static byte[]? GuardOf(IndexCatalog catalog, StateKind kind)
     {
         if (catalog.Kinds.Length == 0) return null;
@@ -31,17 +31,20 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
             : null;
     }
 
-    /// <summary>Lists the indexes of all services.</summary>
-    public static async IAsyncEnumerable<(string Service, StoredIndex Index)> ListAsync(
+    /// <summary>Reads the catalogs of all services.</summary>
+    public static async IAsyncEnumerable<(string Service, IndexCatalog Catalog)> ReadAllAsync(
         IKeyValueStore store, [EnumeratorCancellation] CancellationToken token)
     {
         await foreach (KeyValueEntry row in store.ScanAsync(KeyRange.Prefix(StateLayout.Root), default, token))
         {
             string service = ProviderKeys.Describe(row.Key[StateLayout.Root.Length..]);
-            foreach (StoredIndex index in (await new IndexCatalogRow(store, service).ReadAsync(token)).Indexes)
-                yield return (service, index);
+            yield return (service, await new IndexCatalogRow(store, service).ReadAsync(token));
         }
     }
+
+    /// <summary>Lists the indexes of all services.</summary>
+    public static IAsyncEnumerable<(string Service, StoredIndex Index)> ListAsync(IKeyValueStore store, CancellationToken token) =>
+        ReadAllAsync(store, token).SelectMany(one => one.Catalog.Indexes.Select(index => (one.Service, index)));
 
     public async Task<IndexCatalog> ReadAsync(CancellationToken token, Consistency consistency = default) =>
         (await SeeAsync(consistency, token)).Catalog;

@@ -4,17 +4,18 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>A change of a state that is ready to be committed, alone or with others.</summary>
-/// <param name="Ties">Null if the state has neither indexes nor a deadline.</param>
-internal readonly record struct StatePlan(RecordPlan Record, TiesChange? Ties);
+/// <param name="Ties">Null if the state has neither a guard nor a deadline.</param>
+/// <param name="IsRecorded">Whether the state has a history or a feed.</param>
+internal readonly record struct StatePlan(RecordPlan Record, TiesChange? Ties, bool IsRecorded);
 
-/// <summary>Reads and writes the grain states of one service, with their index entries and deadlines.</summary>
+/// <summary>Reads and writes the grain states of one service, with all rows that change together with them.</summary>
 internal sealed class StateRows
 {
     private const int MostAttempts = 50;
 
     private readonly StatePlanner _planner;
     private readonly OldKeyRows _old;
-    private readonly RecentTies _recent = new();
+    private readonly RecentWrites _recent = new();
 
     /// <param name="service">As a part of a key.</param>
     /// <param name="isUpgraded">Whether every silo knows the keys of 0.3.0.</param>
@@ -64,15 +65,41 @@ internal sealed class StateRows
             ? ChangePlainAsync(client, address, expected, change, token)
             : PlanAndCommitAsync(address, expected, change, token);
 
+    /// <summary>Makes all changes or none. If one is refused, the others' results have its <see cref="Refusal"/>.</summary>
+    /// <inheritdoc cref="ChangeAsync"/>
+    public async Task<RecordWrite[]> ChangeAllAsync(StateWrite[] writes, CancellationToken token)
+    {
+        if (writes is [var only]) return [await ChangeAsync(only.Address, only.Expected, only.Change, token)];
+        if (Runtime.Faults.Has(FaultPoint.StatesCommittedApart))
+            return await Together.AllAsync(writes.Select(write => ChangeAsync(write.Address, write.Expected, write.Change, token)));
+        if (Layout.Known != LayoutStage.Moved) await Layout.RequireMovedAsync(token);
+        StateWrite[] current = [.. writes];
+        for (int i = 0; i < writes.Length; i++)
+        {
+            (StateAddress address, RecordVersion expected, StateChange change) = writes[i];
+            if (HasNewKey(expected)) continue;
+            // The state was read before it got its new key.
+            (RecordWrite? conflict, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
+            if (conflict is { } refused)
+            {
+                return RecordStore.Refused(
+                    writes.Select(write => write.Expected), new Refusal(i, Reason.Record, address.RowKey, refused.Version.Number));
+            }
+            current[i] = writes[i] with { Expected = expected };
+        }
+        return await PlanAndCommitAsync(current, token);
+    }
+
     /// <summary>
-    /// Plans a change of a state that has its new key, by what this silo knows of the indexes. If that is out of date,
+    /// Plans a change of a state that has its new key, by what this silo knows of the catalog. If that is out of date,
     /// the plan is refused for its <see cref="Reason.Guard"/>.
     /// </summary>
     /// <param name="shared">The keys of unique entries to leave out, in hexadecimal.</param>
+    /// <param name="hasAllEvents">Whether no other state of the commit has staged events.</param>
     /// <exception cref="InvalidOperationException">The change lacks the values of a unique index.</exception>
-    public async ValueTask<StatePlan> PlanAsync(
-        StateAddress address, RecordVersion expected, StateChange change, List<string>? shared, CancellationToken token)
+    public async ValueTask<StatePlan> PlanAsync(StateWrite write, List<string>? shared, bool hasAllEvents, CancellationToken token)
     {
+        (StateAddress address, RecordVersion expected, StateChange change) = write;
         IndexCatalog catalog = Catalog.Known;
         StoredIndex[] indexes = catalog.IndexesOf(address.Kind);
         if (LacksUnique(indexes, change) is not null)
@@ -85,29 +112,33 @@ internal sealed class StateRows
         byte[] rowKey = address.RowKey;
         byte[]? guard = IndexCatalogRow.GuardOf(catalog, address.Kind);
         long stamp = change.Stamp ?? Runtime.NextRandom();
+        RecentWrite? recent = _recent.Take(address, expected.Number);
         TiesChange? ties = guard is not null || change.Facts.MayExpire
-            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, _recent.Take(address, expected.Number), token)
+            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, recent?.GuessTies(address), token)
             : null;
         foreach ((StoredIndex index, byte[] entry) in ties?.Claims ?? [])
         {
             if (index.Stage == IndexStage.Building)
                 await new UniqueValues(this, address, change).WaitUntilCheckableAsync(index, entry, token);
         }
-        WritePlan? events = change.Events is null ? null : await change.Events.PlanAsync(rowKey, expected.Number, token);
-        RecordPlan record = await _planner.PlanRowAsync(rowKey, address, expected, change, stamp, token);
+        WritePlan? events = change.Events is null ? null : await change.Events.PlanAsync(rowKey, expected.Number, hasAllEvents, token);
+        var recorded = RecordedChange.Of(Records, catalog, write);
+        StateWrite forRow = recorded?.ForRow ?? write;
+        RecordPlan record = await _planner.PlanRowAsync(rowKey, address, forRow.Expected, forRow.Change, stamp, token);
         if (guard is not null) record.Plan.RequireValue(address.GuardKeyIn(rowKey), guard, Reason.Guard);
         else if (!Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard))
             record.Plan.RequireAbsent(address.GuardKeyIn(rowKey), Reason.Guard);
         ties?.AddTo(record.Plan);
+        if (recorded is not null) await recorded.AddToAsync(record, recent, token);
         record.Plan.Add(events).Add(change.Also);
-        return new StatePlan(record, ties);
+        return new StatePlan(record, ties, IsRecorded: recorded is not null);
     }
 
     /// <summary>Whether the plan of a change would have only the row's version, the missing guard, and one put.</summary>
     private bool IsPlain(StateAddress address, RecordVersion expected, StateChange change) =>
         change is { Value: { } value, Events: null, Also: null, UseReserve: false, Facts.MayExpire: false }
         && Records.FitsOneRow(value) && !Records.AwaitsOutcomes && HasNewKey(expected) && !expected.HasChunks
-        && address.WholeId is null && !Catalog.Known.Mentions(address.Kind)
+        && !expected.IsFleeting && address.WholeId is null && !Catalog.Known.Mentions(address.Kind)
         && !Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard);
 
     /// <summary>Commits that plan without making it. Most writes are plain, and this saves a tenth of their cost.</summary>
@@ -140,25 +171,57 @@ internal sealed class StateRows
             (RecordWrite? result, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
             if (result is not null) return result.Value;
         }
-        List<string>? shared = null;
+        return (await PlanAndCommitAsync([new(address, expected, change)], token))[0];
+    }
+
+    private async Task<RecordWrite[]> PlanAndCommitAsync(StateWrite[] writes, CancellationToken token)
+    {
+        var plans = new StatePlan[writes.Length];
+        var shared = new List<string>?[writes.Length];
+        bool eventsAreAlone = writes.Count(write => write.Change.Events is not null) <= 1;
         for (int attempt = 0; attempt < MostAttempts; attempt++)
         {
-            StatePlan plan = await PlanAsync(address, expected, change, shared, token);
-            RecordWrite write = (await Records.CommitAsync([plan.Record], token))[0];
-            if (write.Applied && plan.Ties is { } ties) _recent.Remember(address, write.Version.Number, ties.Planned);
-            switch (write.Refusal)
+            for (int i = 0; i < writes.Length; i++) plans[i] = await PlanAsync(writes[i], shared[i], eventsAreAlone, token);
+            RecordWrite[] results = await Records.CommitAsync(Array.ConvertAll(plans, plan => plan.Record), token);
+            if (results[0].Applied) return Remember(writes, plans, results);
+            int refused = results[0].Refusal?.Plan ?? 0;
+            switch (results[refused].Refusal)
             {
+                case null when writes[refused].Expected.IsFleeting && results[refused].Version.Number == 0:
+                    writes[refused] = writes[refused] with { Expected = default };
+                    break;
                 case { Reason: Reason.Guard }: await Catalog.KeepUpAsync(token); break;
                 case { Reason: Reason.Event }: break;
                 case { Reason: Reason.Ties }: await Catalog.ReadAsync(token); break;
                 case { Reason: Reason.UniqueValue, Key: var entry }:
-                    if (await new UniqueValues(this, address, change).IsSharedAsync(plan.Ties!.IndexOf(entry), entry, token))
-                        (shared ??= []).Add(Convert.ToHexString(entry.Span));
+                    if (await IsSharedAsync(writes, plans, refused, entry, token))
+                        (shared[refused] ??= []).Add(Convert.ToHexString(entry.Span));
                     break;
-                default: return write;
+                default: return results;
             }
         }
-        throw new ConflictException($"The indexes of the state {address} kept changing; nothing was written.");
+        throw new ConflictException($"The indexes of the state {writes[0].Address} kept changing; nothing was written.");
+    }
+
+    /// <inheritdoc cref="UniqueValues.IsSharedAsync"/>
+    private Task<bool> IsSharedAsync(StateWrite[] writes, StatePlan[] plans, int refused, ReadOnlyMemory<byte> entry, CancellationToken token)
+    {
+        (StateAddress address, _, StateChange change) = writes[refused];
+        StoredIndex index = plans[refused].Ties!.IndexOf(entry)!;
+        int first = Array.FindIndex(plans, plan => plan.Ties?.IndexOf(entry) is not null);
+        return first == refused
+            ? new UniqueValues(this, address, change).IsSharedAsync(index, entry, token)
+            : throw new TakenValueException(index.Shape.Name, address, writes[first].Address);
+    }
+
+    private RecordWrite[] Remember(StateWrite[] writes, StatePlan[] plans, RecordWrite[] results)
+    {
+        for (int i = 0; i < writes.Length; i++)
+        {
+            if (plans[i].Ties is { } ties)
+                _recent.Remember(writes[i].Address, results[i].Version.Number, ties.Planned, plans[i].IsRecorded ? plans[i].Record.Head : null);
+        }
+        return results;
     }
 
     private bool HasNewKey(RecordVersion version) => Layout.Known == LayoutStage.Moved && version.OldStamp is null;

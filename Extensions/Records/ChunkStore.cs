@@ -19,6 +19,7 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
 
     private static readonly TimeSpan LeaseTime = TimeSpan.FromMinutes(1);
     private static readonly ReadOnlyMemory<byte> Leased = "1"u8.ToArray();
+    private static readonly ReadOnlyMemory<byte> Kept = "kept"u8.ToArray();
 
     private readonly ProviderRuntime _runtime = runtime ?? ProviderRuntime.System;
 
@@ -46,6 +47,14 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
         return plan;
     }
 
+    /// <summary>Keeps the chunks of a replaced value for a time, after which the sweep removes them.</summary>
+    public static WritePlan Keep(WritePlan plan, byte[] owner, ChunkSet chunks, TimeSpan time) => plan
+        .Put(chunks.MarkerKey, MarkerOf(owner, chunks), Reason.Chunks).Put(chunks.LeaseKey, Kept, Reason.Chunks, time + LeaseTime);
+
+    /// <summary>Deletes chunks with their lease and their marker.</summary>
+    public static WritePlan DeleteAll(WritePlan plan, ChunkSet chunks) =>
+        Delete(plan, chunks).Delete(chunks.LeaseKey, Reason.Chunks).Delete(chunks.MarkerKey, Reason.Chunks);
+
     public static UnavailableException Interrupted(byte[] owner) => new(
         $"Writing the large value of '{ProviderKeys.Describe(owner)}' took too long; nothing was changed. Try again.");
 
@@ -53,12 +62,7 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
     public async Task UploadAsync(
         byte[] owner, ChunkSet chunks, ReadOnlyMemory<byte> value, bool useReserve, CancellationToken token)
     {
-        byte[] marker = RowFormat.Write(writer =>
-        {
-            writer.WriteBlob(owner);
-            chunks.Write(writer);
-        });
-        byte[] lease = chunks.LeaseKey;
+        byte[] marker = MarkerOf(owner, chunks), lease = chunks.LeaseKey;
         try
         {
             await Begin(useReserve).Put(chunks.MarkerKey, marker).Put(lease, Leased, LeaseTime).CommitAsync(token);
@@ -96,12 +100,14 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
 
     /// <summary>Removes chunks that their first record does not use now and cannot use later.</summary>
     /// <remarks>Without a marker they stay: a write has taken them, and its row may have moved to another key.</remarks>
-    public async Task DiscardAsync(ChunkSet chunks, CancellationToken token)
+    /// <param name="isLeased">Whether the caller has uploaded them, so that their lease is its own.</param>
+    public async Task DiscardAsync(ChunkSet chunks, bool isLeased, CancellationToken token)
     {
         try
         {
-            WritePlan discard = Delete(new WritePlan(), chunks).Delete(chunks.LeaseKey, Reason.Chunks)
-                .Delete(chunks.MarkerKey, Reason.Chunks);
+            WritePlan discard = DeleteAll(new WritePlan(), chunks);
+            // A history may have begun to keep them since the sweep has looked.
+            if (!isLeased) discard.RequireAbsent(chunks.LeaseKey, Reason.Chunks);
             if (!_runtime.Faults.Has(FaultPoint.SweepIgnoresMarker))
             {
                 if (await store.ReadAsync(chunks.MarkerKey, default, token) is not { } marker) return;
@@ -115,7 +121,7 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
         }
     }
 
-    /// <summary>Removes the chunks of abandoned uploads, and of records that expired or were overwritten.</summary>
+    /// <summary>Removes the chunks of abandoned uploads, of records that expired or were overwritten, and of old versions.</summary>
     public async Task SweepAsync(CancellationToken token)
     {
         // Scan with stale reads, which do not wake an idle group. This is safe because DiscardIfUnusedAsync checks each
@@ -137,6 +143,12 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
         if (unreadable is not null) throw unreadable;
     }
 
+    private static byte[] MarkerOf(byte[] owner, ChunkSet chunks) => RowFormat.Write(writer =>
+    {
+        writer.WriteBlob(owner);
+        chunks.Write(writer);
+    });
+
     private StoreTransaction Begin(bool useReserve) =>
         useReserve ? store.Transaction().UseReserve() : store.Transaction();
 
@@ -146,6 +158,6 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
             RowFormat.Read(marker.Key, marker.Value, reader => (reader.ReadBlob(), ChunkSet.Read(reader)));
         // The order matters: once the lease is gone, no record can begin to use the chunks.
         if (await store.GetAsync(chunks.LeaseKey, default, token) is not null) return;
-        if (await FindAsync(owner, token) != chunks) await DiscardAsync(chunks, token);
+        if (await FindAsync(owner, token) != chunks) await DiscardAsync(chunks, isLeased: false, token);
     }
 }

@@ -33,7 +33,8 @@ internal interface IStagedEvents
 
     /// <summary>Plans the writes of the events, which are committed with the state.</summary>
     /// <param name="version">The version that the write expects the state to have.</param>
-    Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token);
+    /// <param name="areAlone">Whether no other state of the commit has events.</param>
+    Task<WritePlan> PlanAsync(byte[] stateKey, long version, bool areAlone, CancellationToken token);
 
     /// <param name="version">The state's new version.</param>
     void NoteCommitted(long version);

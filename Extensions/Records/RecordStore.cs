@@ -16,7 +16,11 @@ internal readonly record struct RecordWrite(bool Applied, RecordVersion Version,
 /// <param name="Head">The record's next row; null if the row is deleted.</param>
 /// <param name="Plan">Begins with the record's own condition and write. Others may add to it.</param>
 internal readonly record struct RecordPlan(
-    byte[] Key, byte[]? Head, ChunkSet? Chunks, RecordVersion Expected, WritePlan Plan);
+    byte[] Key, byte[]? Head, ChunkSet? Chunks, RecordVersion Expected, WritePlan Plan)
+{
+    /// <inheritdoc cref="RecordVersion.IsFleeting"/>
+    public bool IsFleeting { get; init; }
+}
 
 /// <summary>
 /// Keeps records: values of any size that change atomically. A small value takes one row and one write. A large one is
@@ -46,6 +50,12 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     /// <summary>False if the value needs chunks, and until a first write has found out the store's limits.</summary>
     public bool FitsOneRow(ReadOnlyMemory<byte> value) => value.Length <= _inlineBytes;
 
+    /// <summary>The results of a commit that was refused.</summary>
+    public static RecordWrite[] Refused(IEnumerable<RecordVersion> expected, Refusal refusal) => [.. expected.Select((version, place) =>
+        place == refusal.Plan && refusal.Reason == Reason.Record
+            ? new RecordWrite(Applied: false, new(refusal.Version, HasChunks: false))
+            : new RecordWrite(Applied: false, version, refusal))];
+
     /// <summary>Reads a record; null if it is missing.</summary>
     /// <exception cref="InvalidDataException">Rows of the record were changed from outside.</exception>
     public async Task<StoredRecord?> ReadAsync(byte[] key, CancellationToken token)
@@ -59,7 +69,10 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
                     + $"Restore the keys that begin with '{ChunkSet.ChunkPrefix}', or delete this key.");
             }
             var head = RecordHead.Decode(key, row.Value);
-            var version = new RecordVersion(row.Version, HasChunks: head.Chunks is not null);
+            var version = new RecordVersion(row.Version, HasChunks: head.Chunks is not null)
+            {
+                IsFleeting = head is (null, null) && row.TimeLeft is not null,
+            };
             if (head.Chunks is null) return new StoredRecord(head.Value, version, row);
             if (await _chunks.ReadAsync(head.Chunks, token) is { } value) return new StoredRecord(value, version, row);
             // A writer may have replaced the record while its chunks were read.
@@ -87,9 +100,10 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
 
     /// <summary>Plans to remove a record's value if the record still has the expected version.</summary>
     /// <param name="delete">If false, an empty row stays, so that the record keeps a version.</param>
+    /// <param name="rowLife">How long that empty row stays; null for ever.</param>
     public ValueTask<RecordPlan> PlanClearAsync(
-        byte[] key, RecordVersion expected, bool delete, long stamp, CancellationToken token) =>
-        PlanAsync(key, delete ? null : RecordHead.Cleared(stamp), chunks: null, expected, useReserve: true, token);
+        byte[] key, RecordVersion expected, bool delete, long stamp, CancellationToken token, TimeSpan? rowLife = null) =>
+        PlanAsync(key, delete ? null : RecordHead.Cleared(stamp), chunks: null, expected, useReserve: true, token, rowLife);
 
     /// <summary>Plans a write and commits it.</summary>
     /// <param name="stamp">Null for a random one.</param>
@@ -196,16 +210,17 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     }
 
     private async ValueTask<RecordPlan> PlanAsync(
-        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, bool useReserve, CancellationToken token)
+        byte[] key, byte[]? head, ChunkSet? chunks, RecordVersion expected, bool useReserve, CancellationToken token,
+        TimeSpan? rowLife = null)
     {
         WritePlan plan = new WritePlan { UsesReserve = useReserve }.RequireVersion(key, expected.Number, Reason.Record);
         if (head is null) plan.Delete(key, Reason.Record);
-        else plan.Put(key, head, Reason.Record);
+        else plan.Put(key, head, Reason.Record, rowLife);
         // FindAsync may return the chunks of a newer version. They are not deleted, because the plan's version check
         // fails in that case.
         if (expected.HasChunks && await _chunks.FindAsync(key, token) is { } old) ChunkStore.Delete(plan, old);
         if (chunks is not null) ChunkStore.EndLease(plan, chunks).Delete(chunks.MarkerKey, Reason.Chunks);
-        return new RecordPlan(key, head, chunks, expected, plan);
+        return new RecordPlan(key, head, chunks, expected, plan) { IsFleeting = rowLife is not null };
     }
 
     private static RecordWrite[] Applied(RecordPlan[] records, IReadOnlyList<long> versions)
@@ -217,16 +232,14 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     }
 
     private static RecordWrite Applied(in RecordPlan record, long version) =>
-        new(Applied: true, record.Head is null ? default : new(version, record.Chunks is not null));
+        new(Applied: true, record.Head is null ? default : new(version, record.Chunks is not null) { IsFleeting = record.IsFleeting });
 
     private async Task<RecordWrite[]> RefuseAsync(RecordPlan[] records, Refusal refusal, CancellationToken token)
     {
         foreach (RecordPlan record in records)
-            if (record.Chunks is { } chunks) await _chunks.DiscardAsync(chunks, token);
+            if (record.Chunks is { } chunks) await _chunks.DiscardAsync(chunks, isLeased: true, token);
         if (refusal.Reason == Reason.Chunks) throw ChunkStore.Interrupted(records[refusal.Plan].Key);
-        return [.. records.Select((record, place) => place == refusal.Plan && refusal.Reason == Reason.Record
-            ? new RecordWrite(Applied: false, new(refusal.Version, HasChunks: false))
-            : new RecordWrite(Applied: false, record.Expected, refusal))];
+        return Refused(records.Select(record => record.Expected), refusal);
     }
 
     /// <summary>The results of a commit that got no answer; null unless every row is as that commit leaves it.</summary>

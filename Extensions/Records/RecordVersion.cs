@@ -10,10 +10,13 @@ internal readonly record struct RecordVersion(long Number, bool HasChunks)
     /// <summary>The stamp of a state's row, if that has its key of version 0.2.0 and may move.</summary>
     public long? OldStamp { get; init; }
 
+    /// <summary>Whether the record is cleared, and its empty row has a time to live. A missing row then stands for it too.</summary>
+    public bool IsFleeting { get; init; }
+
     /// <summary>The version as an ETag; null for a missing record.</summary>
     public string? ETag => Number == 0 ? null
         : OldStamp is { } stamp ? $"{Number}{(HasChunks ? "+" : "")}@{stamp:x}"
-        : HasChunks ? $"{Number}+" : $"{Number}";
+        : HasChunks ? $"{Number}+" : IsFleeting ? $"{Number}~" : $"{Number}";
 
     /// <summary>Parses an ETag. Any other text gives a version that no record has.</summary>
     public static RecordVersion Parse(string? etag)
@@ -21,12 +24,12 @@ internal readonly record struct RecordVersion(long Number, bool HasChunks)
         if (string.IsNullOrEmpty(etag)) return default;
         int at = etag.IndexOf('@');
         ReadOnlySpan<char> version = at < 0 ? etag : etag.AsSpan(..at);
-        bool hasChunks = version.EndsWith('+');
+        bool hasChunks = version.EndsWith('+'), isFleeting = version.EndsWith('~');
         long stamp = 0;
-        return long.TryParse(hasChunks ? version[..^1] : version, NumberStyles.None, null, out long number)
+        return long.TryParse(hasChunks || isFleeting ? version[..^1] : version, NumberStyles.None, null, out long number)
             && number > 0
             && (at < 0 || long.TryParse(etag.AsSpan(at + 1), NumberStyles.AllowHexSpecifier, null, out stamp))
-            ? new RecordVersion(number, hasChunks) { OldStamp = at < 0 ? null : stamp }
+            ? new RecordVersion(number, hasChunks) { OldStamp = at < 0 ? null : stamp, IsFleeting = isFleeting }
             : new RecordVersion(long.MaxValue, HasChunks: false);
     }
 }

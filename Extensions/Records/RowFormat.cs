@@ -76,6 +76,11 @@ internal static class RowFormat
     public static DateTimeOffset ReadTime(this BinaryReader reader) =>
         DateTimeOffset.FromUnixTimeMilliseconds(reader.ReadNumber());
 
+    /// <summary>Unlike <see cref="WriteTime"/>, it keeps fractions of a millisecond.</summary>
+    public static void WriteExactTime(this BinaryWriter writer, DateTimeOffset time) => writer.WriteNumber(time.UtcTicks);
+
+    public static DateTimeOffset ReadExactTime(this BinaryReader reader) => new(reader.ReadNumber(), TimeSpan.Zero);
+
     public static InvalidDataException Unreadable(ReadOnlyMemory<byte> key, Exception? inner = null) => new(
         $"The row '{ProviderKeys.Describe(key)}' has an unknown format. A newer version wrote it, or an application "
         + $"changed it. Keys that begin with '{ProviderKeys.Root}' are reserved.", inner);

@@ -36,6 +36,15 @@ internal enum Reason : byte
 
     /// <summary>Other rows of the same journal or event log.</summary>
     Log,
+
+    /// <summary>A replaced version of a state.</summary>
+    History,
+
+    /// <summary>An event of a feed.</summary>
+    Feed,
+
+    /// <summary>A staged reminder, or its notice.</summary>
+    Reminder,
 }
 
 /// <summary>A condition that did not hold.</summary>
@@ -97,11 +106,12 @@ internal sealed class WritePlan
     public WritePlan RequireValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason) =>
         Require(new TransactionCondition(key, Version: null, value), reason);
 
-    public WritePlan Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, TimeSpan? timeToLive = null) =>
-        Write(new WriteOperation(key, value) { TimeToLive = timeToLive }, reason);
+    public WritePlan Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, TimeSpan? timeToLive = null,
+        ColumnFamily family = default) =>
+        Write(new WriteOperation(key, value, family) { TimeToLive = timeToLive }, reason);
 
-    public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason) =>
-        Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?)), reason);
+    public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason, ColumnFamily family = default) =>
+        Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?), family), reason);
 
     /// <summary>Adds a row to the end of a queue. Ask <see cref="CanEnqueue"/> first.</summary>
     public WritePlan Enqueue(byte[] prefix, ReadOnlyMemory<byte> value, Reason reason) =>

@@ -33,6 +33,9 @@ internal sealed record ReaderRecord(
     /// <summary>The first row that may be undelivered.</summary>
     public long FirstUndelivered => Waiting.Select(stream => stream.From.Sequence).Append(Indexed.Sequence + 1).Min();
 
+    public static async Task<ReaderRecord> ReadAsync(RecordStore records, QueueRowKeys queue, CancellationToken token) =>
+        (await records.ReadAsync(queue.Reader, token))?.Value is { } bytes ? Decode(queue.Reader, bytes) : Empty;
+
     public static ReaderRecord Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => RowFormat.Read(key, row,
         static reader => new ReaderRecord(reader.ReadGuid(), reader.ReadString(), QueueMark.Read(reader),
             QueueMark.Read(reader), reader.ReadNumber(), reader.ReadList(ReadWaiting)));

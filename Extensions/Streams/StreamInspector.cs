@@ -109,9 +109,7 @@ public sealed class StreamInspector(IKeyValueStore store)
     {
         QueueRowKeys keys = layout.Keys.Queue(number);
         var queue = new StoreQueue(store, keys.Events);
-        ReaderRecord record = (await new RecordStore(store).ReadAsync(keys.Reader, token))?.Value is { } bytes
-            ? ReaderRecord.Decode(keys.Reader, bytes)
-            : ReaderRecord.Empty;
+        ReaderRecord record = await ReaderRecord.ReadAsync(new RecordStore(store), keys, token);
         long first = Math.Max(record.FirstUndelivered, 1);
         TimeSpan lag = ProviderRuntime.System.Now - await FindTimeAsync(queue, first, token) ?? TimeSpan.Zero;
         long behind = await queue.CountAsync(first - 1, token)

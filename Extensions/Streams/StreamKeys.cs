@@ -8,12 +8,14 @@ internal sealed class StreamKeys(string service, string provider)
     /// <summary>Each provider has one row here, its <see cref="StreamLayout"/>.</summary>
     public const string LayoutPrefix = ProviderKeys.Root + "stream-providers/";
 
-    private readonly string _prefix = ProviderKeys.Prefix("streams", service, provider);
-
     public byte[] Layout =>
         ProviderKeys.Encode($"{LayoutPrefix}{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}");
 
-    public QueueRowKeys Queue(int number) => new($"{_prefix}{number:d3}/");
+    /// <param name="servicePart">The service as a part of a key.</param>
+    public static QueueRowKeys Queue(string servicePart, string provider, int number) =>
+        new($"{ProviderKeys.Root}streams/{servicePart}/{ProviderKeys.Part(provider)}/{number:d3}/");
+
+    public QueueRowKeys Queue(int number) => Queue(ProviderKeys.Part(service), provider, number);
 }
 
 /// <summary>The keys of one queue of a stream provider.</summary>

@@ -12,6 +12,10 @@ internal interface IStateCalls
     Task<bool?> TryDeleteTransactional<T>(
         GrainId grain, string name, string provider, CancellationToken cancellationToken)
         where T : class, new();
+
+    Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken);
+
+    Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
 }
 
 /// <summary>Makes a client's calls on a silo that knows the state's class. Null means that no silo does.</summary>
@@ -57,7 +61,31 @@ internal interface IStatesGrain : IGrainWithStringKey
     /// <summary>Collects the slowest recent requests of all silos.</summary>
     [Alias("ListSlow"), NeedsUpgradedSilo(Version = "0.4.0")]
     Task<SlowList[]> ListSlow(CancellationToken cancellationToken);
+
+    [Alias("History"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken);
+
+    [Alias("EraseHistory"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
+
+    /// <returns>The event of a feed as an object, serialized, so that a silo without its class can pass it on.</returns>
+    [Alias("DecodeChange"), NeedsUpgradedSilo(Version = "0.4.0")]
+    Task<byte[]?> DecodeChange([Immutable] byte[] stored, CancellationToken cancellationToken);
 }
+
+/// <summary>Asks for the versions of a state that are below <see cref="Before"/>, or else for the one at <see cref="Moment"/>.</summary>
+[GenerateSerializer, Immutable, Alias("Orleans.Raft.VersionQuery")]
+internal sealed record VersionQuery([property: Id(0)] GrainId Grain, [property: Id(1)] string Name, [property: Id(2)] string Provider)
+{
+    [Id(3)]
+    public long? Before { get; init; }
+
+    [Id(4)]
+    public DateTimeOffset? Moment { get; init; }
+}
+
+[GenerateSerializer, Immutable, Alias("Orleans.Raft.VersionPage`1")]
+internal sealed record VersionPage<T>([property: Id(0)] StateVersion<T>[] Versions, [property: Id(1)] bool HasMore);
 
 /// <param name="Requests">Null if the silo has not answered.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.SlowList")]
@@ -81,6 +109,14 @@ internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [
     /// <summary>The keys of states that are still to be read. Null unless the query had a cursor or rows.</summary>
     [Id(4)]
     public byte[][]? Rows { get; init; }
+
+    /// <summary>Null unless the query has asked for it. Version 0.3.0 answers with a page instead.</summary>
+    [Id(5)]
+    public long? Count { get; init; }
+
+    /// <summary>Confirms the order, because version 0.3.0 ignores that wish.</summary>
+    [Id(6)]
+    public bool IsReversed { get; init; }
 }
 
 /// <summary>Asks for the encoded values from <paramref name="First"/> to before <paramref name="Before"/>.</summary>
@@ -107,6 +143,14 @@ internal sealed record IndexQuery([property: Id(0)] string Index, [property: Id(
     /// <summary>Asks for these states instead of a page.</summary>
     [Id(8)]
     public byte[][]? Rows { get; init; }
+
+    /// <summary>Asks for the number of matches instead of a page.</summary>
+    [Id(9)]
+    public bool Counts { get; init; }
+
+    /// <summary>Whether the highest values come first.</summary>
+    [Id(10)]
+    public bool IsReversed { get; init; }
 
     /// <summary>Asks for a value, and for all tuples that begin with it.</summary>
     public static IndexQuery Of(string index, object value, string? after)
@@ -136,4 +180,9 @@ internal sealed class RemoteStateCalls(IGrainFactory grains) : IStateCalls
     public Task<bool?> TryDeleteTransactional<T>(
         GrainId grain, string name, string provider, CancellationToken cancellationToken) where T : class, new() =>
         Grain.TryDeleteTransactional<T>(grain, name, provider, cancellationToken);
+
+    public Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken) =>
+        Grain.History<T>(query, cancellationToken);
+
+    public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) => Grain.EraseHistory(grain, cancellationToken);
 }

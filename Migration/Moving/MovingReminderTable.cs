@@ -50,8 +50,9 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
 
     public Task<string?> UpsertRow(ReminderEntry entry) => UpsertRow(entry, CancellationToken.None);
 
-    public Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken) => ChangeAsync(
-        entry.GrainId, entry.ReminderName, table => table.UpsertRow(entry, cancellationToken), cancellationToken);
+    public Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken) => RaftReminderTable.IsNotice
+        ? Own.UpsertRow(entry, cancellationToken)
+        : ChangeAsync(entry.GrainId, entry.ReminderName, table => table.UpsertRow(entry, cancellationToken), cancellationToken);
 
     public Task<bool> RemoveRow(GrainId grainId, string reminderName, string eTag) =>
         RemoveRow(grainId, reminderName, eTag, CancellationToken.None);

@@ -680,6 +680,31 @@ internal enum FaultPoint
     QuerySkipsMovedStates,
 
     /// <summary>
+    /// A count of entries ignores that they move. Breaks: a state that matches throughout a count is counted once.
+    /// </summary>
+    CountIgnoresMovedStates,
+
+    /// <summary>
+    /// A page in reverse order ignores that entries move. Breaks: a state that is among the first throughout a query is found.
+    /// </summary>
+    TopIgnoresMovedStates,
+
+    /// <summary>
+    /// The states of one commit are written one after the other. Breaks: all of a commit is stored, or none.
+    /// </summary>
+    StatesCommittedApart,
+
+    /// <summary>
+    /// A write deletes the chunks of the version that it replaces. Breaks: a history has every version, whole.
+    /// </summary>
+    HistoryLosesChunks,
+
+    /// <summary>
+    /// A new feed publishes a state that has changed since it was read. Breaks: a feed's last event has the present state.
+    /// </summary>
+    FeedSendsOutdatedState,
+
+    /// <summary>
     /// A clear deletes a state's row although a move has kept one for it. Breaks: a state that was cleared or has expired
     /// never comes back from a kept row.
     /// </summary>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
@@ -6,7 +5,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Makes the catalog's indexes cover all kinds of states with their class.</summary>
+/// <summary>Makes the catalog's indexes and recorders cover all kinds of states with their class.</summary>
 /// <remarks>
 /// A writer first notes its kind's class, and then looks for indexes. A silo first adds its index, and then looks for
 /// kinds. So at least one of the two sees the other.
@@ -14,11 +13,8 @@ namespace Orleans.Raft.Server;
 internal sealed partial class IndexRegistrar(
     SiloStates states, IHostApplicationLifetime lifetime, ILogger<IndexRegistrar> logger)
 {
-    /// <summary>An application can make up a name for each state.</summary>
-    private const int MostKinds = 10_000;
-
-    private readonly ConcurrentDictionary<(Type, LayoutStage), Lazy<Task>> _classes = [];
-    private readonly ConcurrentDictionary<(Type, StateKind), Lazy<Task>> _kinds = [];
+    private readonly OnceEach<(Type Class, LayoutStage Stage)> _classes = new(states.Runtime);
+    private readonly OnceEach<(Type Class, StateKind Kind)> _kinds = new(states.Runtime);
 
     private StateRows Rows => states.Rows;
 
@@ -31,7 +27,8 @@ internal sealed partial class IndexRegistrar(
         if (!rules.Shapes.Any()) return;
         LayoutStage stage = await Rows.Layout.AdvanceAsync(token);
         // Only after the move do the keys show all kinds.
-        if (stage != LayoutStage.Old) await OnceAsync(_classes, (rules.Class, stage), AddIndexesAsync, token);
+        if (stage != LayoutStage.Old && !_classes.IsDone((rules.Class, stage)))
+            await _classes.RunAsync((rules.Class, stage), key => AddIndexesAsync(key.Class), token);
     }
 
     /// <summary>Must come before each write of a state.</summary>
@@ -48,14 +45,11 @@ internal sealed partial class IndexRegistrar(
             }
             await RegisterAsync(rules, token);
         }
-        if (IsPrepared(stateClass, kind)) return;
-        if (_kinds.Count > MostKinds) _kinds.Clear();
-        await OnceAsync(_kinds, (stateClass, kind), AddKindAsync, token);
+        if (!IsPrepared(stateClass, kind)) await _kinds.RunAsync((stateClass, kind), key => AddKindAsync(key.Class, key.Kind), token);
     }
 
     /// <summary>Whether a class without rules needs no <see cref="PrepareWriteAsync"/> any more.</summary>
-    public bool IsPrepared(Type stateClass, StateKind kind) =>
-        _kinds.TryGetValue((stateClass, kind), out Lazy<Task>? work) && work.Value.IsCompletedSuccessfully;
+    public bool IsPrepared(Type stateClass, StateKind kind) => _kinds.IsDone((stateClass, kind));
 
     /// <summary>Logs the end of a build.</summary>
     /// <param name="index">As it is after a page.</param>
@@ -73,36 +67,19 @@ internal sealed partial class IndexRegistrar(
         + "({Count}). Fix them, and rebuild it. {Problems}")]
     private static partial void LogProblems(ILogger logger, string index, long count, string problems);
 
-    private async ValueTask OnceAsync<T>(ConcurrentDictionary<(Type, T), Lazy<Task>> started, (Type, T) key,
-        Func<Type, T, Task> start, CancellationToken token)
-    {
-        Lazy<Task> work = started.GetOrAdd(
-            key, static (key, with) => new(() => with.Runtime.Start(() => with.start(key.Item1, key.Item2))),
-            (states.Runtime, start));
-        try
-        {
-            await work.Value.WaitAsync(token);
-        }
-        catch (Exception failure) when (work.Value.IsFaulted)
-        {
-            started.TryRemove(KeyValuePair.Create(key, work));
-            // The caller's own write has not been sent.
-            if (failure is OutcomeUnknownException) throw new UnavailableException(failure.Message);
-            throw;
-        }
-    }
-
     private async Task AddKindAsync(Type stateClass, StateKind kind)
     {
         await states.Classes.NoteAsync(kind, stateClass, default);
         string name = await states.Names.FindAsync(stateClass, default);
-        IndexShape[] shapes = [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Shape)
-            .Where(shape => shape.Class == name).Distinct()];
+        IndexCatalog catalog = await Rows.Catalog.ReadAsync(default);
+        if (Array.Exists(catalog.Recorders, recorder => recorder.Class == name))
+            await new RecorderKeeper(Rows).CoverAsync(name, [kind.Prefix], default);
+        IndexShape[] shapes = [.. catalog.Indexes.Select(index => index.Shape).Where(shape => shape.Class == name).Distinct()];
         foreach (IndexShape shape in shapes) await CoverAsync(shape, [kind.Prefix]);
         foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 
-    private async Task AddIndexesAsync(Type stateClass, LayoutStage stage)
+    private async Task AddIndexesAsync(Type stateClass)
     {
         string name = await states.Names.FindAsync(stateClass, default);
         IndexShape[] shapes = [.. states.RulesOf(stateClass)!.Shapes.Select(shape => shape with { Class = name })];

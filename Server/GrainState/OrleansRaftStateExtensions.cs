@@ -46,6 +46,39 @@ public static class OrleansRaftStateExtensions
         return builder;
     }
 
+    /// <summary>
+    /// Keeps every version of each state, in the state's own commit, until this time has passed since it was replaced. The history
+    /// continues without this call, until <c>kv state stop-history</c>.
+    /// </summary>
+    /// <param name="keep">1 second to 100 years.</param>
+    public static ISiloBuilder AddStateHistory<TState>(this ISiloBuilder builder, TimeSpan keep)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(keep, TimeSpan.FromSeconds(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(keep, TimeSpan.FromDays(36_525));
+        RulesOf<TState>(builder).History = keep;
+        return builder;
+    }
+
+    /// <summary>
+    /// Publishes every write, clear and expiry of these states as a <see cref="StateChanged{TState}"/>, in the state's own commit.
+    /// All go to one stream, whose key is <c>changes</c>. The feed continues without this call, until <c>kv state stop-feed</c>.
+    /// </summary>
+    /// <param name="streamProvider">A name that is given to <c>AddOrleansRaftStreams</c>.</param>
+    /// <param name="streamNamespace">Up to 200 characters. Default: the class's name, without its namespace.</param>
+    /// <param name="sendExisting">Whether the feed begins with all states that exist.</param>
+    public static ISiloBuilder AddStateFeed<TState>(
+        this ISiloBuilder builder, string streamProvider, string? streamNamespace = null, bool sendExisting = false)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(streamProvider);
+        ArgumentException.ThrowIfNullOrWhiteSpace(streamNamespace ??= typeof(TState).Name);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(streamNamespace.Length, 200, nameof(streamNamespace));
+        List<FeedRule> feeds = RulesOf<TState>(builder).Feeds;
+        if (feeds.Exists(feed => (feed.Provider, feed.Namespace) == (streamProvider, streamNamespace)))
+            throw new ArgumentException($"The class {typeof(TState)} has this feed already.", nameof(streamProvider));
+        feeds.Add(new(streamProvider, streamNamespace, sendExisting));
+        return builder;
+    }
+
     private static StateRules<T> RulesOf<T>(ISiloBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

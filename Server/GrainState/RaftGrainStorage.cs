@@ -120,16 +120,37 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     }
 
     private Task ChangeAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token) =>
-        OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State)) is { } events
-            ? ChangeWithEventsAsync(state, grainState, clears, events, token)
-            : ChangeAsync(state, grainState, clears, events: null, token);
+        ActivationOf(state.Grain)?.CommitFor(grainState, clears) is { } commit
+            ? ChangeJointlyAsync(state, grainState, clears, commit, token)
+            : TakeEventsAndChangeAsync(state, grainState, clears, commit: null, token);
 
-    private async Task ChangeWithEventsAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, CancellationToken token)
+    private async Task ChangeJointlyAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit, CancellationToken token)
     {
         try
         {
-            await ChangeAsync(state, grainState, clears, events, token);
+            await commit.ArriveAsync(grainState);
+            await TakeEventsAndChangeAsync(state, grainState, clears, commit, token);
+        }
+        catch (Exception failure)
+        {
+            commit.Fail(failure);
+            throw;
+        }
+    }
+
+    private Task TakeEventsAndChangeAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit? commit, CancellationToken token) =>
+        OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State)) is { } events
+            ? ChangeWithEventsAsync(state, grainState, clears, events, commit, token)
+            : ChangeAsync(state, grainState, clears, events: null, commit, token);
+
+    private async Task ChangeWithEventsAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, JointCommit? commit, CancellationToken token)
+    {
+        try
+        {
+            await ChangeAsync(state, grainState, clears, events, commit, token);
         }
         catch (Exception failure)
         {
@@ -139,7 +160,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     }
 
     private async Task ChangeAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, CancellationToken token)
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, JointCommit? commit, CancellationToken token)
     {
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
         StateTelemetry.NoteSize(StateTelemetry.Write, state, change.Value);
@@ -150,13 +171,16 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
                 + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "
                 + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", expected, expected);
         }
+        if (events is not null) change = change with { Events = events };
         await states.Options.SaveNamesAsync(token);
         RecordWrite write;
         long start = states.Slow.Start();
         try
         {
-            write = await states.ChangeAsync<T>(
-                state, RecordVersion.Parse(expected), events is null ? change : change with { Events = events }, token);
+            var version = RecordVersion.Parse(expected);
+            write = commit is null
+                ? await states.ChangeAsync<T>(state, version, change, token)
+                : await commit.JoinAsync(grainState, await states.PrepareAsync<T>(state, version, change, token), states, token);
         }
         finally
         {
@@ -175,12 +199,17 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         if (clears) Replace(state, grainState, Create<T>());
     }
 
-    /// <summary>Drops a state's unsaved changes, and in the same turn their events.</summary>
+    /// <summary>Drops a state's unsaved changes, and in the same turn their events and reminders.</summary>
     private void Replace<T>(StateRecord state, IGrainState<T> grainState, T value)
     {
         OutboxOf(state.Grain)?.NoteRead(new(state.Name, grainState, grainState.State), takesEvents: Kind<T>.LastSequenceId is null);
+        if (Kind<T>.LastSequenceId is null) ActivationOf(state.Grain)?.NoteRead(grainState);
         grainState.State = value;
     }
+
+    /// <summary>Null unless the caller is the grain itself.</summary>
+    private ActivationWrites? ActivationOf(GrainId grain) =>
+        contexts.GrainContext is { } context && context.GrainId == grain ? ActivationWrites.Of(context) : null;
 
     private T Create<T>() => activators.GetActivator<T>().Create();
 

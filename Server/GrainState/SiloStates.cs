@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
+using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
@@ -39,6 +40,8 @@ internal sealed class SiloStates(
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
+    public RecorderRegistrar Recorders => LazyInitializer.EnsureInitialized(ref field, () => new RecorderRegistrar(this, services));
+
     public UnfinishedMoves Moves => field ??= new(
         this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
 
@@ -65,6 +68,14 @@ internal sealed class SiloStates(
     public StateAddress AddressOf(string provider, StateRecord state) => StateAddress.Of(
         KindOf(provider, state.Grain.Type, state.Name), state.Grain.Type.AsSpan(), state.Grain.Key.AsSpan(),
         state.Grain.GetUniformHashCode());
+
+    /// <summary>The id of a state's grain. It is shortened if the store lacks the whole.</summary>
+    public async ValueTask<(GrainId Id, bool IsShortened)> FindIdAsync(StateAddress address, CancellationToken token)
+    {
+        (byte[]? type, byte[]? key) = await new StateBrowser(Rows.Store).FindIdAsync(address, token);
+        return (new(new GrainType(type ?? Encoding.ASCII.GetBytes(address.Kind.Type)), new IdSpan(key ?? Encoding.ASCII.GetBytes(address.Key))),
+            type is null || key is null);
+    }
 
     /// <summary>Null if this silo has no such grain storage in the store.</summary>
     public OrleansRaftGrainStorageOptions? OptionsOf(StateKind kind) =>

@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Collections.Concurrent;
-using System.Text;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -35,22 +34,24 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         List<StoredState<T>> found = [];
         foreach (((StateAddress address, T state, RecordVersion version), _, string place, _) in page.Hits)
             found.Add(await DescribeAsync(address, state, version, place, token));
-        return PageOf(page, [.. found]);
+        return PageOf(query, page, [.. found]);
     }
 
     /// <summary>Queries for a caller that has neither the class nor the types of its values.</summary>
     public async Task<StatePage<byte[]>?> FindKeysAsync<T>(IndexQuery query, CancellationToken token) =>
         await AnswerAsync<T>(query, parsesText: true, token) is { } page
             ? PageOf(
-                page, Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey!, "", hit.Place)))
+                query, page, Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey!, "", hit.Place)))
             : null;
 
-    private static StatePage<TState> PageOf<T, TState>(QueryPage<T> page, StoredState<TState>[] found) =>
+    private static StatePage<TState> PageOf<T, TState>(IndexQuery query, QueryPage<T> page, StoredState<TState>[] found) =>
         new(found, page.Next)
         {
             Hits = Array.ConvertAll(page.Hits, hit => (hit.RowKey!, hit.MayRepeat)),
             Cursor = page.Cursor,
             Rows = page.Rows,
+            Count = query.Counts ? page.Count ?? 0 : null,
+            IsReversed = query.IsReversed,
         };
 
     private async Task<StatePage<T>> ReadListAsync<T>(StateKind kind, byte[]? start, CancellationToken token)
@@ -78,7 +79,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         IndexQuery query, bool parsesText, CancellationToken token)
     {
         QueryPage<FoundState<T>>? page = await ReadIndexAsync<T>(query, parsesText, token);
-        if (query.After is null && page is { Hits: [], Next: null })
+        if (query.After is null && page is { Hits: [], Next: null, Count: null or 0 })
             await _empty.RequireStoredHereAsync(typeof(T), token);
         return page;
     }
@@ -99,9 +100,12 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         QueryValues checks = _values.GetOrAdd(shape, _ => new QueryValues(Rows, shape, indexed.ValuesOf));
         query = await checks.FitAsync(query, parsesText, token);
         var values = new ValueRange(
-            query.First, query.Before, query.FindsOne, Math.Clamp(query.Limit ?? PageStates, 1, PageStates));
+            query.First, query.Before, query.FindsOne, Math.Clamp(query.Limit ?? PageStates, 1, PageStates))
+        {
+            IsReversed = query.IsReversed,
+        };
         QueryPage<FoundState<T>>? page = await new IndexReader<T>(Rows, shape, indexed, values).AnswerAsync(
-            new QueryStep(query.After) { IsExact = query.IsExact, Cursor = query.Cursor, Rows = query.Rows }, token);
+            new QueryStep(query.After) { IsExact = query.IsExact, Cursor = query.Cursor, Rows = query.Rows, Counts = query.Counts }, token);
         if (query.FindsOne && page is { Hits: [], Next: null }) await checks.RequireWholeAsync(query.First, token);
         return page;
     }
@@ -127,13 +131,8 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
     private async ValueTask<StoredState<T>> DescribeAsync<T>(
         StateAddress address, T state, RecordVersion version, string place, CancellationToken token)
     {
-        (byte[]? type, byte[]? key) = await new StateBrowser(Rows.Store).FindIdAsync(address, token);
-        var id = new GrainId(new GrainType(type ?? Encoding.ASCII.GetBytes(address.Kind.Type)),
-            new IdSpan(key ?? Encoding.ASCII.GetBytes(address.Key)));
-        return new(id, state, version.ETag!, place)
-        {
-            IsIdShortened = type is null || key is null,
-        };
+        (GrainId id, bool isShortened) = await states.FindIdAsync(address, token);
+        return new(id, state, version.ETag!, place) { IsIdShortened = isShortened };
     }
 
     private sealed class IndexedClass<T>(StateQueries queries, SiloStates states, Func<T, object?> valueOf)

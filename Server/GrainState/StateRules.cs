@@ -4,7 +4,7 @@ using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The indexes and the time to live that this silo has for one class of states.</summary>
+/// <summary>The indexes, time to live, history and feeds that this silo has for one class of states.</summary>
 internal abstract class StateRules
 {
     /// <summary>Keeps a deadline within the range of dates.</summary>
@@ -22,6 +22,13 @@ internal abstract class StateRules
     /// <summary>The same on two silos only if they have the same rule of expiry; null if there is none.</summary>
     public string? ExpiryId { get; set; }
 
+    /// <summary>How long replaced versions are kept; null if they are not.</summary>
+    public TimeSpan? History { get; set; }
+
+    public List<FeedRule> Feeds { get; } = [];
+
+    public bool HasRecorders => History is not null || Feeds.Count > 0;
+
     public ExpiryRule ExpiryOf(OrleansRaftStateOptions options) => FixedLife is { } life
         ? new(_ => Limit(life), ReadsState: false)
         : new(stored => TimeToLiveOf(stored, options), ReadsState: true);
@@ -33,11 +40,15 @@ internal abstract class StateRules
 
     public abstract Task<StatePage<byte[]>?> FindAsync(StateQueries queries, IndexQuery query, CancellationToken token);
 
+    public abstract Task<object> DecodeAsync(RecordedStates recorded, FeedEvent change, CancellationToken token);
+
     protected abstract TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
 
     protected static TimeSpan? Limit(TimeSpan? life) =>
         life > LongestLife ? LongestLife : life < TimeSpan.Zero ? TimeSpan.Zero : life;
 }
+
+internal sealed record FeedRule(string Provider, string Namespace, bool SendsExisting);
 
 internal sealed class StateRules<T> : StateRules
 {
@@ -65,6 +76,9 @@ internal sealed class StateRules<T> : StateRules
     public override Task<StatePage<byte[]>?> FindAsync(
         StateQueries queries, IndexQuery query, CancellationToken token) =>
         queries.FindKeysAsync<T>(query, token);
+
+    public override Task<object> DecodeAsync(RecordedStates recorded, FeedEvent change, CancellationToken token) =>
+        recorded.DecodeAsync<T>(change, token);
 
     protected override TimeSpan? TimeToLiveOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
         TimeToLiveOf(options.Deserialize<T>(stored));

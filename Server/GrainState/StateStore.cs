@@ -46,7 +46,31 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         StateAddress address = states.AddressOf(provider, state);
         return change.Value is not null && states.RulesOf<T>() is null && states.Indexes.IsPrepared(typeof(T), address.Kind)
             ? states.Rows.ChangeAsync(address, expected, change, token)
-            : PrepareAndChangeAsync(typeof(T), state, address, expected, change, token);
+            : PrepareAndChangeAsync<T>(state, expected, change, token);
+    }
+
+    /// <summary>Does what must come before a change's commit.</summary>
+    public async ValueTask<StateWrite> PrepareAsync<T>(StateRecord state, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        StateAddress address = states.AddressOf(provider, state);
+        change = await Kept.CoverAsync(state, change, token);
+        if (change.Value is not null) await states.Indexes.PrepareWriteAsync(typeof(T), address.Kind, token);
+        await states.Recorders.PrepareChangeAsync(states.RulesOf<T>(), token);
+        return new StateWrite(address, expected, change);
+    }
+
+    /// <summary>Makes all changes or none. They may be those of any of the silo's grain storages in the store.</summary>
+    /// <exception cref="UniqueIndexException">Nothing was written.</exception>
+    public async Task<RecordWrite[]> CommitAsync(StateWrite[] writes, CancellationToken token)
+    {
+        try
+        {
+            return await states.Rows.ChangeAllAsync(writes, token);
+        }
+        catch (TakenValueException taken)
+        {
+            throw new UniqueIndexException(taken.Index, $"{taken.Message} Nothing was written.");
+        }
     }
 
     public IStateRow RowOf(StateRecord state) => new Row(this, states.Rows, states.AddressOf(provider, state));
@@ -60,20 +84,9 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         return await states.Rows.ReadAsync(address, token);
     }
 
-    private async Task<RecordWrite> PrepareAndChangeAsync(Type stateClass, StateRecord state, StateAddress address,
-        RecordVersion expected, StateChange change, CancellationToken token)
-    {
-        change = await Kept.CoverAsync(state, change, token);
-        if (change.Value is not null) await states.Indexes.PrepareWriteAsync(stateClass, address.Kind, token);
-        try
-        {
-            return await states.Rows.ChangeAsync(address, expected, change, token);
-        }
-        catch (TakenValueException taken)
-        {
-            throw new UniqueIndexException(taken.Index, $"{taken.Message} Nothing was written.");
-        }
-    }
+    private async Task<RecordWrite> PrepareAndChangeAsync<T>(
+        StateRecord state, RecordVersion expected, StateChange change, CancellationToken token) =>
+        (await CommitAsync([await PrepareAsync<T>(state, expected, change, token)], token))[0];
 
     private StateChange ChangeOf<T>(ReadOnlyMemory<byte>? bytes, T? value)
     {

@@ -7,6 +7,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
 using Orleans.Serialization;
 using Orleans.Storage;
 
@@ -34,6 +35,8 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<IGrainStates>(services =>
             new Client.GrainStates(
                 services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
+        builder.Services.TryAddSingleton<Client.RemoteFeedDecoder>();
+        builder.Services.TryAddSingleton<IFeedDecoder, SiloFeedDecoder>();
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
@@ -48,7 +51,11 @@ internal static class ProviderServices
         services.TryAddKeyedSingleton(ProviderKeys.Part(name), new GrainStorageName(name));
         services.TryAddKeyedSingleton(name, (provider, _) => new StateStore(provider.GetRequiredService<SiloStates>(),
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
-        services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>();
+        services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
+        if (services.Has<ReminderNotices>()) return;
+        services.AddSingleton<ReminderNotices>().AddSingleton<IReminderPlanner>(provider => provider.GetRequiredService<ReminderNotices>());
+        services.AddJob<ReminderNoticeJob>().AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
+        services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

@@ -13,6 +13,8 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
 {
     private readonly StateQueries _queries = new(states, services);
 
+    public RecordedStates Recorded { get; } = new(states);
+
     public Task<StatePage<T>?> List<T>(
         GrainType type, string name, string provider, string? after, CancellationToken cancellationToken) =>
         _queries.ListAsync<T>(states.KindOf(provider, type, name), after, cancellationToken);
@@ -30,6 +32,12 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             RaftGrainStorage own => await own.TryDeleteTransactionalAsync<T>(new(grain, name), cancellationToken),
             _ => null,
         };
+
+    public Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken) =>
+        Recorded.ReadAsync<T>(query, cancellationToken);
+
+    public async Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) =>
+        await Recorded.EraseAsync(grain, cancellationToken);
 
     public async Task<RecordWrite?> PutAsync(
         StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token)
@@ -55,6 +63,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         if (value is not null && states.Classes.FindDeclared(address.Kind) is not null)
             await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
         else await states.Indexes.RegisterAsync(rules, token);
+        await states.Recorders.PrepareChangeAsync(rules, token);
         RecordWrite write;
         try
         {

@@ -5,6 +5,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Runtime.Placement;
+using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;
 
@@ -71,6 +72,18 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
     public Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken) => AskAsync(
         _ => Task.FromResult((byte?)DeclaredState.KeyKindOf(new GrainType(grainType), ServiceProvider)),
         other => other.FindKeyKind(grainType, cancellationToken));
+
+    public Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken) =>
+        AskAsync(calls => calls.History<T>(query, cancellationToken), other => other.History<T>(query, cancellationToken));
+
+    public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) =>
+        AskAsync(calls => calls.EraseHistory(grain, cancellationToken), other => other.EraseHistory(grain, cancellationToken));
+
+    public Task<byte[]?> DecodeChange(byte[] stored, CancellationToken cancellationToken) => AskAsync(
+        async calls => await calls.Recorded.DecodeAsync(stored, cancellationToken) is { } change
+            ? ServiceProvider.GetRequiredService<Serializer>().SerializeToArray(change)
+            : null,
+        other => other.DecodeChange(stored, cancellationToken));
 
     public async Task<SlowList[]> ListSlow(CancellationToken cancellationToken)
     {

@@ -7,6 +7,14 @@ namespace Orleans.Raft.Server;
 internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime,
     ApplicationGate? gate = null) : IReminderTable
 {
+    /// <summary>Marks a registration that only tells Orleans of a staged reminder. Its value is that reminder's ETag.</summary>
+    public const string NoticeKey = "orleans.raft.reminder-notice";
+
+    /// <summary>Orleans stops a reminder whose next tick is so far away, and forgets it when it next reads the table.</summary>
+    private static readonly TimeSpan Never = TimeSpan.FromDays(30);
+
+    public static bool IsNotice => RequestContext.Get(NoticeKey) is string;
+
     private IKeyValueStore Store => store.Value;
 
     public Task<ReminderTableData> ReadRows(GrainId grainId) => ReadRows(grainId, CancellationToken.None);
@@ -43,6 +51,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
 
     public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
     {
+        if (IsNotice) return await AnswerNoticeAsync(entry, cancellationToken);
         string etag = runtime.NewId().ToString("N");
         await Store.PutAsync(keys.Of(entry.GrainId, entry.ReminderName), GrainRows.Encode(entry, etag),
             cancellationToken: cancellationToken);
@@ -63,6 +72,17 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
 
     public Task TestOnlyClearTable() =>
         Together.ForEachAsync(Store.ScanAsync(keys.All), atOnce: 64, row => Store.DeleteAsync(row.Key), default);
+
+    /// <summary>Makes the entry, which Orleans then schedules, equal to the table's row.</summary>
+    private async Task<string> AnswerNoticeAsync(ReminderEntry entry, CancellationToken token)
+    {
+        long began = runtime.Time.GetTimestamp();
+        ReminderEntry? stored = await ReadRow(entry.GrainId, entry.ReminderName, token);
+        DateTime soon = entry.StartAt + runtime.Time.GetElapsedTime(began);
+        bool isLate = stored?.StartAt < soon && stored.ETag == (string?)RequestContext.Get(NoticeKey);
+        (entry.StartAt, entry.Period) = (isLate ? soon : stored?.StartAt ?? soon + Never, stored?.Period ?? Never);
+        return stored?.ETag ?? "";
+    }
 
     private async Task<ReminderTableData> ScanAsync(KeyRange[] ranges, CancellationToken token)
     {

@@ -29,7 +29,8 @@ internal static class CallRules
             return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Put)
                 or nameof(IStatesGrain.TryDeleteTransactional) or nameof(IStatesGrain.Check)
                 or nameof(IStatesGrain.Find) or nameof(IStatesGrain.FindStep) or nameof(IStatesGrain.FindKeyKind)
-                or nameof(IStatesGrain.ListSlow);
+                or nameof(IStatesGrain.ListSlow) or nameof(IStatesGrain.History) or nameof(IStatesGrain.EraseHistory)
+                or nameof(IStatesGrain.DecodeChange);
         // Every client reads the manifest, which lists the cluster's grain types.
         if (contract.IsAssignableTo(typeof(ISystemTarget)))
             return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Streams;
 using Orleans.Streams.Core;
@@ -36,10 +37,11 @@ internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrain
     /// <summary>
     /// Judges a failure here, because an exception loses its members, or even its class, on its way back.
     /// </summary>
-    private static async Task TakeAsync(IIncomingGrainCallContext context, EventBatch batch, Publisher publisher)
+    private async Task TakeAsync(IIncomingGrainCallContext context, EventBatch batch, Publisher publisher)
     {
         try
         {
+            if (batch.HasChanges) await batch.DecodeChangesAsync(services.GetRequiredService<IFeedDecoder>());
             await context.Invoke();
         }
 #pragma warning disable CA1031 // Every exception is thrown again, as one that the reader takes in the same way.

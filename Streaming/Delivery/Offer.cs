@@ -28,10 +28,11 @@ internal sealed class Offer(SubscriberCursor cursor, StreamSequenceToken token, 
 
     public bool IsAccepted { get; set; }
 
-    /// <remarks>The agent makes the call if this throws, so no filter can hold back an offer without events.</remarks>
+    /// <remarks>The agent makes the call if this throws, so no filter can hold back an offer without events, or one of a feed.</remarks>
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>() =>
-        (row ?? throw new InvalidOperationException(HasNoEvent)).Content.Events
-            .Select(bytes => Tuple.Create((T)serializer.Deserialize<object>(bytes)!, SequenceToken));
+        row is null || Array.Exists(row.Content.Events, bytes => FeedEvent.Is(bytes))
+            ? throw new InvalidOperationException(HasNoEvent)
+            : row.Content.Events.Select(bytes => Tuple.Create((T)serializer.Deserialize<object>(bytes)!, SequenceToken));
 
     public bool ImportRequestContext() => false;
 }

@@ -97,7 +97,8 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             for (; index < all.Length && !(isSingle && events.Count == 1); index++)
                 events.Add((new EventPosition(row.Sequence, index), all[index]));
             end = index < all.Length ? new EventPosition(row.Sequence, index) : new EventPosition(row.Sequence + 1);
-            bytes += row.Bytes;
+            // The subscriber reads such a state itself, and it may be very large.
+            bytes += all is [var only] && FeedEvent.LacksValueIn(only) ? MostBatchBytes : row.Bytes;
         }
         var batch = new EventBatch(cache.TokenBefore(cursor.Stream, end), cache.Serializer);
         foreach ((EventPosition position, byte[] content) in events) batch.Add(position, content);

@@ -20,6 +20,10 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     [NonSerialized]
     private Serializer _serializer = serializer;
 
+    // The objects for the events of feeds, at their places among all events.
+    [NonSerialized]
+    private object?[]? _changes;
+
     public StreamId StreamId => _progress.Stream.ToId();
 
     public StreamSequenceToken SequenceToken => _progress;
@@ -35,12 +39,18 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     public (EventPosition Position, byte[] Bytes) First =>
         (new(_events[0].Sequence, _events[0].Index), _events[0].Bytes);
 
+    public bool HasChanges => _events.Exists(stored => FeedEvent.Is(stored.Bytes));
+
+    /// <summary>Must come before <see cref="GetEvents"/> if the batch <see cref="HasChanges"/>.</summary>
+    public async Task DecodeChangesAsync(IFeedDecoder decoder) => _changes = await Together.AllAsync(
+        _events.Select(async stored => FeedEvent.Is(stored.Bytes) ? await decoder.DecodeAsync(stored.Bytes, default) : null));
+
     public void Add(EventPosition position, byte[] bytes) => _events.Add((position.Sequence, position.Index, bytes));
 
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         WasRead = true;
-        return _events.Select(stored => Tuple.Create((T)_serializer.Deserialize<object>(stored.Bytes)!,
+        return _events.Select((stored, i) => Tuple.Create((T)(_changes?[i] ?? _serializer.Deserialize<object>(stored.Bytes)!),
             (StreamSequenceToken)_progress.At(new(stored.Sequence, stored.Index))));
     }
 

@@ -15,9 +15,10 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
     // For each state, the outboxes that hold none of its events. That stays true while the state has this version.
     private readonly Dictionary<string, (long Version, HashSet<string> Outboxes)> _empty = [];
 
+    /// <param name="areAlone">False if the commit has further events, whose queues may lie in another group.</param>
     /// <returns>The plan, and a call that takes the state's version after the commit.</returns>
     public async Task<(WritePlan Plan, Action<long>? NoteVersion)> PlanAsync(
-        List<StagedEvent> events, byte[] stateKey, long version, CancellationToken token)
+        List<StagedEvent> events, byte[] stateKey, long version, bool areAlone, CancellationToken token)
     {
         string owner = Convert.ToHexStringLower(SHA256.HashData(stateKey).AsSpan(..16));
         var targets = new Target[events.Count];
@@ -26,7 +27,7 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
         if (targets is not [{ Publisher: var publisher }, ..]) return (plan, null);
 
         HashSet<string> empty = _empty.TryGetValue(owner, out var known) && known.Version == version ? known.Outboxes : [];
-        bool isDirect = WritePlan.CanEnqueue(publisher.Store, targets.Select(target => target.Queue));
+        bool isDirect = areAlone && WritePlan.CanEnqueue(publisher.Store, targets.Select(target => target.Queue));
         Dictionary<string, long> orders = [];
         foreach (string outbox in targets.Select(target => target.Outbox).Distinct())
         {

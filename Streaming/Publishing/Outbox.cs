@@ -89,9 +89,9 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
                 : fresh.Exists(again => again.Repeats(staged.Provider, staged.Decode()));
         }
 
-        public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, CancellationToken token)
+        public async Task<WritePlan> PlanAsync(byte[] stateKey, long version, bool areAlone, CancellationToken token)
         {
-            (WritePlan plan, _noteVersion) = await outbox._planner.PlanAsync(events, stateKey, version, token);
+            (WritePlan plan, _noteVersion) = await outbox._planner.PlanAsync(events, stateKey, version, areAlone, token);
             return plan;
         }
 

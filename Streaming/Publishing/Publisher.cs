@@ -10,7 +10,7 @@ using Orleans.Serialization;
 namespace Orleans.Raft.Streaming;
 
 /// <summary>Writes the events of one provider to its queues. Thread-safe.</summary>
-internal sealed class Publisher(IServiceProvider services, string provider)
+internal sealed class Publisher(IServiceProvider services, string provider) : IFeedProvider
 {
     public const int MostStreamIdBytes = 1024;
 
@@ -42,6 +42,8 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             ? _queues
             : _queues = Runtime.Start(LoadAsync);
     }
+
+    public async Task<int> FindQueueAsync(StreamName stream) => (await GetQueuesAsync()).NumberOf(stream);
 
     public EventRow Serialize<T>(StreamId stream, IEnumerable<T> events, Dictionary<string, object>? context)
     {

@@ -82,6 +82,7 @@ internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
         bool mirrors = await rows.Store.GetAsync(address.Kind.Move.Mirrors, default, token) is not null;
         await rows.ChangeAsync(address, version, new StateChange(null, Expiring)
         {
+            IsExpiry = true,
             KeepsRow = deadline.KeepsRow || mirrors,
             Also = mirrors
                 ? new WritePlan().Put(queued.Key, queued.Value, Reason.Move)

@@ -67,17 +67,20 @@ internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
 }
 
 /// <summary>
-/// Tells the writers of one kind of states that its indexes have changed. A write requires its bucket's guard row to
+/// Tells the writers of one kind of states that its indexes or recorders have changed. A write requires its bucket's guard row to
 /// hold the epoch that the writer knows. Once all guards hold the new one, no write can miss the change.
 /// </summary>
 internal sealed record GuardedKind(string Prefix, long Epoch, bool AreGuardsWritten);
 
-/// <summary>All indexes of one service.</summary>
+/// <summary>All indexes, histories and feeds of one service.</summary>
 /// <param name="Epoch">The last number that was given to an index or to a change of guards.</param>
 /// <param name="Dropped">The indexes whose rows are still to be deleted.</param>
 internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex[] Indexes, long[] Dropped)
 {
     public static readonly IndexCatalog Empty = new(0, [], [], []);
+
+    /// <summary>Version 0.3.0 cannot read a catalog that has any.</summary>
+    public Recorder[] Recorders { get; init; } = [];
 
     public bool NeedsUpkeep => Dropped.Length > 0 || Array.Exists(Kinds, kind => !kind.AreGuardsWritten);
 
@@ -98,6 +101,9 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         string prefix = kind.Prefix;
         return [.. Indexes.Where(index => index.Kinds.Contains(prefix))];
     }
+
+    public Recorder[] RecordersOf(StateKind kind) =>
+        Recorders.Length == 0 ? [] : Array.FindAll(Recorders, one => Array.Exists(one.Kinds, covered => kind.HasPrefix(covered.Prefix)));
 
     /// <summary>Whether a kind has a guard or an index. Every write asks this, so it allocates nothing.</summary>
     public bool Mentions(StateKind kind)
@@ -171,7 +177,10 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
                 ProblemCount = reader.ReadNumber(),
                 Problems = reader.ReadList(_ => reader.ReadString()),
             }),
-            reader.ReadList(RowFormat.ReadNumber)));
+            reader.ReadList(RowFormat.ReadNumber))
+        {
+            Recorders = reader.BaseStream.Position < row.Length ? reader.ReadList(Recorder.Read) : [],
+        });
 
     public byte[] Encode() => RowFormat.Write(writer =>
     {
@@ -196,14 +205,16 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
             writer.WriteList(index.Problems, writer.Write);
         });
         writer.WriteList(Dropped, writer.WriteNumber);
+        if (Recorders.Length > 0) writer.WriteList(Recorders, recorder => recorder.Write(writer));
     });
 
-    private static string ReadKind(BinaryReader reader) => StateKind.Parse(reader.ReadString()).Prefix;
-
-    private IndexCatalog Reguard(string[] kinds) => this with
+    /// <summary>Begins a new epoch, which the writers of these kinds must learn.</summary>
+    public IndexCatalog Reguard(string[] kinds) => this with
     {
         Epoch = Epoch + 1,
         Kinds = [.. Kinds.Where(kind => !kinds.Contains(kind.Prefix)),
             .. kinds.Select(prefix => new GuardedKind(prefix, Epoch + 1, AreGuardsWritten: false))],
     };
+
+    private static string ReadKind(BinaryReader reader) => StateKind.Parse(reader.ReadString()).Prefix;
 }

@@ -22,6 +22,16 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// <summary>Whether an empty row stays when the state is cleared or expires.</summary>
     public bool KeepsRow { get; init; }
 
+    /// <summary>How long an empty row stays after a clear that would delete the row; null for not at all.</summary>
+    public TimeSpan? EmptyRowLife { get; init; }
+
+    /// <summary>Whether the row goes, at once or after <see cref="EmptyRowLife"/>.</summary>
+    /// <remarks>With events the row stays. If the answer is lost, only the row can tell that they were stored.</remarks>
+    public bool Deletes => Value is null && !KeepsRow && Events is null;
+
+    /// <summary>Whether the state is cleared because its time has passed.</summary>
+    public bool IsExpiry { get; init; }
+
     /// <summary>Must differ from that of every other write; null for a random one.</summary>
     public long? Stamp { get; init; }
 
@@ -40,6 +50,9 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// </summary>
     public WritePlan? Also { get; init; }
 }
+
+/// <summary>A change of one state, to be made if the state still has the expected version.</summary>
+internal sealed record StateWrite(StateAddress Address, RecordVersion Expected, StateChange Change);
 
 /// <summary>Another state has a value of a unique index.</summary>
 internal sealed class TakenValueException(string index, StateAddress state, StateAddress owner)

@@ -9,12 +9,11 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
     public async ValueTask<RecordPlan> PlanRowAsync(
         byte[] key, StateAddress address, RecordVersion expected, StateChange change, long stamp, CancellationToken token)
     {
-        // With events the row stays. If the answer is lost, only the row can tell that they were stored.
-        bool deletes = change is { Value: null, KeepsRow: false, Events: null };
+        TimeSpan? rowLife = change.Deletes ? change.EmptyRowLife : null;
         RecordPlan record = change.Value is { } value
             ? await records.PlanWriteAsync(key, value, expected, stamp, change.UseReserve, token)
-            : await records.PlanClearAsync(key, expected, deletes, stamp, token);
-        if (deletes && address.IsShortened) record.Plan.Delete(address.IdKey, Reason.GrainId);
+            : await records.PlanClearAsync(key, expected, change.Deletes && rowLife is null, stamp, token, rowLife);
+        if (change.Deletes && address.IsShortened) record.Plan.Delete(address.IdKey, Reason.GrainId);
         else if (address.WholeId is { } whole) record.Plan.Put(address.IdKey, whole, Reason.GrainId);
         return record;
     }

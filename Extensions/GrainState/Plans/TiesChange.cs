@@ -65,8 +65,8 @@ internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row
         Ties = Ties with { Deadline = deadline };
     }
 
-    /// <summary>The unique index that an entry of <see cref="Claims"/> belongs to.</summary>
-    public StoredIndex IndexOf(ReadOnlyMemory<byte> claim) => _claims.Find(own => claim.Span.SequenceEqual(own.Key)).Index;
+    /// <summary>The unique index that an entry of <see cref="Claims"/> belongs to; null for another entry.</summary>
+    public StoredIndex? IndexOf(ReadOnlyMemory<byte> claim) => _claims.Find(own => claim.Span.SequenceEqual(own.Key)).Index;
 
     public WritePlan AddTo(WritePlan plan)
     {

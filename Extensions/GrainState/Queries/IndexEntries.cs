@@ -30,6 +30,14 @@ internal sealed class IndexEntries(StateRows rows, StoredIndex index, ValueRange
 
     public byte[] PlaceOf(KeyValueEntry entry) => entry.Key[_prefix.Length..].ToArray();
 
+    public bool Contains(byte[] place) => Range.Contains([.. _prefix, .. place]);
+
+    /// <summary>The part of <see cref="Range"/> that comes after a place in reverse order.</summary>
+    public KeyRange Below(byte[]? place) =>
+        place is not null && (byte[])[.. _prefix, .. place] is var end && end.AsSpan().SequenceCompareTo(Range.End.Span) < 0
+            ? Range with { End = end }
+            : Range;
+
     /// <param name="after">A place; null for the start.</param>
     public async Task<KeyValueEntry[]> ReadAsync(byte[]? after, int limit, CancellationToken token)
     {

@@ -40,6 +40,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
             StoredIndex used = index;
             QueryPage<FoundState<T>> page = await (step.Rows is { } keys ? ReadRowsAsync(index, keys, step.After, token)
                 : step.Cursor is { } cursor ? FindMissedAsync(index, QueryCursor.Decode(cursor), token)
+                : step.Counts ? CountAsync(index, token)
+                : values.IsReversed ? ReadHighestAsync(index, step, token)
                 : ReadPageAsync(index, step, token));
             if (values.FindsOne && page.Hits.Length > 0) return new(page.Hits[..1], Next: null);
 
@@ -85,6 +87,50 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         };
     }
 
+    private async Task<QueryPage<FoundState<T>>> CountAsync(StoredIndex index, CancellationToken token)
+    {
+        if (Math.Max(values.First.Length, values.Before.Length) > StoredIndex.MostKeyedBytes)
+            throw new ArgumentException($"A count takes values of fewer than {StoredIndex.MostKeyedBytes} bytes. Query this one instead.");
+        var counter = new MatchCounter(rows, await RequireClientAsync("A count", token), index, new IndexEntries(rows, index, values));
+        return new([], Next: null) { Count = await counter.CountAsync(token) };
+    }
+
+    /// <summary>Each state comes at the places that it has when it is read, if those are within the page.</summary>
+    private async Task<QueryPage<FoundState<T>>> ReadHighestAsync(StoredIndex index, QueryStep step, CancellationToken token)
+    {
+        var entries = new IndexEntries(rows, index, values);
+        KvClient client = await RequireClientAsync("A query in reverse order", token);
+        QueryCursor? cursor = step.IsExact && !IndexEntries.IsEmpty(entries.Range)
+            ? QueryCursor.Of(index, await client.MarkAsync(entries.Range, token))
+            : null;
+        byte[]? after = step.After is null ? null : IndexEntries.ParsePlace(step.After);
+        (KeyValueEntry[] found, bool areLast) =
+            await HighestEntries.ReadAsync(client, index, entries.Below(after), values.Limit, rows.Runtime.Faults, token);
+        List<(byte[] Place, QueryHit<FoundState<T>> Hit)> hits = [];
+        HashSet<string> seen = [];
+        int done = await VisitAsync(Array.ConvertAll(found, IndexEntries.StateOf), (_, state, all) =>
+        {
+            if (!seen.Add(state.Address.Path)) return;
+            foreach (byte[] place in all.Where(values.Contains).Select(value => index.EntryOf(value, state.Address)).DistinctBy(Convert.ToHexString))
+                hits.Add((place, new(state, state.Address.RowKey, Base64Url.EncodeToString(place), MayRepeat: all.Length > 1)));
+        }, token);
+        byte[]? last = areLast && done == found.Length ? null : entries.PlaceOf(found[done - 1]);
+        hits.RemoveAll(hit => hit.Place.AsSpan().SequenceCompareTo(last) < 0 || (after is not null && hit.Place.AsSpan().SequenceCompareTo(after) >= 0));
+        hits.Sort((one, other) => other.Place.AsSpan().SequenceCompareTo(one.Place));
+        if (hits.Count > values.Limit) last = hits[values.Limit - 1].Place;
+        return new([.. hits.Take(values.Limit).Select(hit => hit.Hit)], last is null ? null : Base64Url.EncodeToString(last))
+        {
+            Cursor = cursor?.Encode(),
+        };
+    }
+
+    private async Task<KvClient> RequireClientAsync(string what, CancellationToken token)
+    {
+        KvClient client = rows.Store as KvClient ?? throw new NotSupportedException($"{what} needs the silo's own store.");
+        await client.UseNewestFormatsAsync(what, token);
+        return client;
+    }
+
     private async Task<QueryPage<FoundState<T>>> FindMissedAsync(
         StoredIndex index, QueryCursor cursor, CancellationToken token)
     {
@@ -109,32 +155,40 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         return new(hits, Next: null) { Rows = keys[done..] };
     }
 
-    /// <summary>Reads states until a page is full. The first reads are few, in case the states are large.</summary>
-    /// <returns>Those that match, and how many were read.</returns>
+    /// <returns>The states that match, and how many were read.</returns>
     private async Task<(QueryHit<FoundState<T>>[] Hits, int Done)> ReadStatesAsync(
         StoredIndex index, (StateAddress Address, byte[] Place)[] found, CancellationToken token)
     {
         List<QueryHit<FoundState<T>>> hits = [];
+        int done = await VisitAsync(Array.ConvertAll(found, one => one.Address), (position, state, all) =>
+        {
+            (StateAddress address, byte[] place) = found[position];
+            // A state may have changed since its entry was read. Then any of its values may match.
+            byte[][] own = all.Length > 1 ? Array.FindAll(all, one => index.EntryOf(one, address).SequenceEqual(place)) : [];
+            if (Array.Exists(own.Length > 0 ? own : all, values.Contains))
+                hits.Add(new(state, address.RowKey, Base64Url.EncodeToString(place), MayRepeat: all.Length > 1));
+        }, token);
+        return ([.. hits], done);
+    }
+
+    /// <summary>Reads states until a page is full. The first reads are few, in case the states are large.</summary>
+    /// <param name="visit">Gets the position, the state and its values, unless the state is cleared.</param>
+    /// <returns>How many were read.</returns>
+    private async Task<int> VisitAsync(StateAddress[] addresses, Action<int, FoundState<T>, byte[][]> visit, CancellationToken token)
+    {
         int done = 0;
-        for (long bytes = 0; done < found.Length && bytes < PageBytes;)
+        for (long bytes = 0; done < addresses.Length && bytes < PageBytes;)
         {
             int count = done == 0 ? 8 : (int)Math.Clamp((long)done * PageBytes / (bytes + 1), 8, 512);
-            (StateAddress Address, byte[] Place)[] part = found[done..Math.Min(found.Length, done + count)];
-            StoredRecord?[] records = await Together.AllAsync(part.Select(one => rows.ReadAsync(one.Address, token)));
-            done += part.Length;
-            foreach (((StateAddress address, byte[] place), StoredRecord? record) in part.Zip(records))
+            foreach (StoredRecord? record in await Together.AllAsync(addresses.Skip(done).Take(count).Select(one => rows.ReadAsync(one, token))))
             {
+                int position = done++;
                 if (record?.Value is not { } stored) continue;
                 bytes += stored.Length;
-                (T state, byte[][] all) = states.Read(address, stored);
-                // A state may have changed since its entry was read. Then any of its values may match.
-                byte[][] own =
-                    all.Length > 1 ? Array.FindAll(all, one => index.EntryOf(one, address).SequenceEqual(place)) : [];
-                if (!Array.Exists(own.Length > 0 ? own : all, values.Contains)) continue;
-                hits.Add(new(new(address, state, record.Version), address.RowKey, Base64Url.EncodeToString(place),
-                    MayRepeat: all.Length > 1));
+                (T state, byte[][] all) = states.Read(addresses[position], stored);
+                visit(position, new(addresses[position], state, record.Version), all);
             }
         }
-        return ([.. hits], done);
+        return done;
     }
 }

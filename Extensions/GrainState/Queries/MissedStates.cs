@@ -22,29 +22,30 @@ internal sealed class MissedStates(KvClient client, StoredIndex index, IndexEntr
             KeyValueEntry[] read = cursor.Rereads == 0 ? [] : await entries.ReadAsync(cursor.After, limit, token);
             if (await client.CatchUpAsync(entries.Range, cursor.Since, token) is { } since)
             {
-                if (cursor.Rereads == 0) return (RowsOf(Moved(since.Changes)), null);
+                if (cursor.Rereads == 0) return (RowsOf(Moved(index, since.Changes)), null);
                 return (RowsOf([.. read.Select(entry => entry.Value), .. Written(since.Changes)]),
                     read.Length < limit ? null : cursor with { Since = since.Token, After = entries.PlaceOf(read[^1]) });
             }
         }
         // The caller was slow, or the index or its groups have changed. A scan of the entries alone is quick, and it
         // collects the changes after each page.
-        if (cursor.Rereads == MostRereads)
-            throw new UnavailableException(
-                $"The query of the index '{index.Shape.Name}' may have missed states, because "
-                + "the store changed too quickly. Run it again.");
+        if (cursor.Rereads == MostRereads) throw TooQuick(index);
         WatchToken now = await client.MarkAsync(entries.Range, token);
         return ([], QueryCursor.Of(index, now) with { Rereads = cursor.Rereads + 1 });
     }
 
-    private static IEnumerable<ReadOnlyMemory<byte>> Written(IEnumerable<WatchedChange> changes) =>
+    public static UnavailableException TooQuick(StoredIndex index) => new(
+        $"The query of the index '{index.Shape.Name}' may have missed states, because the store changed too quickly. Run it again.");
+
+    /// <summary>The keys of the states that have got an entry.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> Written(IEnumerable<WatchedChange> changes) =>
         changes.Where(change => change.Value is not null).Select(change => change.Value!.Value);
 
     private static byte[][] RowsOf(IEnumerable<ReadOnlyMemory<byte>> rows) =>
         [.. rows.Distinct(BytesComparer.Instance).Select(row => row.ToArray())];
 
     /// <summary>Leaves out the states that are new in the range, because they would come out of order.</summary>
-    private IEnumerable<ReadOnlyMemory<byte>> Moved(List<WatchedChange> changes)
+    public static IEnumerable<ReadOnlyMemory<byte>> Moved(StoredIndex index, List<WatchedChange> changes)
     {
         HashSet<ReadOnlyMemory<byte>> deleted =
             changes.Where(change => change.Value is null).Select(OwnerOf).ToHashSet(BytesComparer.Instance);

@@ -5,6 +5,9 @@ namespace Orleans.Raft.Extensions;
 /// <param name="Limit">The most states in a page.</param>
 internal sealed record ValueRange(byte[] First, byte[] Before, bool FindsOne, int Limit)
 {
+    /// <summary>Whether the highest values come first.</summary>
+    public bool IsReversed { get; init; }
+
     public bool Contains(byte[] value) =>
         value.AsSpan().SequenceCompareTo(First) >= 0 && value.AsSpan().SequenceCompareTo(Before) < 0;
 }
@@ -15,6 +18,9 @@ internal sealed record QueryStep(string? After)
 {
     /// <summary>Whether this first page should come with a cursor, if the query may miss states.</summary>
     public bool IsExact { get; init; }
+
+    /// <summary>Asks for the number of matches instead of a page.</summary>
+    public bool Counts { get; init; }
 
     /// <summary>Asks for the states that the pages may have missed.</summary>
     public byte[]? Cursor { get; init; }
@@ -37,4 +43,7 @@ internal sealed record QueryPage<T>(QueryHit<T>[] Hits, string? Next)
 
     /// <summary>The states that are still to be read. Null unless the step had a cursor or rows.</summary>
     public byte[][]? Rows { get; init; }
+
+    /// <summary>Null unless the step has asked for it.</summary>
+    public long? Count { get; init; }
 }

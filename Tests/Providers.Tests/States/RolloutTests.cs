@@ -128,7 +128,7 @@ public sealed class RolloutTests(SharedCluster cluster)
 
         async Task<RecordWrite[]> CommitAsync(params (string Key, string Text)[] writes) => await rows.Records.CommitAsync(
             await Task.WhenAll(writes.Select(async write =>
-                (await rows.PlanAsync(Address(write.Key), default, ChangeOf(write.Text, shape), null, default)).Record)),
+                (await rows.PlanAsync(new(Address(write.Key), default, ChangeOf(write.Text, shape)), null, true, default)).Record)),
             default);
     }
 

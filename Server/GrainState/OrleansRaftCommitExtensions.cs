@@ -1,0 +1,54 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Core;
+using Orleans.Raft.Server;
+
+namespace Orleans;
+
+/// <summary>Lets a grain store several states, its reminders and its staged events in one commit.</summary>
+public static class OrleansRaftCommitExtensions
+{
+    /// <summary>
+    /// Writes states of this grain, with the staged reminders and the events that were staged for these states. All of it is stored, or
+    /// none. If the call fails, no ETag changes, and a conflict names its state.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A state is in another provider, or moves from or to one. Nothing was written.</exception>
+    public static Task WriteStatesAsync(this IGrainBase grain, params IStorage[] states)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        ArgumentNullException.ThrowIfNull(states);
+        if (states is []) throw new ArgumentException("Pass at least one state.", nameof(states));
+        return ActivationWrites.Of(grain.GrainContext)
+            .WriteAsync([.. states.Distinct().Select(state => (state, StateBridges.HolderOf(state, grain.GrainContext)))]);
+    }
+
+    /// <summary>
+    /// Adds or changes a reminder with the grain's next write or clear of a state in the store. <c>ReadStateAsync</c> drops it. If the
+    /// write fails, the reminder goes only with a repeat of that write, unless it is staged again.
+    /// </summary>
+    /// <param name="dueTime">Counts from this call.</param>
+    /// <exception cref="ArgumentException">Orleans would refuse these times, or 100 reminders are staged already.</exception>
+    /// <exception cref="InvalidOperationException">The grain is not <see cref="IRemindable"/>, or its states or the silo's reminders are
+    /// not in the store.</exception>
+    public static void StageReminder(this IGrainBase grain, string reminderName, TimeSpan dueTime, TimeSpan period)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        if (grain is not IRemindable)
+            throw new InvalidOperationException($"{grain.GetType()} does not implement IRemindable, so it cannot get reminders.");
+        Stage(grain, reminderName, (dueTime, period));
+    }
+
+    /// <summary>Removes a reminder, if it exists, in the way in which <see cref="StageReminder"/> adds one.</summary>
+    /// <exception cref="InvalidOperationException">The grain's states or the silo's reminders are not in the store.</exception>
+    public static void StageReminderRemoval(this IGrainBase grain, string reminderName)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        Stage(grain, reminderName, times: null);
+    }
+
+    private static void Stage(IGrainBase grain, string reminderName, (TimeSpan, TimeSpan)? times)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(reminderName);
+        StagedReminders reminders = ActivationWrites.Of(grain.GrainContext).Reminders;
+        reminders.Add(reminderName, grain.GrainContext.ActivationServices.GetRequiredService<IReminderPlanner>().Check(reminderName, times));
+    }
+}

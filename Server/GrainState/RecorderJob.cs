@@ -1,0 +1,56 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Registers this silo's histories and feeds, and sends the existing states to new feeds.</summary>
+internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob> logger) : StateJob("recorders", states)
+{
+    private bool _hasCompared;
+
+    public override void Check()
+    {
+        foreach (StateRules rules in States.AllRules)
+            foreach (FeedRule feed in rules.Feeds) States.Recorders.ProviderOf(rules, feed);
+    }
+
+    public override async Task RunAsync(CancellationToken token)
+    {
+        if (Rows.Layout.Known != LayoutStage.Moved && !States.Recorders.Waits) return;
+        try
+        {
+            foreach (StateRules rules in States.AllRules) await States.Recorders.RegisterAsync(rules, token);
+        }
+        catch (UpgradeNeededException upgrade)
+        {
+            throw new JobWaitsException($"Changes are not recorded yet. {upgrade.Message}");
+        }
+        // IndexJob reads the catalog every second.
+        IndexCatalog catalog = _hasCompared ? Rows.Catalog.Known : await CompareAsync(token);
+        if (catalog.Recorders.Any(one => one.Kinds.Any(kind => kind.Since is null || kind.SentThrough is not null)))
+            await TryAloneAsync("recorders", SendAsync, token);
+    }
+
+    [LoggerMessage(509, LogLevel.Warning, "This silo's build lacks the {Recorder} of {Class}, which continues nevertheless. "
+        + "If it is no longer wanted, run: kv state stop-{Recorder} {Class}")]
+    private static partial void LogLacked(ILogger logger, string recorder, string @class);
+
+    /// <summary>Removing a line from the build must not look as if it had stopped the recording.</summary>
+    private async Task<IndexCatalog> CompareAsync(CancellationToken token)
+    {
+        IndexCatalog catalog = await Rows.Catalog.ReadAsync(token);
+        foreach (Recorder recorder in catalog.Recorders)
+            if (!await States.Recorders.HasAsync(recorder, token)) LogLacked(logger, recorder.Feed is null ? "history" : "feed", recorder.Class);
+        _hasCompared = true;
+        return catalog;
+    }
+
+    private async Task SendAsync(CancellationToken token)
+    {
+        while (ExistingStates.FindDue(Rows, await new RecorderKeeper(Rows).FinishAsync(token)) is { } due)
+        {
+            if (!await due.TrySendPageAsync(token)) return;
+        }
+    }
+}

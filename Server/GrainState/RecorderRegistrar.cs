@@ -1,0 +1,81 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Puts this silo's histories and feeds into the catalog. A silo does that once, so that a stopped one stays away.</summary>
+internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider services)
+{
+    private const string What = "A history or a feed of states";
+
+    private readonly OnceEach<StateRules> _classes = new(states.Runtime);
+    private volatile bool _waits;
+
+    /// <summary>Whether a write has found that the cluster's upgrade must end first.</summary>
+    public bool Waits => _waits;
+
+    /// <summary>Must come before each write and clear. During an upgrade they go ahead, and the recording begins after it.</summary>
+    public async ValueTask PrepareChangeAsync(StateRules? rules, CancellationToken token)
+    {
+        if (rules is null || _waits) return;
+        try
+        {
+            await RegisterAsync(rules, token);
+        }
+        catch (UpgradeNeededException)
+        {
+            // RecorderJob reports this, and tries again.
+        }
+    }
+
+    /// <exception cref="UpgradeNeededException">Silos that would not record their writes can still run.</exception>
+    public async ValueTask RegisterAsync(StateRules rules, CancellationToken token)
+    {
+        if (rules.HasRecorders && !_classes.IsDone(rules)) await _classes.RunAsync(rules, AddAsync, token);
+    }
+
+    /// <summary>Whether this silo's build has a recorder of the catalog.</summary>
+    public async Task<bool> HasAsync(Recorder recorder, CancellationToken token) =>
+        await states.FindRulesAsync(recorder.Class, token) is { } rules && (recorder.Feed is { } stream
+            ? rules.Feeds.Exists(feed => (feed.Provider, feed.Namespace) == (stream.Provider, stream.Namespace))
+            : rules.History is not null);
+
+    /// <exception cref="OrleansConfigurationException">The silo has no such provider.</exception>
+    public IFeedProvider ProviderOf(StateRules rules, FeedRule feed) => services.GetKeyedService<IFeedProvider>(feed.Provider)
+        ?? throw new OrleansConfigurationException($"The feed of {rules.Class} needs the stream provider '{feed.Provider}'. "
+            + $"Add it to this silo with AddOrleansRaftStreams(\"{feed.Provider}\"), from the package Orleans.Raft.Streaming.");
+
+    private async Task AddAsync(StateRules rules)
+    {
+        await RequireUpgradedAsync();
+        string name = await states.Names.FindAsync(rules.Class, default);
+        List<Recorder> wanted = rules.History is { } keep ? [new(name, Feed: null) { Keep = keep }] : [];
+        foreach (FeedRule feed in rules.Feeds)
+        {
+            int queue = await ProviderOf(rules, feed).FindQueueAsync(FeedStream.NameOf(feed.Namespace));
+            wanted.Add(new(name, new(feed.Provider, feed.Namespace, queue)) { SendsExisting = feed.SendsExisting });
+        }
+        var keeper = new RecorderKeeper(states.Rows);
+        await keeper.AddAsync([.. wanted], await states.Classes.KindsOfAsync(rules.Class, default), default);
+        // More kinds may have come meanwhile, whose writers have not seen the recorders.
+        await keeper.CoverAsync(name, await states.Classes.KindsOfAsync(rules.Class, default), default);
+    }
+
+    private async Task RequireUpgradedAsync()
+    {
+        try
+        {
+            await states.UseNewestFormatsAsync(What, default);
+            // Only after the move of the keys of 0.2.0 do the keys show all kinds.
+            if (await states.Rows.Layout.AdvanceAsync(default) != LayoutStage.Moved)
+                throw new UpgradeNeededException($"{What} begins once the states have moved from the keys of version 0.2.0.");
+            _waits = false;
+        }
+        catch (UpgradeNeededException)
+        {
+            _waits = true;
+            throw;
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Reminders;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Plans the rows of staged reminders. Orleans reads the table only every few minutes, so each change comes with a notice, which stays
+/// until <see cref="ReminderNoticeJob"/> has told the reminder's silo.
+/// </summary>
+internal sealed class ReminderNotices(IServiceProvider services, SiloStates states) : IReminderPlanner
+{
+    private readonly GrainKeys _reminders = new("reminders", services.GetCluster().ServiceId);
+
+    public GrainKeys Keys { get; } = new("reminder-notices", services.GetCluster().ServiceId);
+
+    private TimeProvider Time => services.GetKeyedService<TimeProvider>(ReminderTimeProviderNames.Reminders) ?? states.Runtime.Time;
+
+    public (DateTime StartAt, TimeSpan Period)? Check(string name, (TimeSpan DueTime, TimeSpan Period)? times)
+    {
+        RequireOwnTable();
+        if (times is not var (dueTime, period)) return null;
+        DateTime now = Time.GetUtcNow().UtcDateTime;
+        ArgumentOutOfRangeException.ThrowIfLessThan(dueTime, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(dueTime, DateTime.MaxValue - now);
+        TimeSpan shortest = services.GetOptions<ReminderOptions>().MinimumReminderPeriod;
+        return period >= shortest && period > TimeSpan.Zero
+            ? (now + dueTime, period)
+            : throw new ArgumentException($"The reminder '{name}' has the period {period}; MinimumReminderPeriod is {shortest}. Nothing was staged.");
+    }
+
+    public async Task<WritePlan> PlanAsync(GrainId grain, IEnumerable<StagedReminder> reminders, CancellationToken token)
+    {
+        RequireOwnTable();
+        // An older silo would take the telling for a new registration.
+        await states.UseNewestFormatsAsync("A staged reminder", token);
+        var plan = new WritePlan();
+        foreach (StagedReminder staged in reminders)
+        {
+            var entry = new ReminderEntry { GrainId = grain, ReminderName = staged.Name };
+            (entry.StartAt, entry.Period) = staged.Schedule ?? default;
+            byte[] key = _reminders.Of(grain, staged.Name);
+            byte[] row = GrainRows.Encode(entry, staged.Schedule is null ? "" : states.Runtime.NewId().ToString("N"));
+            if (staged.Schedule is null) plan.Delete(key, Reason.Reminder);
+            else plan.Put(key, row, Reason.Reminder);
+            plan.Put(Keys.Of(grain, staged.Name), row, Reason.Reminder);
+        }
+        return plan;
+    }
+
+    private void RequireOwnTable()
+    {
+        if (services.GetService<IReminderTable>() is not RaftReminderTable)
+        {
+            throw new InvalidOperationException("This silo's reminders are in another provider, or move from or to one, so they cannot "
+                + "join a state's commit. Nothing was changed. Use RegisterOrUpdateReminder.");
+        }
+    }
+}
