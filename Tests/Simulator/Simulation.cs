@@ -161,7 +161,7 @@ public sealed class Simulation
         if (_options.Seed % 3 == 0 || _options.States)
             running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
         // So do range deletes, which also make the watcher of all keys start again.
-        if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, new Random(_random.Next())));
+        if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, _options.States, new Random(_random.Next())));
         // And fills.
         bool fills = _options.Seed % 4 == 1 && !_options.HasApplication;
         if (fills) running.Add(_cluster.Begin(() => _fills.RunAsync(end, new Random(_random.Next()))));

@@ -21,7 +21,8 @@ internal sealed class RangeClients(StoreCluster cluster, Workload workload, Acti
 
     public int Counts => _callers.Sum(caller => caller.Counts);
 
-    public IReadOnlyList<Running<bool>> Start(TimeSpan end, Random random)
+    /// <param name="hasHistories">Whether the reserved keys of the second column family are in use.</param>
+    public IReadOnlyList<Running<bool>> Start(TimeSpan end, bool hasHistories, Random random)
     {
         string[] prefixes = [.. workload.Prefixes.Select(prefix => Operation.Text(prefix))];
         int at = random.Next(Math.Max(1, prefixes.Length - 1));
@@ -35,7 +36,9 @@ internal sealed class RangeClients(StoreCluster cluster, Workload workload, Acti
         _callers =
         [
             new RangeCaller(ColumnFamily.Default, around, (below, above + "z"), clients, random, violation),
-            new RangeCaller(ColumnFamily.Write, spread, ("", ""), clients, random, violation),
+            hasHistories
+                ? new RangeCaller(ColumnFamily.Write, Array.FindAll(spread, key => key[0] < '~'), ("", "~"), clients, random, violation)
+                : new RangeCaller(ColumnFamily.Write, spread, ("", ""), clients, random, violation),
         ];
         _watch = cluster.Begin(() => WatchAsync(clients[0], _callers[0].Bounds));
         return [.. _callers.Select(caller => cluster.Begin(async () =>

@@ -28,7 +28,9 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     public async Task CallAsync()
     {
         SimulatedSilo silo = world.Silos[random.Next(world.Silos.Length)];
-        await silo.TryAsync(rows => _wasRefused || random.Next(4) == 0 ? ReadAsync(rows) : ChangeAsync(silo, rows));
+        await silo.TryAsync(rows => _wasRefused || random.Next(4) == 0 ? ReadAsync(rows)
+            : world.Recording.Records(address) && random.Next(6) == 0 ? world.Recording.CheckHistoryAsync(rows, address, random)
+            : ChangeAsync(silo, rows));
     }
 
     public async Task ReadAsync(StateRows rows)
@@ -82,6 +84,7 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
             FactsOf = stored => release.FactsOf(Person.Decode(stored)),
         };
         TimeSpan began = world.Cluster.Time.Now;
+        bool isRecorded = world.Recording.Records(address);
         _inFlight = [next];
         Writing?.Invoke(address, next);
         try
@@ -89,6 +92,7 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
             RecordWrite write = await rows.ChangeAsync(address, _version, change, default);
             _wasRefused = !write.Applied;
             if (!write.Applied) return;
+            if (isRecorded) world.Recording.NoteWrite(address, _version, write.Version.Number, next, rows.Runtime.Now);
             Note(next, write.Version);
             _writtenAt = began;
             world.Count(write.Version.HasChunks ? "large states" : "state writes");

@@ -6,20 +6,21 @@ namespace Orleans.Raft.Simulator;
 
 /// <summary>
 /// Plays an application's life: grains write, the states move to their new keys, and deployments change the indexes and
-/// the rule of expiry. The background jobs run on any silos at once, because their locks are not needed for safety.
+/// the rule of expiry, and add a history and a feed. The background jobs run on any silos at once, because their locks are not needed for safety.
 /// </summary>
 internal sealed class StateClients(StateWorld world, Random random)
 {
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork = ["state reads", "state writes", "large states", "taken values",
         "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries",
-        .. EventGrain.AllWork];
+        "counts", "reversed pages", .. EventGrain.AllWork, .. RecordingModel.AllWork, .. OrderGrain.AllWork];
 
     private static readonly int[] s_rules = [0, 1, 1, 5];
 
     private readonly EventGrain _events =
         new(new(world.Silos, StateWorld.MaxValueBytes, world.Violation, world.Count), new Random(random.Next()));
 
+    private readonly OrderGrain _order = new(world, new Random(random.Next()));
     private TimeSpan _end;
 
     private VirtualTime Time => world.Cluster.Time;
@@ -37,6 +38,10 @@ internal sealed class StateClients(StateWorld world, Random random)
             Repeat(100, SweepChunksAsync),
             .. Enumerable.Range(0, 2)
                 .Select(_ => Repeat(300, new StateQuerier(world, new Random(random.Next())).QueryAsync)),
+            Repeat(200, new StateCounter(world, new Random(random.Next())).QueryAsync),
+            Repeat(300, _order.CallAsync),
+            Repeat(1500, () => AnySilo().TryAsync(world.Recording.AddAsync), (end - start) * random.NextDouble()),
+            Job(600, rows => RecordingModel.SendExistingAsync(rows, resends: random.Next(2) == 0)), Job(100, world.Recording.ConsumeAsync),
             .. Enumerable.Range(0, EventGrain.Rivals).Select(rival => Repeat(200, () => _events.CallAsync(rival))),
         ];
     }
@@ -55,13 +60,14 @@ internal sealed class StateClients(StateWorld world, Random random)
         // The late requests of stalled processes have arrived by then.
         await Task.Delay(TimeSpan.FromSeconds(3), Time);
         await RequireAsync(MoveAsync, rows => AddAsync(rows, Person.ByTeam), rows => AddAsync(rows, Person.ByEmail),
-            BuildAsync, ResolveMarksAsync, CheckIndexesAsync, GiveDeadlinesAsync);
+            BuildAsync, ResolveMarksAsync, CheckIndexesAsync, GiveDeadlinesAsync, world.Recording.AddAsync,
+            rows => RecordingModel.SendExistingAsync(rows, resends: false), _order.ReadAsync);
         await Task.Delay(TimeSpan.FromSeconds(6), Time);
         await RequireAsync([ExpireAsync, .. world.Grains.Select(Func<StateRows, Task> (grain) => grain.ReadAsync), async rows =>
         {
             await using ClusterImage image = await ClusterImage.TakeAsync((KvClient)rows.Store);
             CheckImage(await image.ReadAsync().ToArrayAsync());
-        }]);
+        }, world.Recording.CheckFeedAsync]);
         await _events.CheckEndAsync();
         foreach (SimulatedGrain grain in world.Grains.Where(grain => grain.Known?.LifeMilliseconds > 0))
             world.Violation($"the state {grain.Address} never expires: {grain.Known}");

@@ -17,6 +17,8 @@ internal sealed class StateImage(BackupRow[] image)
     public List<string> FindProblems()
     {
         foreach (StateAddress address in StateWorld.Addresses) Read(address);
+        if (OrderGrain.FindTear(Find) is { } tear) _problems.Add(tear);
+        _usedChunks.UnionWith(OrderGrain.ChunkKeysIn(Find).Select(key => Text(key)));
         foreach (string chunk in Below(ChunkSet.ChunkPrefix).Where(key => !_usedChunks.Contains(key)))
         {
             if (!_rows.ContainsKey(ChunkSet.MarkerPrefix + chunk[ChunkSet.ChunkPrefix.Length..].Split('/')[0]))

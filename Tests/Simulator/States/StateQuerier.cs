@@ -79,7 +79,8 @@ internal sealed class StateQuerier(StateWorld world, Random random)
         }
     }
 
-    private static async Task<QueryPage<FoundState<Person>>?> AnswerAsync(
+    /// <returns>Null if the index has been dropped.</returns>
+    public static async Task<QueryPage<FoundState<Person>>?> AnswerAsync(
         StateRows rows, IndexShape shape, ValueRange values, QueryStep step)
     {
         try

@@ -52,7 +52,7 @@ internal sealed class StateWorld : IExpiryRules
             .Select(key => ProviderKeys.Describe(key)),
         ChunkSet.ChunkPrefix, ChunkSet.ChunkPrefix + "8", ChunkSet.MarkerPrefix, StateDeadline.QueueOf(Service),
         .. Enumerable.Range(1, 6).SelectMany(id => s_indexParts.Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
-        .. EventGrain.SplitKeys,
+        .. EventGrain.SplitKeys, .. RecordingModel.SplitKeys, .. OrderGrain.SplitKeys,
     ];
 
     public StoreCluster Cluster { get; }
@@ -62,6 +62,8 @@ internal sealed class StateWorld : IExpiryRules
     public SimulatedSilo[] Silos { get; }
 
     public SimulatedGrain[] Grains { get; }
+
+    public RecordingModel Recording => field ??= new(this);
 
     public Dictionary<string, int> Work { get; } = StateClients.AllWork.ToDictionary(work => work, _ => 0);
 
@@ -103,6 +105,7 @@ internal sealed class StateWorld : IExpiryRules
         _noted.Add(kind);
         foreach (IndexShape shape in new[] { Person.ByTeam, Person.ByEmail })
             await new IndexAdder(rows).AddAsync(shape, [kind.Prefix], creates: false, default);
+        await new RecorderKeeper(rows).CoverAsync(nameof(Person), [kind.Prefix], default);
         _prepared.Add(kind);
     }
 
