@@ -15,6 +15,10 @@ internal enum CartStorage
     /// <summary>The store with Orleans' own grain directory, which the rivals use too.</summary>
     RaftWithoutDirectory,
     RaftBinary,
+
+    /// <summary>The states have a history.</summary>
+    RaftHistory,
+
     AdoNet,
     RedisBinary,
     RedisReplicated,
@@ -27,7 +31,7 @@ internal interface ICartGrain : IGrainWithIntegerKey
 }
 
 [GenerateSerializer]
-internal sealed class Cart
+internal class Cart
 {
     [Id(0)]
     public int Count { get; set; }
@@ -36,10 +40,16 @@ internal sealed class Cart
     public string Text { get; set; } = new('x', 200);
 }
 
-internal abstract class CartGrain(IPersistentState<Cart> cart) : Grain, ICartGrain
+/// <summary>Only this class has a history.</summary>
+internal sealed class KeptCart : Cart;
+
+internal abstract class CartGrain(IPersistentState<Cart> cart) : CartGrain<Cart>(cart)
 {
     public const string StoreDirectory = "carts";
+}
 
+internal abstract class CartGrain<TCart>(IPersistentState<TCart> cart) : Grain, ICartGrain where TCart : Cart
+{
     public Task Write()
     {
         cart.State.Count++;
@@ -62,6 +72,10 @@ internal sealed class RaftWithoutDirectoryCart(
 [GrainType(nameof(CartStorage.RaftBinary)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
 internal sealed class RaftBinaryCart(
     [PersistentState("cart", nameof(CartStorage.RaftBinary))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.RaftHistory)), ByKeyPlacement, GrainDirectory(CartGrain.StoreDirectory)]
+internal sealed class RaftHistoryCart(
+    [PersistentState("cart", nameof(CartStorage.RaftHistory))] IPersistentState<KeptCart> cart) : CartGrain<KeptCart>(cart);
 
 [GrainType(nameof(CartStorage.AdoNet)), ByKeyPlacement]
 internal sealed class AdoNetCart(

@@ -87,7 +87,8 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
         silo.AddOrleansRaftGrainDirectory(CartGrain.StoreDirectory).AddOrleansRaftGrainStorage(nameof(CartStorage.Raft))
             .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftTwin))
             .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftWithoutDirectory))
-            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftBinary));
+            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftBinary))
+            .AddOrleansRaftGrainStorage(nameof(CartStorage.RaftHistory)).AddStateHistory<KeptCart>(TimeSpan.FromDays(30));
         UseBinary<Configuration.OrleansRaftGrainStorageOptions>(silo, CartStorage.RaftBinary);
         if (Servers.Database is { } database)
             silo.AddAdoNetGrainStorage(nameof(CartStorage.AdoNet),
