@@ -685,7 +685,7 @@ internal enum FaultPoint
     CountIgnoresMovedStates,
 
     /// <summary>
-    /// A page in reverse order ignores that entries move. Breaks: a state that is among the first throughout a query is found.
+    /// A page in reverse order ignores that entries move. Breaks: a state that is among the highest throughout a query is found.
     /// </summary>
     TopIgnoresMovedStates,
 

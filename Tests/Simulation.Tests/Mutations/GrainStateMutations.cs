@@ -30,6 +30,26 @@ public sealed class GrainStateMutations
         FaultPoint.QuerySkipsMovedStates, "the simulator finds", Mutation.Simulate(firstSeed: 1));
 
     [Fact]
+    public void Detects_a_count_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
+        FaultPoint.CountIgnoresMovedStates, "count", Mutation.Simulate(firstSeed: 3));
+
+    [Fact]
+    public void Detects_a_reverse_page_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
+        FaultPoint.TopIgnoresMovedStates, "the simulator finds", Mutation.Simulate(firstSeed: 4));
+
+    [Fact]
+    public void Detects_a_torn_commit_of_several_states() => Mutation.IsFound(
+        FaultPoint.StatesCommittedApart, "a commit is torn", Mutation.Simulate(firstSeed: 1));
+
+    [Fact]
+    public void Detects_a_history_that_loses_a_large_version() => Mutation.IsFound(
+        FaultPoint.HistoryLosesChunks, "the history of the state", Mutation.Simulate(firstSeed: 1));
+
+    [Fact]
+    public void Detects_a_new_feed_that_sends_an_outdated_state() => Mutation.IsFound(
+        FaultPoint.FeedSendsOutdatedState, "the feed", Mutation.Simulate(firstSeed: 1));
+
+    [Fact]
     public void Detects_events_that_are_appended_again_after_a_lost_answer() => Mutation.IsFound(
         FaultPoint.AppendForgetsLostAnswer, "its writer was told to repeat it", Mutation.Simulate(firstSeed: 1));
 

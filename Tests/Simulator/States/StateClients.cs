@@ -21,6 +21,7 @@ internal sealed class StateClients(StateWorld world, Random random)
         new(new(world.Silos, StateWorld.MaxValueBytes, world.Violation, world.Count), new Random(random.Next()));
 
     private readonly OrderGrain _order = new(world, new Random(random.Next()));
+    private readonly Leaderboard _leaderboard = new(world, new Random(random.Next()));
     private TimeSpan _end;
 
     private VirtualTime Time => world.Cluster.Time;
@@ -39,6 +40,8 @@ internal sealed class StateClients(StateWorld world, Random random)
             .. Enumerable.Range(0, 2)
                 .Select(_ => Repeat(300, new StateQuerier(world, new Random(random.Next())).QueryAsync)),
             Repeat(200, new StateCounter(world, new Random(random.Next())).QueryAsync),
+            Repeat(60, _leaderboard.QueryAsync),
+            .. Enumerable.Range(0, Leaderboard.Players).Select(player => Repeat(150, () => _leaderboard.MoveAsync(player))),
             Repeat(300, _order.CallAsync),
             Repeat(1500, () => AnySilo().TryAsync(world.Recording.AddAsync), (end - start) * random.NextDouble()),
             Job(600, rows => RecordingModel.SendExistingAsync(rows, resends: random.Next(2) == 0)), Job(100, world.Recording.ConsumeAsync),
