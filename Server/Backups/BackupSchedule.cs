@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
