@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -12,6 +13,14 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
 
     /// <summary>Orleans stops a reminder whose next tick is so far away, and forgets it when it next reads the table.</summary>
     private static readonly TimeSpan Never = TimeSpan.FromDays(30);
+
+    private static readonly TimeSpan LateStartLife = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// The starts that late reminders were given, by their ETags. If Orleans read the stored start before the first tick, it would
+    /// skip that tick.
+    /// </summary>
+    private readonly ConcurrentDictionary<string, (DateTime StartAt, long Timestamp)> _lateStarts = [];
 
     public static bool IsNotice => RequestContext.Get(NoticeKey) is string;
 
@@ -34,7 +43,12 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
         KeyRange[] ranges = first <= end
             ? [keys.Between(first, end)]
             : [keys.Between(first, uint.MaxValue), keys.Between(0, end)];
-        return await ScanAsync(ranges, cancellationToken);
+        ReminderTableData table = await ScanAsync(ranges, cancellationToken);
+        foreach (var late in _lateStarts.Where(late => runtime.Time.GetElapsedTime(late.Value.Timestamp) > LateStartLife))
+            _lateStarts.TryRemove(late);
+        foreach (ReminderEntry reminder in table.Reminders)
+            if (_lateStarts.TryGetValue(reminder.ETag!, out var late)) reminder.StartAt = late.StartAt;
+        return table;
     }
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
@@ -80,6 +94,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
         ReminderEntry? stored = await ReadRow(entry.GrainId, entry.ReminderName, token);
         DateTime soon = entry.StartAt + runtime.Time.GetElapsedTime(began);
         bool isLate = stored?.StartAt < soon && stored.ETag == (string?)RequestContext.Get(NoticeKey);
+        if (isLate) _lateStarts[stored!.ETag!] = (soon, began);
         (entry.StartAt, entry.Period) = (isLate ? soon : stored?.StartAt ?? soon + Never, stored?.Period ?? Never);
         return stored?.ETag ?? "";
     }

@@ -12,6 +12,19 @@ public sealed class ReminderTableTests(ProviderCluster cluster)
     private readonly InterceptedStore _store = new(cluster.Store);
 
     [Fact]
+    public async Task A_refresh_does_not_cancel_the_first_tick_of_a_late_staged_reminder()
+    {
+        RaftReminderTable table = Table(NewName());
+        ReminderEntry stored = Reminder(NewGrain(), "r"), told = Reminder(stored.GrainId, "r");
+        told.StartAt = stored.StartAt.AddHours(1);
+        RequestContext.Set(RaftReminderTable.NoticeKey, (await table.UpsertRow(stored))!);
+        await table.UpsertRow(told);
+        Assert.True(told.StartAt > stored.StartAt);
+        Assert.Equal(told.StartAt, Assert.Single((await table.ReadRows(0, 0)).Reminders).StartAt);
+        Assert.Equal(stored.StartAt, (await table.ReadRow(stored.GrainId, "r"))!.StartAt);
+    }
+
+    [Fact]
     public async Task A_range_of_the_ring_reads_its_own_rows_and_no_others()
     {
         RaftReminderTable table = Table("ring");
