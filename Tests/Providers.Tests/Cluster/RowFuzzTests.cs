@@ -54,13 +54,21 @@ public sealed class RowFuzzTests
             row => Migration.ReadSample.Encode(Migration.ReadSample.Decode(Key, row))),
     };
 
-    public static TheoryData<string> Names => [.. Formats.Keys, .. MoveFormats.Keys];
+    /// <summary>Like <see cref="Formats"/>, for histories and feeds.</summary>
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> RecordingFormats = new()
+    {
+        ["feed event"] = (RecordedFormatTests.Event.Encode(), row => FeedEvent.Decode(row).Encode()),
+        ["history key"] = (RecordedFormatTests.Key.Of(RecordedFormatTests.State), row => HistoryKey.Parse(row).Of(RecordedFormatTests.State)),
+        ["recorders"] = (RecordedFormatTests.Catalog.Encode(), row => IndexCatalog.Decode(Key, row).Encode()),
+    };
+
+    public static TheoryData<string> Names => [.. Formats.Keys, .. MoveFormats.Keys, .. RecordingFormats.Keys];
 
     [Theory]
     [MemberData(nameof(Names))]
     public void A_damaged_row_is_read_or_refused_in_bounded_memory(string format)
     {
-        (byte[] valid, Func<byte[], byte[]> recode) = (Formats.ContainsKey(format) ? Formats : MoveFormats)[format];
+        (byte[] valid, Func<byte[], byte[]> recode) = Formats.Concat(MoveFormats).Concat(RecordingFormats).ToDictionary()[format];
         Assert.Equal(valid, recode(valid));
         int inputs = int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 1000;
         for (int seed = 0; seed < inputs; seed++)
