@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Storage;
 
@@ -63,6 +64,9 @@ public sealed class Buyer : ICustomerState
     public void Set(CustomerFacts facts) => (FullName, Email, Team, HasLeft) = facts;
 }
 
+[GenerateSerializer]
+public sealed record Visit(string? Name);
+
 public enum WriteResult
 {
     Written,
@@ -74,7 +78,10 @@ public enum WriteResult
 public interface ICustomerGrain : IGrainWithStringKey
 {
     /// <returns>What has happened, and the silo where it has.</returns>
-    Task<(WriteResult Result, SiloAddress Silo)> Write(CustomerFacts? facts);
+    /// <param name="visit">If given, the same commit stores it as a second state, and as the name of the only reminder.</param>
+    Task<(WriteResult Result, SiloAddress Silo)> Write(CustomerFacts? facts, string? visit);
+
+    Task<(string? Visit, string? Reminder)> ReadVisit();
 
     Task<CustomerFacts?> Read();
 
@@ -83,17 +90,22 @@ public interface ICustomerGrain : IGrainWithStringKey
 }
 
 /// <summary>Uses the class of its silo's build.</summary>
-public sealed class CustomerGrain : Grain, ICustomerGrain
+public sealed class CustomerGrain : Grain, ICustomerGrain, IRemindable
 {
     private IGrainStorage Storage => ServiceProvider.GetRequiredKeyedService<IGrainStorage>("Default");
 
     private bool IsRenamed => ServiceProvider.GetRequiredService<TeamBuild>().IsRenamed;
 
-    public async Task<(WriteResult Result, SiloAddress Silo)> Write(CustomerFacts? facts) =>
-        (await (IsRenamed ? WriteAsync<Buyer>(facts) : WriteAsync<Customer>(facts)), GrainContext.Address.SiloAddress!);
+    public async Task<(WriteResult Result, SiloAddress Silo)> Write(CustomerFacts? facts, string? visit) =>
+        (await (IsRenamed ? WriteAsync<Buyer>(facts, visit) : WriteAsync<Customer>(facts, visit)), GrainContext.Address.SiloAddress!);
 
     public async Task<CustomerFacts?> Read() =>
         IsRenamed ? FactsOf(await ReadAsync<Buyer>()) : FactsOf(await ReadAsync<Customer>());
+
+    public async Task<(string? Visit, string? Reminder)> ReadVisit() =>
+        ((await ReadAsync<Visit>("visit")).State.Name, (await this.GetReminders()).SingleOrDefault()?.ReminderName);
+
+    public Task ReceiveReminder(string reminderName, TickStatus status) => Task.CompletedTask;
 
     public Task Leave()
     {
@@ -101,25 +113,32 @@ public sealed class CustomerGrain : Grain, ICustomerGrain
         return Task.CompletedTask;
     }
 
-    private static CustomerFacts? FactsOf<T>(GrainState<T> state) where T : ICustomerState =>
+    private static CustomerFacts? FactsOf<T>(IStorage<T> state) where T : ICustomerState =>
         state.RecordExists ? state.State!.Get() : null;
 
-    private async Task<GrainState<T>> ReadAsync<T>() where T : new()
+    private async Task<IStorage<T>> ReadAsync<T>(string name = "customer")
     {
-        var state = new GrainState<T>(new T());
-        await Storage.ReadStateAsync("customer", this.GetGrainId(), state);
+        var state = new StateStorageBridge<T>(name, GrainContext, Storage);
+        await state.ReadStateAsync();
         return state;
     }
 
-    private async Task<WriteResult> WriteAsync<T>(CustomerFacts? facts) where T : ICustomerState, new()
+    private async Task WriteWithVisitAsync(IStorage customer, string name)
     {
-        GrainState<T> state = await ReadAsync<T>();
+        IStorage<Visit> visit = await ReadAsync<Visit>("visit");
+        if (visit.State.Name is { } former) this.StageReminderRemoval(former);
+        this.StageReminder(name, TimeSpan.FromDays(1), TimeSpan.FromDays(1));
+        visit.State = new(name);
+        await this.WriteStatesAsync(customer, visit);
+    }
+
+    private async Task<WriteResult> WriteAsync<T>(CustomerFacts? facts, string? visit) where T : ICustomerState
+    {
+        IStorage<T> state = await ReadAsync<T>();
         try
         {
             if (facts is not null) state.State!.Set(facts);
-            await (facts is null
-                ? Storage.ClearStateAsync("customer", this.GetGrainId(), state)
-                : Storage.WriteStateAsync("customer", this.GetGrainId(), state));
+            await (facts is null ? state.ClearStateAsync() : visit is null ? state.WriteStateAsync() : WriteWithVisitAsync(state, visit));
             return WriteResult.Written;
         }
         catch (UniqueIndexException)
@@ -130,7 +149,7 @@ public sealed class CustomerGrain : Grain, ICustomerGrain
         {
             return WriteResult.HadExpired;
         }
-        catch (InvalidOperationException refused) when (refused.Message.Contains("which this writer does not know"))
+        catch (OrleansException refused) when (refused.Message.Contains("which this writer does not know"))
         {
             return WriteResult.SiloLacksIndex;
         }

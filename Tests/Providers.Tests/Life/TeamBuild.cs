@@ -19,6 +19,11 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
     /// <summary>Whether it has the class <see cref="Voucher"/>, with an index and a rule of expiry.</summary>
     public bool HasVouchers { get; init; }
 
+    /// <summary>How long the customers' history keeps a version; zero if the build has none.</summary>
+    public int HistoryDays { get; init; }
+
+    public bool HasFeed { get; init; }
+
     /// <summary>Changes one or two things.</summary>
     public TeamBuild Next(Random random) => Change(random).Change(random) is var next && next != this ? next : Change(random);
 
@@ -26,18 +31,21 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
     {
         silo.Services.AddSingleton(this).AddSingleton<TypeResolver>(
             new Without([IsRenamed ? typeof(Customer) : typeof(Buyer), HasVouchers ? null : typeof(Voucher)]));
+        silo.AddOrleansRaftStreams(SharedCluster.Streams, SharedCluster.Quick);
         if (HasVouchers)
             silo.AddStateIndex<Voucher>("amount", voucher => voucher.Amount).AddStateExpiry<Voucher>(TimeSpan.FromDays(1));
         if (IsRenamed) AddRules<Buyer>(silo);
         else AddRules<Customer>(silo);
     }
 
-    private TeamBuild Change(Random random) => random.Next(5) switch
+    private TeamBuild Change(Random random) => random.Next(7) switch
     {
         0 => this with { IsRenamed = !IsRenamed },
         1 => this with { HasEmailIndex = !HasEmailIndex },
         2 => this with { HasTeamIndex = !HasTeamIndex },
         3 => this with { HasVouchers = !HasVouchers },
+        4 => this with { HistoryDays = (HistoryDays + random.Next(1, 3)) % 3 },
+        5 => this with { HasFeed = !HasFeed },
         _ => this with { Expiry = (Expiry)(((int)Expiry + random.Next(1, 3)) % 3) },
     };
 
@@ -45,6 +53,8 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
     {
         if (HasEmailIndex) silo.AddStateIndex<T>("email", state => state.Get().Email, unique: true);
         if (HasTeamIndex) silo.AddStateIndex<T>("team", state => state.Get().Team);
+        if (HistoryDays > 0) silo.AddStateHistory<T>(TimeSpan.FromDays(HistoryDays));
+        if (HasFeed) silo.AddStateFeed<T>(SharedCluster.Streams, CustomerFeedGrain.Namespace);
         if (Expiry == Expiry.AfterADay) silo.AddStateExpiry<T>(TimeSpan.FromDays(1));
         if (Expiry == Expiry.WhenLeft) silo.AddStateExpiry<T>(state => state.Get().HasLeft ? TimeSpan.Zero : null);
     }

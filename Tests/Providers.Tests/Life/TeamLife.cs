@@ -25,6 +25,9 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
     /// <summary>The vouchers' amounts, or zero. They outlast the builds that lack their class.</summary>
     private readonly int[] _vouchers = new int[3];
 
+    private readonly string?[] _visits = new string?[Customers];
+    private readonly TeamRecords _records = new();
+
     private InProcessTestCluster _cluster = null!;
     private TeamBuild _starting = null!;
     private int _writes;
@@ -36,7 +39,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
     public static async Task<TeamLife> BeginAsync(TeamBuild build, Random random, ITestOutputHelper output)
     {
         var life = new TeamLife(random, output) { _starting = build };
-        life._cluster = SharedCluster.Build(3, silo => life._starting.Configure(silo), _ => { });
+        life._cluster = SharedCluster.Build(3, silo => life._starting.Configure(silo.ConfigureServices(all => all.AddSingleton(life._records))), _ => { });
         await life._cluster.DeployAsync();
         output.WriteLine($"start with {build}");
         await life.WorkAsync();
@@ -60,6 +63,9 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         if (!Builds.Any(one => one.HasEmailIndex)) await DropAsync("email");
         if (!Builds.Any(one => one.HasTeamIndex)) await DropAsync("team");
     }
+
+    /// <summary>After a restart the events can take some seconds, so a test waits for them only once.</summary>
+    public Task CompareFeedAsync() => _records.CompareFeedAsync();
 
     public async Task<long[]> ListIndexesAsync() =>
         [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Id).Order()];
@@ -98,6 +104,9 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         foreach (int key in _mustExpire.ToArray()) await Wait.UntilAsync(async () => await Grain(key).Read() is null);
         for (int key = 0; key < Customers; key++) await CompareAsync(key);
         await CompareIndexesAsync();
+        InProcessSiloHandle reader = _cluster.Silos[random.Next(_cluster.Silos.Count)];
+        var states = reader.ServiceProvider.GetRequiredService<IGrainStates>();
+        await (BuildOf(reader).IsRenamed ? _records.CompareHistoriesAsync<Buyer>(states) : _records.CompareHistoriesAsync<Customer>(states));
     }
 
     private async Task WriteAsync(int key)
@@ -109,10 +118,12 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         CustomerFacts? facts = !takes && random.Next(8) == 0
             ? null
             : new($"name {++_writes}", email, $"team {random.Next(Teams)}", HasLeft: random.Next(5) == 0);
+        string? visit = facts is not null && random.Next(3) == 0 ? $"visit {_writes}" : null;
+        Recorder[] begun = Array.FindAll((await Rows.Catalog.ReadAsync(default)).Recorders, one => one.Kinds is [{ Since: not null }]);
 
-        (WriteResult result, SiloAddress silo) = await Grain(key).Write(facts);
+        (WriteResult result, SiloAddress silo) = await Grain(key).Write(facts, visit);
         TeamBuild build = BuildOf(_cluster.Silos.Single(one => one.SiloAddress.Equals(silo)));
-        output.WriteLine($"write {key} = {facts} on {build}: {result}");
+        output.WriteLine($"write {key} = {facts} {visit} on {build}: {result}");
         Assert.True(result switch
         {
             WriteResult.Written => !takes,
@@ -123,7 +134,12 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         }, $"The model does not expect {result}.");
         if (result != WriteResult.Written) return;
         Forget(key);
-        if (facts is not null) _model[key] = facts;
+        _visits[key] = visit ?? _visits[key];
+        if (facts is not null)
+        {
+            _records.NoteWrite(Grain(key).GetGrainId(), _model[key] = facts,
+                isKept: build.HistoryDays > 0 || begun.Any(one => one.Feed is null), isPublished: build.HasFeed || begun.Any(one => one.Feed is not null));
+        }
         NoteExpiry(Builds);
         if (_mayExpire.Contains(key) && Builds.Distinct().Count() == 1) _mustExpire.Add(key);
     }
@@ -153,6 +169,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         CustomerFacts? read = await Grain(key).Read();
         if (read is null && _mayExpire.Contains(key)) Forget(key);
         Assert.Equal(_model.GetValueOrDefault(key), read);
+        Assert.Equal((_visits[key], _visits[key]), await Grain(key).ReadVisit());
     }
 
     private async Task CompareIndexesAsync()
@@ -169,10 +186,18 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         }
     }
 
-    private async Task CompareAsync<T>(IStateIndex<T> index) where T : ICustomerState =>
+    private async Task CompareAsync<T>(IStateIndex<T> index) where T : ICustomerState
+    {
+        List<StoredState<T>> all = await ReadAllAsync(index);
         Assert.Equal(_model.Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Value),
-            (await ReadAllAsync(index)).Select(state => (Key: int.Parse($"{state.Id.Key}", null), Facts: state.State.Get()))
+            all.Select(state => (Key: int.Parse($"{state.Id.Key}", null), Facts: state.State.Get()))
                 .Where(one => !_mayExpire.Contains(one.Key)).OrderBy(one => one.Key).Select(one => one.Facts));
+        Assert.InRange(await index.CountRangeAsync(null, null), _model.Count - _mayExpire.Count, _model.Count);
+        Assert.Equal(Enumerable.Reverse(all).Where(Stays).Take(3).Select(state => state.Id),
+            await index.ReverseRangeAsync(null, null, limit: 3 + _mayExpire.Count).Where(Stays).Take(3).Select(state => state.Id).ToListAsync());
+
+        bool Stays(StoredState<T> state) => !_mayExpire.Contains(int.Parse($"{state.Id.Key}", null));
+    }
 
     private static async Task<List<StoredState<T>>> ReadAllAsync<T>(IStateIndex<T> index)
     {

@@ -7,14 +7,18 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class TeamLifeTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_renamed_and_a_removed_class_keep_their_states_indexes_and_expiry_through_a_deployment_and_a_rollback()
+    public async Task A_renamed_and_a_removed_class_keep_their_states_indexes_expiry_history_and_feed_through_a_deployment_and_a_rollback()
     {
-        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: true, Expiry.WhenLeft) { HasVouchers = true };
+        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: true, Expiry.WhenLeft)
+        {
+            HasVouchers = true, HistoryDays = 1,
+        };
         await using TeamLife life = await TeamLife.BeginAsync(first, new Random(1), output);
         long[] indexes = await life.ListIndexesAsync();
-        await life.DeployAsync(first with { IsRenamed = true, HasVouchers = false });
+        await life.DeployAsync(first with { IsRenamed = true, HasVouchers = false, HistoryDays = 2, HasFeed = true });
         await life.DeployAsync(first);
         Assert.Equal(indexes, await life.ListIndexesAsync());
+        await life.CompareFeedAsync();
     }
 
     /// <summary>To repeat a run, set <c>ORLEANS_RAFT_SEED</c>.</summary>
@@ -35,5 +39,6 @@ public sealed class TeamLifeTests(ITestOutputHelper output)
             else build = next;
             await life.DeployAsync(build);
         }
+        await life.CompareFeedAsync();
     }
 }
