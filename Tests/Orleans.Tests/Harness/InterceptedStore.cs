@@ -17,6 +17,9 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     /// <summary>Runs just before a transaction is sent.</summary>
     public Action<StoreTransaction> BeforeCommit { get; set; } = _ => { };
 
+    /// <summary>Runs when the store has answered a transaction.</summary>
+    public Action AfterCommit { get; init; } = () => { };
+
     /// <summary>Runs when a scan is asked for.</summary>
     public Action BeforeScan { get; set; } = () => { };
 
@@ -36,10 +39,12 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
         call => call >= first ? throw new UnavailableException("The test has cut the connection.") : Task.CompletedTask;
 
     public Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken) =>
-        CallAsync(() =>
+        CallAsync(async () =>
         {
             BeforeCommit(transaction);
-            return store.CommitAsync(transaction, cancellationToken);
+            TransactionResult result = await store.CommitAsync(transaction, cancellationToken);
+            AfterCommit();
+            return result;
         });
 
     public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,

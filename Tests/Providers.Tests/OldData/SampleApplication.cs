@@ -15,7 +15,8 @@ internal static class SampleApplication
 
     /// <param name="folder">Has the folder <c>backups</c> and the file <c>backup.key</c>.</param>
     /// <param name="data">The name of the data directory. An empty one is restored.</param>
-    public static async Task<IHost> StartAsync(string folder, string data, Action<OrleansRaftOptions>? configure = null)
+    public static async Task<IHost> StartAsync(
+        string folder, string data, Action<OrleansRaftOptions>? configure = null, Action<ISiloBuilder>? add = null)
     {
         IHost host = new HostBuilder().UseOrleans(silo =>
         {
@@ -38,6 +39,7 @@ internal static class SampleApplication
                 store.Client = store.Client with { Timeout = TimeSpan.FromSeconds(25) };
                 configure?.Invoke(store);
             });
+            add?.Invoke(silo);
             silo.Services.AddHostedService<DirectoryStopper>();
         }).Build();
         await host.StartAsync();

@@ -2,9 +2,11 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Migration;
+using Orleans.Raft.Server;
 using Orleans.Storage;
 using Orleans.Streams;
 
@@ -25,9 +27,7 @@ public sealed class ThirdReleaseTests : IDisposable
     [InlineData("restored")]
     public async Task The_rows_of_every_provider_open_from_the_data_directory_and_from_the_backups(string data)
     {
-        await using (Stream packed = typeof(ThirdReleaseTests).Assembly.GetManifestResourceStream("0.3.0.tar.gz")!)
-        await using (var unpacked = new GZipStream(packed, CompressionMode.Decompress))
-            await TarFile.ExtractToDirectoryAsync(unpacked, _folder, overwriteFiles: true);
+        await UnpackAsync();
         using IHost host = await SampleApplication.StartAsync(_folder, data);
         try
         {
@@ -37,6 +37,52 @@ public sealed class ThirdReleaseTests : IDisposable
         {
             await host.StopAsync();
         }
+    }
+
+    [Fact]
+    public async Task While_the_cluster_keeps_its_formats_writes_continue_and_a_history_and_a_feed_wait()
+    {
+        await UnpackAsync();
+        await RunAsync(keepsFormats: true, async (silo, grain) =>
+        {
+            await grain.WriteAsync("old");
+            await Wait.UntilAsync(() => Task.FromResult(silo.GetRequiredService<JobBoard>().List("")
+                .Any(job => job.LastError?.Contains("Changes are not recorded yet") == true)));
+            await grain.DoAsync(own => own.WriteBothAsync("joint"));
+            Assert.Empty((await silo.GetRequiredService<SiloStates>().Rows.Catalog.ReadAsync(default)).Recorders);
+            await grain.DoAsync(async own =>
+            {
+                own.StageDistant("pay");
+                Assert.Contains("KeepFormats", (await Assert.ThrowsAnyAsync<Exception>(() => own.WriteBothAsync("refused"))).Message);
+            });
+        });
+        await RunAsync(keepsFormats: false, async (silo, grain) =>
+        {
+            Assert.Equal("joint", Assert.Single(await PurchaseFeedGrain.Log.WaitAsync(grain, 1)).State!.Text);
+            await grain.WriteAsync("new");
+            Assert.Equal(2, await silo.GetRequiredService<IGrainStates>().ListVersionsAsync<Purchase>(grain.GetGrainId(), "order").CountAsync());
+        });
+
+        async Task RunAsync(bool keepsFormats, Func<IServiceProvider, IPurchaseGrain, Task> work)
+        {
+            using IHost host = await SampleApplication.StartAsync(_folder, "data", store => store.KeepFormats = keepsFormats,
+                silo => silo.AddStateHistory<Purchase>(TimeSpan.FromDays(1)).AddStateFeed<Purchase>(SharedCluster.Streams, sendExisting: true));
+            try
+            {
+                await work(host.Services, host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPurchaseGrain>(_folder));
+            }
+            finally
+            {
+                await host.StopAsync();
+            }
+        }
+    }
+
+    private async Task UnpackAsync()
+    {
+        await using Stream packed = typeof(ThirdReleaseTests).Assembly.GetManifestResourceStream("0.3.0.tar.gz")!;
+        await using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unpacked, _folder, overwriteFiles: true);
     }
 
     private static async Task RequireRowsAsync(IServiceProvider silo)
