@@ -116,8 +116,7 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             object? first, object? before, int limit, string? after = null, CancellationToken cancellationToken = default)
         {
             ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
-            return RunAsync(IndexQuery.Between(name, first, before, after) with { IsReversed = true, Limit = limit }, cancellationToken)
-                .Take(limit);
+            return RunAsync(IndexQuery.Between(name, first, before, after) with { IsReversed = true, Limit = limit }, cancellationToken);
         }
 
         public Task<long> CountAsync(object value, CancellationToken cancellationToken = default)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -8,11 +9,18 @@ namespace Orleans.Raft.Client;
 /// <remarks>Silos compile this file too.</remarks>
 internal static class QueryMessages
 {
-    public static IAsyncEnumerable<StoredState<T>> RunAsync<T>(
-        IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, CancellationToken token) =>
-        ExactQuery.RunAsync(async (step, ending) => PageOf(query, await ask(
-            query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending)),
-            query.After, token).Select(hit => hit.State);
+    /// <remarks>In reverse order, the query's limit is that of all pages together.</remarks>
+    public static async IAsyncEnumerable<StoredState<T>> RunAsync<T>(
+        IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, [EnumeratorCancellation] CancellationToken token)
+    {
+        await foreach (QueryHit<StoredState<T>> hit in query is { IsReversed: true, Limit: { } limit }
+            ? (await ExactQuery.FindHighestAsync(AskAsync, query.After, limit, token)).ToAsyncEnumerable()
+            : ExactQuery.RunAsync(AskAsync, query.After, token))
+            yield return hit.State;
+
+        async Task<QueryPage<StoredState<T>>> AskAsync(QueryStep step, CancellationToken ending) => PageOf(
+            query, await ask(query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending));
+    }
 
     public static async Task<long> CountAsync<T>(
         IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, CancellationToken token) =>

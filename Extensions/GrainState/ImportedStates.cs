@@ -4,12 +4,13 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>
 /// Gives the states that were imported from an export of 0.2.0 their new keys. Silos cannot do that once their own move
-/// has ended, because they cannot tell such rows from strays.
+/// has ended, because they cannot tell such rows from strays. It also tells histories and feeds of imported states.
 /// </summary>
 internal sealed class ImportedStates(IKeyValueStore store)
 {
     private const int PageRows = 1024;
 
+    private static readonly byte[] s_root = ProviderKeys.Encode(StateKind.Root);
     private static readonly byte[] s_oldRoot = ProviderKeys.Encode(StateKind.OldRoot);
     private static readonly byte[] s_layoutRoot = ProviderKeys.Encode(StateLayout.Root);
 
@@ -19,12 +20,26 @@ internal sealed class ImportedStates(IKeyValueStore store)
     /// <summary>Whether the file has a row under an old key.</summary>
     public bool HasOldRows { get; private set; }
 
+    /// <summary>Whether the file has a state, under a key of any version.</summary>
+    public bool HasStates { get; private set; }
+
     /// <summary>Call this for every row of the file.</summary>
     public void Note(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         HasOldRows |= key.StartsWith(s_oldRoot);
+        HasStates |= HasOldRows || key.StartsWith(s_root);
         if (key.StartsWith(s_layoutRoot) && value is [(byte)LayoutStage.Moved])
             _moved.Add(ProviderKeys.Describe(key[s_layoutRoot.Length..].ToArray()));
+    }
+
+    /// <summary>The imported states have new versions, and neither history nor events.</summary>
+    /// <returns>Whether the store has a history or a feed.</returns>
+    public async Task<bool> RestartRecordersAsync(CancellationToken token)
+    {
+        string[] services = await IndexCatalogRow.ReadAllAsync(store, token).Where(one => one.Catalog.Recorders is not [])
+            .Select(one => one.Service).ToArrayAsync(token);
+        foreach (string service in services) await new IndexCatalogRow(store, service).ChangeAsync(catalog => catalog.RestartRecorders(), token);
+        return services is not [];
     }
 
     /// <param name="rows">The file's rows, all of which are written.</param>

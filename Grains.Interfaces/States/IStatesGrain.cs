@@ -114,7 +114,7 @@ internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [
     [Id(5)]
     public long? Count { get; init; }
 
-    /// <summary>Confirms the order, because version 0.3.0 ignores that wish.</summary>
+    /// <summary>Confirms the order. Version 0.3.0 ignores <see cref="IndexQuery.IsReversed"/>.</summary>
     [Id(6)]
     public bool IsReversed { get; init; }
 }

@@ -11,11 +11,15 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationParticipant
 {
-    private const string MigrationKey = "orleans.raft.reminders";
+    private const string RemindersKey = "orleans.raft.reminders";
+    private const string LacksStateKey = "orleans.raft.lacks-state";
 
     private StagedReminders? _reminders;
-    private JointCommit? _collecting;
-    private Task _lastCommit = Task.CompletedTask;
+
+    /// <summary>
+    /// Invariant: at most one commit is open. Two could each hold a state that the other waits for, or store a part of the other's change.
+    /// </summary>
+    private JointCommit? _latest;
 
     /// <summary>Whether the activation may have a state in the store, whose write would take the reminders.</summary>
     private bool _mayHaveState;
@@ -33,10 +37,17 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     }
 
     /// <summary>The commit that a change of a state belongs to; null if the state is all that changes.</summary>
-    public JointCommit? CommitFor(object holder, bool clears) =>
-        !clears && _collecting?.Awaits(holder) == true ? _collecting
-        : _reminders is { HasWaiting: true } ? new JointCommit([holder], _reminders)
-        : null;
+    public JointCommit? CommitFor(object holder, bool clears)
+    {
+        if (!clears && _latest?.Awaits(holder) == true) return _latest;
+        if (_reminders is not { HasWaiting: true }) return null;
+        var alone = new JointCommit(this);
+        alone.Add(holder, () => Task.CompletedTask);
+        return alone;
+    }
+
+    /// <inheritdoc cref="StagedReminders.Take"/>
+    public StagedReminders.Taken? TakeReminders(object[] holders) => _reminders?.Take(holders);
 
     public void NoteRead(object holder)
     {
@@ -45,45 +56,37 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     }
 
     /// <param name="states">Each with the object that Orleans passes to the grain storage for it.</param>
-    public Task WriteAsync((IStorage State, object Holder)[] states) => _lastCommit = WriteAfterAsync(_lastCommit, states);
+    public Task WriteAsync((IStorage State, object Holder)[] states)
+    {
+        JointCommit commit = _latest is { IsOpen: true } ? _latest : _latest = new JointCommit(this);
+        _reminders?.Bind(Array.ConvertAll(states, state => state.Holder));
+        // Orleans calls the grain storage only in a later turn, so all states have joined by then.
+        return Together.AllAsync(states.Select(one => commit.Add(one.Holder, () => WriteOneAsync(one.State, commit))));
+    }
 
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
-        if (_reminders?.Staged is [_, ..] staged && dehydrationContext.TryAddValue(MigrationKey, staged.ToArray())) staged.Clear();
+        if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
+        if (_reminders?.Staged is [_, ..] staged && dehydrationContext.TryAddValue(RemindersKey, staged.ToArray())) staged.Clear();
     }
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
-        _mayHaveState = true;
-        if (rehydrationContext.TryGetValue(MigrationKey, out StagedReminder[]? moved)) _reminders = new StagedReminders(grain, [.. moved!]);
+        _mayHaveState = !rehydrationContext.TryGetValue(LacksStateKey, out bool _);
+        if (rehydrationContext.TryGetValue(RemindersKey, out StagedReminder[]? moved)) _reminders = new StagedReminders(grain, [.. moved!]);
     }
 
-    /// <summary>Two commits that collect at once could each hold a state that the other waits for.</summary>
-    private async Task WriteAfterAsync(Task earlier, (IStorage State, object Holder)[] states)
+    private static async Task WriteOneAsync(IStorage state, JointCommit commit)
     {
-        await Task.WhenAny(earlier);
-        JointCommit commit = _collecting = new JointCommit(Array.ConvertAll(states, state => state.Holder), _reminders);
         try
         {
-            await Together.AllAsync(states.Select(state => WriteOneAsync(state.State)));
+            await state.WriteStateAsync();
         }
-        finally
+        catch (Exception failure)
         {
-            _collecting = null;
-        }
-
-        async Task WriteOneAsync(IStorage state)
-        {
-            try
-            {
-                await state.WriteStateAsync();
-            }
-            catch (Exception failure)
-            {
-                // This write may never have reached the grain storage.
-                commit.Fail(failure);
-                throw;
-            }
+            // This write may never have reached the grain storage.
+            commit.Fail(failure);
+            throw;
         }
     }
 

@@ -74,15 +74,15 @@ internal sealed class ClassNames(SiloStates states, IReadOnlyDictionary<string, 
     }
 
     /// <summary>
-    /// Looks for the class's indexes under its name, then under its alias, which may be its former name, and last by the
-    /// states that they cover. That finds a class which was renamed together with the upgrade from 0.3.0.
+    /// Looks for the class's indexes and recorders under its name, then under its alias, which may be its former name, and last for
+    /// indexes by the states that they cover. That finds a class which was renamed together with the upgrade from 0.3.0.
     /// </summary>
     private async Task<string?> FindFormerNameAsync(Type type, CancellationToken token)
     {
-        StoredIndex[] indexes = (await states.Rows.Catalog.ReadAsync(token)).Indexes;
-        return (Array.Find(indexes, index => index.Shape.Class == $"{type}")
-            ?? Array.Find(indexes, index => index.Shape.Class == AliasOf(type))
-            ?? Array.Find(indexes, index => IsFormerIndexOf(type, index)))?.Shape.Class;
+        IndexCatalog catalog = await states.Rows.Catalog.ReadAsync(token);
+        string[] names = [.. catalog.Indexes.Select(index => index.Shape.Class), .. catalog.Recorders.Select(recorder => recorder.Class)];
+        return Array.Find(names, name => name == $"{type}") ?? Array.Find(names, name => name == AliasOf(type))
+            ?? Array.Find(catalog.Indexes, index => IsFormerIndexOf(type, index))?.Shape.Class;
     }
 
     private bool IsFormerIndexOf(Type type, StoredIndex index) =>

@@ -6,40 +6,64 @@ namespace Orleans.Raft.Server;
 /// Collects the writes that Orleans hands to the grain storage for several states of one activation, and commits them as one, with the
 /// staged reminders. So Orleans still orders each state's calls, and sets the ETags. Used only within the grain's turns.
 /// </summary>
-/// <param name="holders">The objects that Orleans passes for the states.</param>
-internal sealed class JointCommit(object[] holders, StagedReminders? staged)
+/// <remarks>A state is known by its holder: the object that Orleans passes to the grain storage for it.</remarks>
+internal sealed class JointCommit(ActivationWrites activation)
 {
-    private readonly TaskCompletionSource _haveArrived = new();
+    private readonly List<Member> _members = [];
+    private readonly TaskCompletionSource _serialized = new();
     private readonly TaskCompletionSource<RecordWrite[]> _results = new();
     private readonly TaskCompletionSource<RecordWrite> _failure = new();
-    private readonly StateWrite?[] _writes = new StateWrite?[holders.Length];
-    private readonly List<object> _awaited = [.. holders];
     private StagedReminders.Taken? _reminders;
+    private int _prepared;
     private bool _isCommitted;
 
-    /// <summary>Whether the next write of a state belongs to this commit.</summary>
-    public bool Awaits(object holder) => !_failure.Task.IsCompleted && _awaited.Contains(holder);
+    /// <summary>Whether more states can join, because none has been serialized.</summary>
+    public bool IsOpen => !_serialized.Task.IsCompleted;
 
-    /// <summary>
-    /// Waits for the writes of all states. One can come late, behind an earlier call for its state, and all must be serialized at the
-    /// same moment.
-    /// </summary>
-    public Task ArriveAsync(object holder)
+    /// <summary>Adds a state, unless the commit has it.</summary>
+    /// <param name="write">Makes Orleans write the state.</param>
+    /// <returns>That write.</returns>
+    public Task Add(object holder, Func<Task> write)
     {
-        _awaited.Remove(holder);
-        if (_awaited.Count > 0) return _haveArrived.Task;
-        _reminders = staged?.Take(holders);
-        _haveArrived.TrySetResult();
-        return _haveArrived.Task;
+        if (Find(holder) is not { } member) _members.Add(member = new Member(holder));
+        return member.Call ??= write();
     }
 
-    /// <summary>Adds a state's write. The last one makes the commit.</summary>
-    /// <returns>Only a refusal that is this state's own. The other states throw what its caller then throws.</returns>
-    public async Task<RecordWrite> JoinAsync(object holder, StateWrite write, StateStore store, CancellationToken token)
+    /// <summary>Whether the next write of a state belongs to this commit.</summary>
+    public bool Awaits(object holder) => IsOpen && Find(holder) is { Serialize: null };
+
+    /// <summary>
+    /// Waits for the writes of all states, since one can come late, behind an earlier call for its state. All are then serialized in the
+    /// same turn, so that the commit has all or none of another call's changes.
+    /// </summary>
+    public async Task<StateWrite> ArriveAsync(object holder, Func<StateWrite> serialize)
     {
-        int place = Array.IndexOf(holders, holder);
-        _writes[place] = write;
-        if (!_failure.Task.IsCompleted && Array.TrueForAll(_writes, other => other is not null)) await CommitAsync(store, token);
+        Member own = Find(holder)!;
+        own.Serialize = serialize;
+        if (_members.TrueForAll(member => member.Serialize is not null))
+        {
+            _reminders = activation.TakeReminders([.. _members.Select(member => member.Holder)]);
+            foreach (Member member in _members) member.Write = member.Serialize!();
+            _serialized.SetResult();
+        }
+        await _serialized.Task;
+        return own.Write!;
+    }
+
+    /// <summary>Takes a state's prepared write. The last one makes the commit.</summary>
+    /// <returns>Only a refusal that is this state's own. The other states throw what its caller then throws.</returns>
+    public async Task<RecordWrite> CommitAsync(object holder, StateWrite prepared, StateStore store, CancellationToken token)
+    {
+        int place = _members.IndexOf(Find(holder)!);
+        _members[place].Write = prepared;
+        if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
+        {
+            StateWrite[] writes = [.. _members.Select(member => member.Write!)];
+            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Writes, token);
+            RecordWrite[] results = await store.CommitAsync(writes, token);
+            if (_isCommitted = results[0].Applied) _reminders?.NoteCommitted();
+            _results.TrySetResult(results);
+        }
         RecordWrite result = (await _results.Task)[place];
         return (result.Refusal?.Plan ?? place) == place ? result : await _failure.Task;
     }
@@ -48,19 +72,27 @@ internal sealed class JointCommit(object[] holders, StagedReminders? staged)
     public void Fail(Exception failure)
     {
         if (_isCommitted || !_failure.TrySetException(failure)) return;
-        _reminders?.NoteFailed(_writes, failure);
-        _haveArrived.TrySetException(failure);
+        _reminders?.NoteFailed(Writes, failure);
+        _serialized.TrySetException(failure);
         _results.TrySetException(failure);
         // Nobody may be waiting for them.
-        foreach (Task task in (Task[])[_failure.Task, _haveArrived.Task, _results.Task]) task.Ignore();
+        foreach (Task task in (Task[])[_failure.Task, _serialized.Task, _results.Task]) task.Ignore();
     }
 
-    private async Task CommitAsync(StateStore store, CancellationToken token)
+    private Dictionary<object, StateWrite?> Writes => _members.ToDictionary(member => member.Holder, member => member.Write);
+
+    private Member? Find(object holder) => _members.Find(member => member.Holder == holder);
+
+    private sealed class Member(object holder)
     {
-        StateWrite[] writes = [.. _writes!];
-        if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes, token);
-        RecordWrite[] results = await store.CommitAsync(writes, token);
-        if (_isCommitted = results[0].Applied) _reminders?.NoteCommitted();
-        _results.TrySetResult(results);
+        public object Holder => holder;
+
+        public Task? Call { get; set; }
+
+        /// <summary>Null until the write has reached the grain storage.</summary>
+        public Func<StateWrite>? Serialize { get; set; }
+
+        /// <summary>Null until the state is serialized.</summary>
+        public StateWrite? Write { get; set; }
     }
 }

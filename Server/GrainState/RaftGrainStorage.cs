@@ -122,35 +122,16 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private Task ChangeAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token) =>
         ActivationOf(state.Grain)?.CommitFor(grainState, clears) is { } commit
             ? ChangeJointlyAsync(state, grainState, clears, commit, token)
-            : TakeEventsAndChangeAsync(state, grainState, clears, commit: null, token);
-
-    private async Task ChangeJointlyAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit, CancellationToken token)
-    {
-        try
-        {
-            await commit.ArriveAsync(grainState);
-            await TakeEventsAndChangeAsync(state, grainState, clears, commit, token);
-        }
-        catch (Exception failure)
-        {
-            commit.Fail(failure);
-            throw;
-        }
-    }
-
-    private Task TakeEventsAndChangeAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit? commit, CancellationToken token) =>
-        OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State)) is { } events
-            ? ChangeWithEventsAsync(state, grainState, clears, events, commit, token)
-            : ChangeAsync(state, grainState, clears, events: null, commit, token);
+            : TakeEvents(state, grainState) is { } events
+            ? ChangeWithEventsAsync(state, grainState, clears, events, token)
+            : StoreAsync(state, grainState, clears, serialized: null, commit: null, token);
 
     private async Task ChangeWithEventsAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, JointCommit? commit, CancellationToken token)
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, CancellationToken token)
     {
         try
         {
-            await ChangeAsync(state, grainState, clears, events, commit, token);
+            await StoreAsync(state, grainState, clears, Serialize(state, grainState, clears, events), commit: null, token);
         }
         catch (Exception failure)
         {
@@ -159,19 +140,45 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         }
     }
 
-    private async Task ChangeAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, JointCommit? commit, CancellationToken token)
+    private async Task ChangeJointlyAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit, CancellationToken token)
+    {
+        IStagedEvents? events = null;
+        try
+        {
+            StateWrite write = await commit.ArriveAsync(grainState, () => new(
+                states.AddressOf(state), default, Serialize(state, grainState, clears, events = TakeEvents(state, grainState))));
+            await StoreAsync(state, grainState, clears, write.Change, commit, token);
+        }
+        catch (Exception failure)
+        {
+            events?.NoteFailed(mustBeUndone: failure is UniqueIndexException);
+            commit.Fail(failure);
+            throw;
+        }
+    }
+
+    private IStagedEvents? TakeEvents<T>(StateRecord state, IGrainState<T> grainState) =>
+        OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State));
+
+    private StateChange Serialize<T>(StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events)
     {
         StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
+        if (events is null) return change;
+        return events.Accept(change.Value, change.Facts.Claims)
+            ? change with { Events = events }
+            : throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has changed since a write "
+                + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "
+                + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", grainState.ETag, grainState.ETag);
+    }
+
+    /// <param name="serialized">Null to serialize the state now.</param>
+    private async Task StoreAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, StateChange? serialized, JointCommit? commit, CancellationToken token)
+    {
+        StateChange change = serialized ?? Serialize(state, grainState, clears, events: null);
         StateTelemetry.NoteSize(StateTelemetry.Write, state, change.Value);
         string? expected = grainState.ETag;
-        if (events?.Accept(change.Value, change.Facts.Claims) == false)
-        {
-            throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has changed since a write "
-                + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "
-                + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", expected, expected);
-        }
-        if (events is not null) change = change with { Events = events };
         await states.Options.SaveNamesAsync(token);
         RecordWrite write;
         long start = states.Slow.Start();
@@ -180,7 +187,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             var version = RecordVersion.Parse(expected);
             write = commit is null
                 ? await states.ChangeAsync<T>(state, version, change, token)
-                : await commit.JoinAsync(grainState, await states.PrepareAsync<T>(state, version, change, token), states, token);
+                : await commit.CommitAsync(grainState, await states.PrepareAsync<T>(state, version, change, token), states, token);
         }
         finally
         {
@@ -194,7 +201,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
                 write.Version.ETag, expected);
         }
         grainState.ETag = state.ETagAfter(write, expected);
-        events?.NoteCommitted(write.Version.Number);
+        change.Events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
         if (clears) Replace(state, grainState, Create<T>());
     }

@@ -23,6 +23,8 @@ internal sealed class RecordedStates(SiloStates states)
             if (await Rows.Layout.IsUnusedAsync(token)) return new([], HasMore: false);
             await states.Recorders.RegisterAsync(rules, token);
         }
+        // A state that a move has kept under another key has no row until it is first read.
+        await states.StoreOf(query.Provider).AdoptAsync<T>(new(query.Grain, query.Name), token);
         var history = new StateHistory(Rows, address);
         try
         {

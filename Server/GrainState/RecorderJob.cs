@@ -28,7 +28,8 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
         }
         // IndexJob reads the catalog every second.
         IndexCatalog catalog = _hasCompared ? Rows.Catalog.Known : await CompareAsync(token);
-        if (catalog.Recorders.Any(one => one.Kinds.Any(kind => kind.Since is null || kind.SentThrough is not null)))
+        if (catalog.Recorders.Any(one => one.Kinds.Any(kind => kind.Since is null || kind.SentThrough is not null))
+            && await States.HaveArrivedAsync(token))
             await TryAloneAsync("recorders", SendAsync, token);
     }
 

@@ -83,6 +83,9 @@ internal sealed class SiloStates(
             ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
             : null;
 
+    /// <summary>The silo must have this grain storage.</summary>
+    public StateStore StoreOf(string provider) => services.GetRequiredKeyedService<StateStore>(provider);
+
     /// <summary>The name of the kind's grain storage, which this silo must have.</summary>
     public string StorageOf(StateKind kind) => services.GetRequiredKeyedService<GrainStorageName>(kind.Provider).Name;
 

@@ -26,7 +26,7 @@ internal sealed class StagedReminder(string name, (DateTime StartAt, TimeSpan Pe
     [Id(3)]
     public bool IsRefused { get; set; }
 
-    /// <summary>The states of the write that has taken the reminder; null if none has on this silo.</summary>
+    /// <summary>The states whose write the reminder belongs to; null for the next write of any.</summary>
     [field: NonSerialized]
     public object[]? Holders { get; set; }
 
@@ -74,11 +74,18 @@ internal sealed partial class StagedReminders
     /// <summary>Replaces what was staged under this name.</summary>
     public void Add(string name, (DateTime StartAt, TimeSpan Period)? schedule)
     {
-        // A write that is under way still needs its own.
+        // A write that is under way still needs its own. One that has not begun takes the new one, as it takes the newest state.
+        object[]? holders = Staged.Find(one => one.Name == name && one.Write is null)?.Holders;
         Staged.RemoveAll(one => one.Name == name && !one.IsBeingWritten);
         if (Staged.Count >= MostReminders)
             throw new ArgumentException($"A grain may stage {MostReminders} reminders. Nothing was staged. Write the state first.", nameof(name));
-        Staged.Add(new(name, schedule) { Call = s_call.Value ??= new() });
+        Staged.Add(new(name, schedule) { Call = s_call.Value ??= new(), Holders = holders });
+    }
+
+    /// <summary>Keeps the reminders for the write of these states, so that no call for another state takes or drops them.</summary>
+    public void Bind(object[] holders)
+    {
+        foreach (StagedReminder one in Staged) one.Holders ??= holders;
     }
 
     /// <summary>Drops the reminders of a state that was read or cleared, because their changes are dropped too.</summary>
@@ -105,16 +112,16 @@ internal sealed partial class StagedReminders
     /// <param name="earlier">The writes of other states that change the same reminders, and must not be overtaken.</param>
     internal sealed class Taken(StagedReminders all, List<StagedReminder> reminders, Task[] earlier, TaskCompletionSource ended)
     {
+        /// <param name="writes">All writes of the commit, by their states' holders.</param>
         /// <returns>The first write, which now stores the reminders too.</returns>
         /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
-        public async Task<StateWrite> AddToAsync(StateWrite[] writes, CancellationToken token)
+        public async Task<StateWrite> AddToAsync(StateWrite first, Dictionary<object, StateWrite?> writes, CancellationToken token)
         {
-            if (reminders.Exists(one => one.FailedValues is not null)) RequireSameChange(HashOf(writes));
+            RequireSameChange(writes);
             await Together.AllAsync(earlier);
             WritePlan plan = await all._grain.ActivationServices.GetRequiredService<IReminderPlanner>()
                 .PlanAsync(all._grain.GrainId, reminders, token);
-            StateChange first = writes[0].Change;
-            return writes[0] with { Change = first with { Also = plan.Add(first.Also), EmptyRowLife = EmptyRowLife } };
+            return first with { Change = first.Change with { Also = plan.Add(first.Change.Also), EmptyRowLife = EmptyRowLife } };
         }
 
         public void NoteCommitted()
@@ -123,12 +130,12 @@ internal sealed partial class StagedReminders
             ended.SetResult();
         }
 
-        /// <param name="writes">Null for a state that has not come so far.</param>
-        public void NoteFailed(StateWrite?[] writes, Exception failure)
+        /// <param name="writes">Null for a state that was not serialized.</param>
+        public void NoteFailed(Dictionary<object, StateWrite?> writes, Exception failure)
         {
             foreach (StagedReminder one in reminders)
             {
-                one.FailedValues ??= HashOf(writes);
+                one.FailedValues ??= HashOf(one, writes);
                 // Another call does not see this failure, so its change may well stay.
                 one.IsRefused |= failure is UniqueIndexException && one.Call == s_call.Value;
                 if (all.Staged.FindLast(other => other.Name == one.Name) != one) all.Staged.Remove(one);
@@ -136,13 +143,13 @@ internal sealed partial class StagedReminders
             ended.SetResult();
         }
 
-        private static byte[] HashOf(StateWrite?[] writes) => SHA256.HashData([.. writes
-            .OrderBy(write => write?.Address.Path, StringComparer.Ordinal)
+        private static byte[] HashOf(StagedReminder reminder, Dictionary<object, StateWrite?> writes) => SHA256.HashData([.. reminder.Holders!
+            .Select(writes.GetValueOrDefault).OrderBy(write => write?.Address.Path, StringComparer.Ordinal)
             .SelectMany(write => write is null ? [] : (byte[])[.. write.Address.RowKey, .. SHA256.HashData((write.Change.Value ?? default).Span)])]);
 
-        private void RequireSameChange(byte[] values)
+        private void RequireSameChange(Dictionary<object, StateWrite?> writes)
         {
-            foreach (StagedReminder one in reminders.FindAll(one => one.FailedValues?.SequenceEqual(values) == false))
+            foreach (StagedReminder one in reminders.FindAll(one => one.FailedValues?.SequenceEqual(HashOf(one, writes)) == false))
             {
                 // A call that only takes another unique value and writes again still means its reminder, so it must say what it wants.
                 if (!one.IsRefused || (one.Call is not null && one.Call == s_call.Value))

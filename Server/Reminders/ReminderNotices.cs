@@ -32,7 +32,7 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
     public async Task<WritePlan> PlanAsync(GrainId grain, IEnumerable<StagedReminder> reminders, CancellationToken token)
     {
         RequireOwnTable();
-        // An older silo would take the telling for a new registration.
+        // An older silo's reminder table would store the job's call as a new reminder.
         await states.UseNewestFormatsAsync("A staged reminder", token);
         var plan = new WritePlan();
         foreach (StagedReminder staged in reminders)

@@ -8,19 +8,28 @@ namespace Orleans.Raft.Extensions;
 /// the state, so one group almost always has both, and in another column family, so listings do not meet it.
 /// </summary>
 /// <param name="Version">0 for the row that only tells when the state was created.</param>
-/// <param name="NextStamp">The stamp of the write that has replaced the version. It tells whose time this is.</param>
+/// <param name="NextStamp">The stamp of the write that has replaced the version. That write has the time <paramref name="ReplacedAt"/>.</param>
 internal readonly record struct HistoryKey(long Version, DateTimeOffset ReplacedAt, long NextStamp)
 {
     public const ColumnFamily Family = ColumnFamily.Write;
 
     private const int Length = 16 + 1 + 16 + 1 + 16;
 
+    private static readonly byte[] s_root = ProviderKeys.Encode(StateKind.Root);
+
     /// <summary>The keys from one version to before another.</summary>
     public static KeyRange Between(StateAddress state, long first, long before) =>
         new(ProviderKeys.Encode($"{state.Path}/history/{first:x16}"), ProviderKeys.Encode($"{state.Path}/history/{before:x16}"));
 
-    /// <summary>The row that says when the history was last erased.</summary>
-    public static byte[] ErasedKey(StateAddress state) => ProviderKeys.Encode($"{state.Path}/history/erased");
+    /// <summary>The row that says from when one state's history is complete, after it was erased or came from another provider.</summary>
+    public static byte[] StartKey(StateAddress state) => ProviderKeys.Encode($"{state.Path}/history/start");
+
+    /// <summary>Without this row, the oldest version would count for all earlier moments.</summary>
+    public static WritePlan PutStart(WritePlan plan, StateAddress state, DateTimeOffset now, TimeSpan keep) =>
+        plan.Put(StartKey(state), RowFormat.Write(writer => writer.WriteExactTime(now)), Reason.History, keep, Family);
+
+    /// <summary>Whether a row belongs to any history.</summary>
+    public static bool IsOfHistory(ColumnFamily family, ReadOnlySpan<byte> key) => family == Family && key.StartsWith(s_root);
 
     /// <exception cref="InvalidDataException">It is another key.</exception>
     public static HistoryKey Parse(ReadOnlyMemory<byte> key)

@@ -164,6 +164,16 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
         Dropped = [.. Dropped, index.Id],
     };
 
+    /// <summary>Changes what the recorders know of their kinds. Returns this catalog if nothing changes.</summary>
+    public IndexCatalog ChangeKinds(Func<Recorder, RecordedKind, RecordedKind> change) =>
+        Recorders.Any(one => one.Kinds.Any(kind => change(one, kind) != kind))
+            ? this with { Recorders = [.. Recorders.Select(one => one with { Kinds = Array.ConvertAll(one.Kinds, kind => change(one, kind)) })] }
+            : this;
+
+    /// <summary>For states that were written past their recorders: histories begin again, and feeds send all states.</summary>
+    public IndexCatalog RestartRecorders() =>
+        Reguard([]).ChangeKinds((one, kind) => new(kind.Prefix, Epoch + 1) { SentThrough = one.Feed is null ? null : "" });
+
     public static IndexCatalog Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
         RowFormat.Read(key, row, reader => new IndexCatalog(reader.ReadNumber(),
             reader.ReadList(_ => new GuardedKind(ReadKind(reader), reader.ReadNumber(), reader.ReadBoolean())),

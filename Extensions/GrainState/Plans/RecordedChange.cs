@@ -46,6 +46,7 @@ internal sealed class RecordedChange(RecordStore records, Recorder[] recorders, 
         {
             row.Plan.Put(new HistoryKey(version, now, stamp).Of(write.Address), old, Reason.History, keep, HistoryKey.Family);
             if (RecordHead.HasChunks(old.Span)) ChunkStore.Keep(row.Plan, row.Key, RecordHead.Decode(row.Key, old).Chunks!, keep);
+            if (write.Change.IsImport) HistoryKey.PutStart(row.Plan, write.Address, now, keep);
         }
         FeedCause cause = write.Change.Value is not null ? FeedCause.Written : write.Change.IsExpiry ? FeedCause.Expired : FeedCause.Cleared;
         foreach (FeedStream feed in Feeds)

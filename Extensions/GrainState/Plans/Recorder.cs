@@ -44,7 +44,7 @@ internal sealed record Recorder(string Class, FeedStream? Feed)
 /// <param name="Epoch">The catalog's epoch when this began. Work that began for another epoch does not count.</param>
 internal sealed record RecordedKind(string Prefix, long Epoch)
 {
-    /// <summary>From when every change is recorded; null until the guards are written.</summary>
+    /// <summary>From when every change is recorded; null until the guards are written, and while states move in.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>The last existing state that a feed has sent: empty before the first, and null if none is left to send.</summary>

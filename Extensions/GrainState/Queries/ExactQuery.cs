@@ -36,11 +36,37 @@ internal static class ExactQuery
             page = await ask(new QueryStep(page.Next), token);
         }
 
+        await foreach (QueryHit<T> hit in FindMissedAsync(ask, cursor, place, seen, token)) yield return hit;
+    }
+
+    /// <summary>Finds the first states of a query in reverse order. A state that is among them throughout comes, and at its place.</summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public static async Task<QueryHit<T>[]> FindHighestAsync<T>(
+        Func<QueryStep, CancellationToken, Task<QueryPage<T>>> ask, string? after, int limit, CancellationToken token)
+    {
+        QueryPage<T> page = await ask(new QueryStep(after) { IsExact = after is null }, token);
+        // A single page has the entries that have moved while it was read.
+        byte[]? cursor = page.Next is not null && page.Hits.Length < limit ? page.Cursor : null;
+        HashSet<UInt128> seen = [];
+        List<QueryHit<T>> hits = [];
+        while (true)
+        {
+            hits.AddRange(page.Hits.Where(hit => seen.Add(IdOf(hit.RowKey!)) || hit.MayRepeat));
+            if (page.Next is null || hits.Count >= limit) break;
+            page = await ask(new QueryStep(page.Next), token);
+        }
+        hits.AddRange(await FindMissedAsync(ask, cursor, place: "", seen, token).ToArrayAsync(token));
+        return [.. hits.OrderByDescending(hit => Convert.ToHexString(IndexEntries.ParsePlace(hit.Place)), StringComparer.Ordinal).Take(limit)];
+    }
+
+    private static async IAsyncEnumerable<QueryHit<T>> FindMissedAsync<T>(Func<QueryStep, CancellationToken, Task<QueryPage<T>>> ask,
+        byte[]? cursor, string place, HashSet<UInt128>? seen, [EnumeratorCancellation] CancellationToken token)
+    {
         // The groups keep their changes only briefly, so the search does not wait for the caller.
         List<byte[]> missed = [];
         while (cursor is not null)
         {
-            page = await ask(new QueryStep(place) { Cursor = cursor }, token);
+            QueryPage<T> page = await ask(new QueryStep(place) { Cursor = cursor }, token);
             missed.AddRange(RowsOf(page).Where(row => seen!.Add(IdOf(row))));
             cursor = page.Cursor;
         }
@@ -48,7 +74,7 @@ internal static class ExactQuery
         {
             for (byte[][] rows = some; rows.Length > 0;)
             {
-                page = await ask(new QueryStep(place) { Rows = rows }, token);
+                QueryPage<T> page = await ask(new QueryStep(place) { Rows = rows }, token);
                 rows = RowsOf(page);
                 foreach (QueryHit<T> hit in page.Hits) yield return hit;
             }

@@ -106,14 +106,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         byte[]? after = step.After is null ? null : IndexEntries.ParsePlace(step.After);
         (KeyValueEntry[] found, bool areLast) =
             await HighestEntries.ReadAsync(client, index, entries.Below(after), values.Limit, rows.Runtime.Faults, token);
-        List<(byte[] Place, QueryHit<FoundState<T>> Hit)> hits = [];
-        HashSet<string> seen = [];
-        int done = await VisitAsync(Array.ConvertAll(found, IndexEntries.StateOf), (_, state, all) =>
-        {
-            if (!seen.Add(state.Address.Path)) return;
-            foreach (byte[] place in all.Where(values.Contains).Select(value => index.EntryOf(value, state.Address)).DistinctBy(Convert.ToHexString))
-                hits.Add((place, new(state, state.Address.RowKey, Base64Url.EncodeToString(place), MayRepeat: all.Length > 1)));
-        }, token);
+        (List<(byte[] Place, QueryHit<FoundState<T>> Hit)> hits, int done) =
+            await ReadAtOwnPlacesAsync(index, Array.ConvertAll(found, IndexEntries.StateOf), token);
         byte[]? last = areLast && done == found.Length ? null : entries.PlaceOf(found[done - 1]);
         hits.RemoveAll(hit => hit.Place.AsSpan().SequenceCompareTo(last) < 0 || (after is not null && hit.Place.AsSpan().SequenceCompareTo(after) >= 0));
         hits.Sort((one, other) => other.Place.AsSpan().SequenceCompareTo(one.Place));
@@ -122,6 +116,20 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         {
             Cursor = cursor?.Encode(),
         };
+    }
+
+    /// <returns>Each state under each of its matching values, and how many were read.</returns>
+    private async Task<(List<(byte[] Place, QueryHit<FoundState<T>> Hit)> Hits, int Done)> ReadAtOwnPlacesAsync(
+        StoredIndex index, StateAddress[] addresses, CancellationToken token)
+    {
+        List<(byte[], QueryHit<FoundState<T>>)> hits = [];
+        HashSet<string> seen = [];
+        return (hits, await VisitAsync(addresses, (_, state, all) =>
+        {
+            if (!seen.Add(state.Address.Path)) return;
+            foreach (byte[] place in all.Where(values.Contains).Select(value => index.EntryOf(value, state.Address)).DistinctBy(Convert.ToHexString))
+                hits.Add((place, new(state, state.Address.RowKey, Base64Url.EncodeToString(place), MayRepeat: all.Length > 1)));
+        }, token));
     }
 
     private async Task<KvClient> RequireClientAsync(string what, CancellationToken token)
@@ -150,6 +158,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
             StateAddress.Parse(key) is { OldHash: null } address && index.Kinds.Contains(address.Kind.Prefix)
                 ? address
                 : throw new ArgumentException($"The index '{shape.Name}' has no such state.", nameof(keys)));
+        if (values.IsReversed && await ReadAtOwnPlacesAsync(index, addresses, token) is var (placed, count))
+            return new([.. placed.Select(one => one.Hit)], Next: null) { Rows = keys[count..] };
         (QueryHit<FoundState<T>>[] hits, int done) =
             await ReadStatesAsync(index, Array.ConvertAll(addresses, address => (address, place)), token);
         return new(hits, Next: null) { Rows = keys[done..] };

@@ -25,7 +25,7 @@ internal sealed record QueryStep(string? After)
     /// <summary>Asks for the states that the pages may have missed.</summary>
     public byte[]? Cursor { get; init; }
 
-    /// <summary>Asks for those of these states that match. They all get the place <see cref="After"/>.</summary>
+    /// <summary>Asks for those of these states that match. They get the place <see cref="After"/>, or in reverse order their own.</summary>
     public byte[][]? Rows { get; init; }
 }
 

@@ -41,8 +41,8 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
         await Together.AllAsync(page.Where(state => !RecordHead.IsCleared(state.Row.Value.Span))
             .Select(state => SendAsync(state.Address, state.Row, token)));
         string? through = bytes >= PageBytes || page.Count == PageStates ? page[^1].Address.Path : null;
-        await rows.Catalog.ChangeAsync(catalog => RecorderKeeper.ChangeKinds(
-            catalog, (one, now) => one.IsSame(feed) && now == kind ? kind with { SentThrough = through } : now), token);
+        await rows.Catalog.ChangeAsync(catalog => catalog.ChangeKinds(
+            (one, now) => one.IsSame(feed) && now == kind ? kind with { SentThrough = through } : now), token);
         return true;
     }
 

@@ -5,10 +5,10 @@ internal sealed class RecorderKeeper(StateRows rows)
 {
     /// <summary>Adds recorders, or gives them these settings and more kinds.</summary>
     public Task AddAsync(Recorder[] wanted, string[] kinds, CancellationToken token) =>
-        ChangeAsync(catalog => wanted.Aggregate(catalog, (all, one) => Add(all, one, kinds)), token);
+        ChangeAndFinishAsync(catalog => wanted.Aggregate(catalog, (all, one) => Add(all, one, kinds)), token);
 
     /// <summary>Adds kinds to all recorders that a class has.</summary>
-    public Task CoverAsync(string stateClass, string[] kinds, CancellationToken token) => ChangeAsync(catalog =>
+    public Task CoverAsync(string stateClass, string[] kinds, CancellationToken token) => ChangeAndFinishAsync(catalog =>
         catalog.Recorders.Where(one => one.Class == stateClass).Aggregate(catalog, (all, one) => Add(all, one, kinds)), token);
 
     /// <summary>Ends the recording. What it has stored stays for its time.</summary>
@@ -22,27 +22,19 @@ internal sealed class RecorderKeeper(StateRows rows)
 
     /// <summary>Makes a feed send all existing states again.</summary>
     public Task ResendAsync(Recorder feed, CancellationToken token) => ChangeAsync(catalog =>
-        ChangeKinds(catalog.Reguard([]), (one, kind) => one.IsSame(feed) ? kind with { Epoch = catalog.Epoch + 1, SentThrough = "" } : kind),
+        catalog.Reguard([]).ChangeKinds((one, kind) => one.IsSame(feed) ? kind with { Epoch = catalog.Epoch + 1, SentThrough = "" } : kind),
         token);
 
     /// <summary>Writes the guards that are due, and notes from when the recording of their kinds is complete.</summary>
+    /// <remarks>Only a silo may call this, because only a silo knows whether states still change in another provider.</remarks>
     public async Task<IndexCatalog> FinishAsync(CancellationToken token)
     {
         IndexCatalog guarded = await rows.Catalog.KeepUpAsync(token);
+        if (rows.HaveArrived is { } haveArrived && !await haveArrived(token)) return guarded;
         DateTimeOffset now = rows.Runtime.Now;
-        return await rows.Catalog.ChangeAsync(catalog => ChangeKinds(catalog,
+        return await rows.Catalog.ChangeAsync(catalog => catalog.ChangeKinds(
             (_, kind) => kind.Since is null && kind.Epoch <= guarded.Epoch ? kind with { Since = now } : kind), token);
     }
-
-    /// <summary>Returns the same catalog if no kind changes.</summary>
-    public static IndexCatalog ChangeKinds(IndexCatalog catalog, Func<Recorder, RecordedKind, RecordedKind> change) =>
-        catalog.Recorders.Any(one => one.Kinds.Any(kind => change(one, kind) != kind))
-            ? catalog with
-            {
-                Recorders = Array.ConvertAll(
-                    catalog.Recorders, one => one with { Kinds = Array.ConvertAll(one.Kinds, kind => change(one, kind)) }),
-            }
-            : catalog;
 
     private static IndexCatalog Add(IndexCatalog catalog, Recorder wanted, string[] kinds)
     {
@@ -67,6 +59,12 @@ internal sealed class RecorderKeeper(StateRows rows)
     }
 
     private async Task ChangeAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
+    {
+        await rows.Catalog.ChangeAsync(change, token);
+        await rows.Catalog.KeepUpAsync(token);
+    }
+
+    private async Task ChangeAndFinishAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
     {
         await rows.Catalog.ChangeAsync(change, token);
         await FinishAsync(token);

@@ -74,12 +74,7 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
         {
             WritePlan erase = new WritePlan { UsesReserve = true }.Delete(row.Key, Reason.History, HistoryKey.Family);
             if (RecordHead.HasChunks(row.Value.Span)) ChunkStore.DeleteAll(erase, RecordHead.Decode(row.Key, row.Value).Chunks!);
-            // Without this row, the oldest version that is left would count for all earlier moments.
-            if (keep is not null)
-            {
-                erase.Put(HistoryKey.ErasedKey(address), RowFormat.Write(writer => writer.WriteExactTime(rows.Runtime.Now)), Reason.History,
-                    keep, HistoryKey.Family);
-            }
+            if (keep is { } time) HistoryKey.PutStart(erase, address, rows.Runtime.Now, time);
             if (HistoryKey.Parse(row.Key).Version > 0) count++;
             return erase.CommitAsync(Store, token);
         }, token);
@@ -99,19 +94,19 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
 
     private IEnumerable<Recorder> HistoriesIn(IndexCatalog catalog) => catalog.RecordersOf(address.Kind).Where(one => one.Feed is null);
 
-    /// <summary>From when the history has every version; null if it has been stopped, or has only just been added.</summary>
+    /// <summary>From when the history has every version; null if it has been stopped, has only just been added, or states move in.</summary>
     private async Task<DateTimeOffset?> FindSpanAsync(CancellationToken token)
     {
         Recorder[] histories = [.. HistoriesIn(await rows.Catalog.ReadAsync(token))];
         if (histories is [] && !await KeysAsync(0, long.MaxValue, token).AnyAsync(token))
             throw new NoHistoryException($"The state {address} has no history. Check its name, or add one to the silos with AddStateHistory.");
         await rows.Layout.RequireMovedAsync(token);
-        byte[] key = HistoryKey.ErasedKey(address);
-        DateTimeOffset erasedAt = await Store.GetAsync(key, new(HistoryKey.Family), token) is { } row
+        byte[] key = HistoryKey.StartKey(address);
+        DateTimeOffset ownStart = await Store.GetAsync(key, new(HistoryKey.Family), token) is { } row
             ? RowFormat.Read(key, row, RowFormat.ReadExactTime)
             : default;
         return histories.Min(one => one.Find(address.Kind.Prefix)!.Since is { } since
-            ? new[] { since, erasedAt, rows.Runtime.Now - one.Keep }.Max()
+            ? new[] { since, ownStart, rows.Runtime.Now - one.Keep }.Max()
             : default(DateTimeOffset?));
     }
 
@@ -145,11 +140,22 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
             new(HistoryKey.Family, Limit: limit + 1, Reverse: true), token))
         {
             var key = HistoryKey.Parse(row.Key);
-            if (newer is not null) yield return Describe(newer, key.NextStamp == RecordHead.StampOf(newer.Value.Span) ? key.ReplacedAt : null);
+            if (newer is not null) yield return Describe(newer, await FindWriteTimeAsync(newer, key, token));
             if (key.Version == 0 || (newer is not null && ++count == limit)) yield break;
             newer = new VersionedValue(row.Value, key.Version);
         }
         if (newer is not null) yield return Describe(newer, writtenAt: null);
+    }
+
+    /// <summary>The row of a creation has the version 0, so it lies below those of a state that had this key before.</summary>
+    private async ValueTask<DateTimeOffset?> FindWriteTimeAsync(VersionedValue row, HistoryKey below, CancellationToken token)
+    {
+        long stamp = RecordHead.StampOf(row.Value.Span);
+        return below.NextStamp == stamp
+            ? below.ReplacedAt
+            : await Store.ScanAsync(HistoryKey.Between(address, 0, 1), new(HistoryKey.Family) { KeysOnly = true }, token)
+                .Select(creation => HistoryKey.Parse(creation.Key)).Where(key => key.NextStamp == stamp)
+                .Select(key => (DateTimeOffset?)key.ReplacedAt).FirstOrDefaultAsync(token);
     }
 
     private KeptVersion Describe(VersionedValue row, DateTimeOffset? writtenAt) =>

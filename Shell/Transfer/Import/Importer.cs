@@ -17,7 +17,7 @@ internal sealed class Importer(
 
     private readonly ImportedStates _states = new(store);
 
-    /// <returns>How many rows were written: all rows of the file.</returns>
+    /// <returns>How many rows were written: all rows of the file, except those of histories.</returns>
     /// <exception cref="ShellException">A line is invalid, in which case nothing was written, or a write failed. The
     /// message names the file, the line, the reason, and how many rows were written.</exception>
     public async Task<long> RunAsync(IProgressSink progress, CancellationToken cancellationToken)
@@ -43,6 +43,9 @@ internal sealed class Importer(
                     + "above it is skipped.");
             long written = await WriteAsync(source, found, rows, progress, cancellationToken);
             if (_states.HasOldRows) await MoveStatesAsync(source, found, rows, cancellationToken);
+            if (_states.HasStates && await _states.RestartRecordersAsync(cancellationToken))
+                await log.WriteLineAsync("Note: an import gives grain states new versions, so it leaves out their histories. These begin "
+                    + "again now, and feeds send all states again.");
             return written;
         }
     }
@@ -113,7 +116,8 @@ internal sealed class Importer(
             {
                 TransferRow next = await reader.ReadAsync(cancellationToken)
                     ?? throw new BadLineException("the file ends here");
-                await window.AddAsync(reader.LineNumber, next);
+                // Without their times to live and their states' versions, such rows would stay for good, and out of order.
+                if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span)) await window.AddAsync(reader.LineNumber, next);
             }
             catch (Exception exception)
             {

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>
-/// A few players whose values keep moving between the two groups of their index. Every count must find them all, and so must every page
+/// A few players whose values keep moving between the two groups of their index. Every count must find them all, and so must every query
 /// in reverse order. Among the other states, too few entries move across a split to show a mistake.
 /// </summary>
 internal sealed class Leaderboard(StateWorld world, Random random)
@@ -33,11 +33,18 @@ internal sealed class Leaderboard(StateWorld world, Random random)
         if (!_hasIndex) await AddIndexAsync(rows);
         // These queries would end the wait after an upgrade.
         if (_stored.Count < Players || !await ((KvClient)rows.Store).CanCatchUpAsync(default)) return;
-        var values = new ValueRange([], "~"u8.ToArray(), FindsOne: false, Limit: 2 * Players + 1) { IsReversed = random.Next(2) == 0 };
-        QueryPage<FoundState<Person>> page =
-            (await StateQuerier.AnswerAsync(rows, Person.ByTeam, values, new QueryStep(After: null) { Counts = !values.IsReversed }))!;
-        if (page.Next is null && (page.Count ?? page.Hits.Length) is not Players and var found)
-            world.Violation($"{(values.IsReversed ? "a page in reverse order" : "a count")} has found {found} of {Players} players");
+        var values = new ValueRange([], "~"u8.ToArray(), FindsOne: false, Limit: random.Next(2) == 0 ? 1 : 2 * Players + 1)
+        {
+            IsReversed = random.Next(2) == 0,
+        };
+        // The limit leaves room for all, so a page of one state makes the query search for missed ones.
+        long found = values.IsReversed
+            ? (await ExactQuery.FindHighestAsync(AskAsync, after: null, limit: Players + 1, default)).Length
+            : (await AskAsync(new QueryStep(After: null) { Counts = true }, default)).Count!.Value;
+        if (found != Players) world.Violation($"{(values.IsReversed ? "a query in reverse order" : "a count")} has found {found} of {Players} players");
+
+        async Task<QueryPage<FoundState<Person>>> AskAsync(QueryStep step, CancellationToken token) =>
+            (await StateQuerier.AnswerAsync(rows, Person.ByTeam, values, step))!;
     });
 
     private static StateAddress AddressOf(int player) => new(s_kind, $"{player}");
