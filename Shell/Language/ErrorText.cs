@@ -1,4 +1,5 @@
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -14,7 +15,7 @@ internal static class ErrorText
         ShellException shell => (shell.Code, shell.Message),
         BackupException backup => (backup.Code, backup.Message),
         KeyValueException store => (store.Code, store.Message),
-        InvalidDataException row => ("Refused", row.Message),
+        InvalidDataException or NoHistoryException => ("Refused", exception.Message),
         OperationCanceledException =>
             ("Canceled", "stopped before there was an answer; a write may have been applied or not"),
         _ => (Internal, $"{exception.GetType().Name}: {exception.Message}; the log on standard error says more"),

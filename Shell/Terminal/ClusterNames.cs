@@ -40,6 +40,12 @@ internal sealed class ClusterNames(ShellContext context)
             await foreach (KeyValueEntry row in ScanAsync(ProviderKeys.Prefix("reminders"), keysOnly: false, token))
                 add([.. ReminderRow.Decode(row.Key, row.Value).GrainType]);
         }
+        else if (kind is NameKind.HistoryClass or NameKind.FeedClass)
+        {
+            await foreach ((_, IndexCatalog catalog) in IndexCatalogRow.ReadAllAsync(context.Store, token))
+                foreach (Recorder recorder in catalog.Recorders.Where(one => one.Feed is null == (kind == NameKind.HistoryClass)))
+                    add(Encoding.UTF8.GetBytes(recorder.Class));
+        }
         else
         {
             // Unlike the controller's lists, the status also comes from a cluster without a majority.

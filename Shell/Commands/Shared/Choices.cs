@@ -13,6 +13,12 @@ internal enum NameKind
 
     /// <summary>A type of grains that have reminders.</summary>
     ReminderType,
+
+    /// <summary>A class of states that has a history.</summary>
+    HistoryClass,
+
+    /// <summary>A class of states that has a feed.</summary>
+    FeedClass,
 }
 
 /// <summary>What Tab offers at one place of a command: fixed words, and names from the cluster.</summary>

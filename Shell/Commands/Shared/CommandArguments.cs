@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -50,6 +51,10 @@ internal sealed class CommandArguments
     /// <summary>The version that <c>--if-version</c> requires; null if the option is absent.</summary>
     public long? IfVersion =>
         Has("if-version") ? Integer("if-version", min: 0, max: long.MaxValue, absent: 0) : null;
+
+    /// <summary>The moment that <c>--at</c> names; null if the option is absent.</summary>
+    public DateTimeOffset? At => Option("at") is not { } time ? null : BackupTimes.ParseMoment(time.ToText("--at"))
+        ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
 
     /// <exception cref="ShellException">Unknown or repeated options, too few words or too many.</exception>
     public static CommandArguments Parse(ShellCommand command, IReadOnlyList<Word> words)
@@ -127,7 +132,7 @@ internal sealed class CommandArguments
         ReadOnlyMemory<byte> text = words[index].Bytes[2..];
         int equals = text.Span.IndexOf((byte)'=');
         string name = Encoding.UTF8.GetString(equals < 0 ? text.Span : text.Span[..equals]);
-        if (command.FindOption(name) is not { TakesValue: var takesValue })
+        if (command.FindOption(name, _words) is not { TakesValue: var takesValue })
         {
             string question = Spelling.Ask(Spelling.Likely(equals < 0 ? text.Span : text.Span[..equals],
                 command.AllOptions.Select(option => option.Name)).Select(likely => $"--{likely}"));

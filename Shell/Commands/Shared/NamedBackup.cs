@@ -47,11 +47,7 @@ internal sealed class NamedBackup : IDisposable
         _files.Dispose();
     }
 
-    private static DateTimeOffset? ReadTime(CommandArguments arguments, bool isPlace)
-    {
-        if (arguments.Option("at") is not { } time) return null;
-        if (!isPlace) throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
-        return BackupTimes.ParseMoment(time.ToText("--at"))
-            ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
-    }
+    private static DateTimeOffset? ReadTime(CommandArguments arguments, bool isPlace) => isPlace || !arguments.Has("at")
+        ? arguments.At
+        : throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
 }

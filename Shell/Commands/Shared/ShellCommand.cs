@@ -39,7 +39,8 @@ internal abstract class ShellCommand
     /// <summary>Those of <see cref="Options"/> that Tab offers after the given arguments.</summary>
     public virtual IEnumerable<OptionSpec> OptionsAfter(IReadOnlyList<Word> arguments) => Options;
 
-    public OptionSpec? FindOption(string name)
+    /// <param name="arguments">The arguments before the option.</param>
+    public virtual OptionSpec? FindOption(string name, IReadOnlyList<Word> arguments)
     {
         foreach (OptionSpec option in AllOptions)
         {

@@ -40,7 +40,7 @@ internal sealed class WordOutline
 
     private void AddOption(ShellCommand? command, string text)
     {
-        OptionSpec? option = command?.FindOption(text.Split('=', 2)[0]);
+        OptionSpec? option = command?.FindOption(text.Split('=', 2)[0], _arguments);
         bool hasValue = text.Contains('=', StringComparison.Ordinal);
         if (option is { TakesValue: true } && !hasValue) OpenOption = option;
         // A flag with a value is an error, so it does not count.

@@ -6,9 +6,9 @@ internal sealed class StateCommand : ShellCommand
 {
     public override string Name => "state";
 
-    public override string Usage => "state types|list|get|put|del|restore|indexes|query|check|rebuild|drop ...";
+    public override string Usage => "state types|list|get|put|del|history|restore|indexes|query|count|recorders|...";
 
-    public override string Summary => "Shows and changes the states of grains, and looks after their indexes.";
+    public override string Summary => "Shows and changes the states of grains, and manages their indexes, histories and feeds.";
 
     public override string Details => """
         state types
@@ -16,23 +16,37 @@ internal sealed class StateCommand : ShellCommand
         state get TYPE KEY [STATE] [--version]
         state put TYPE KEY [STATE] JSON|--file FILE [--if-version N]
         state del TYPE KEY [STATE] [--if-version N]
+        state history TYPE KEY [STATE] [--limit N | --version N | --at TIME]
+        state restore TYPE KEY [STATE] --version N [--if-version N]
         state restore TYPE KEY [STATE] --from FILE|PLACE [--at TIME] [--key-file FILE]
+        state erase-history TYPE KEY
         state indexes
-        state query INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE] [--limit N]
+        state query INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE] [--reverse] [--limit N]
+        state count INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE]
         state check|rebuild|drop INDEX [CLASS]
+        state recorders
+        state stop-history CLASS
+        state stop-feed|resend-feed CLASS [--provider STREAM-PROVIDER] [--namespace NAME]
         TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
         With --app-keys, keys are read and printed as the application writes them: 26, or a GUID with dashes.
         VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
+        history lists the versions, or prints one. restore --version writes one back, as a new version.
+        erase-history deletes all versions of the grain's states except the present ones.
+        recorders lists the histories and feeds. A silo whose code still adds a stopped one adds it again when it starts.
         """;
 
     public override IReadOnlyList<string> Verbs { get; } =
-        ["types", "list", "get", "put", "del", "restore", "indexes", "query", "check", "rebuild", "drop"];
+    [
+        "types", "list", "get", "put", "del", "history", "restore", "erase-history", "indexes", "query", "count", "check",
+        "rebuild", "drop", "recorders", "stop-history", "stop-feed", "resend-feed",
+    ];
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
-        .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before" }
+        new("reverse", TakesValue: false),
+        .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace" }
             .Select(name => new OptionSpec(name, true)),
     ];
 
@@ -40,17 +54,28 @@ internal sealed class StateCommand : ShellCommand
 
     public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) => VerbOf(arguments) switch
     {
-        "types" or "indexes" => (1, 1),
-        "list" or "query" or "check" or "rebuild" or "drop" => (2, 3),
+        "types" or "indexes" or "recorders" => (1, 1),
+        "stop-history" or "stop-feed" or "resend-feed" => (2, 2),
+        "erase-history" => (3, 3),
+        "list" or "query" or "count" or "check" or "rebuild" or "drop" => (2, 3),
         "put" when !arguments.Has("file") => (4, 5),
-        "get" or "put" or "del" or "restore" => (3, 4),
+        "get" or "put" or "del" or "history" or "restore" => (3, 4),
         _ => ArgumentCount,
     };
 
-    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
-        arguments is [var verb] && VerbOf(verb) is "list" or "get" or "put" or "del" or "restore"
-            ? new Choices([], NameKind.StateType)
-            : base.ChoicesAfter(arguments);
+    public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) => (arguments is [var verb] ? VerbOf(verb) : null) switch
+    {
+        "list" or "get" or "put" or "del" or "history" or "restore" or "erase-history" => new([], NameKind.StateType),
+        "stop-history" => new([], NameKind.HistoryClass),
+        "stop-feed" or "resend-feed" => new([], NameKind.FeedClass),
+        _ => base.ChoicesAfter(arguments),
+    };
+
+    /// <remarks>For <c>get</c>, <c>--version</c> is a flag.</remarks>
+    public override OptionSpec? FindOption(string name, IReadOnlyList<Word> arguments) =>
+        name == "version" && arguments is [var verb, ..] && VerbOf(verb) is "history" or "restore"
+            ? new OptionSpec(name, TakesValue: true)
+            : base.FindOption(name, arguments);
 
     public override IEnumerable<OptionSpec> OptionsAfter(IReadOnlyList<Word> arguments) => arguments.Count == 0
         ? Options
@@ -62,6 +87,9 @@ internal sealed class StateCommand : ShellCommand
         var views = new StateViews(context, arguments, cancellationToken);
         var edits = new StateEdits(context, arguments, cancellationToken);
         var indexes = new IndexActions(context, arguments, cancellationToken);
+        var history = new HistoryActions(context, arguments, cancellationToken);
+        var queries = new IndexQueryActions(context, arguments, indexes, cancellationToken);
+        var recorders = new RecorderActions(context, arguments, cancellationToken);
         string? verb = VerbOf(arguments);
         Func<Task> run = verb switch
         {
@@ -70,13 +98,20 @@ internal sealed class StateCommand : ShellCommand
             "get" => views.GetAsync,
             "put" => edits.PutAsync,
             "del" => edits.DeleteAsync,
-            "restore" => edits.RestoreAsync,
+            "history" => history.ShowAsync,
+            "restore" => arguments.Has("version") ? history.RestoreAsync : edits.RestoreAsync,
+            "erase-history" => history.EraseAsync,
             "indexes" => indexes.ListAsync,
-            "query" => new IndexQueryAction(context, arguments, indexes, cancellationToken).RunAsync,
+            "query" => queries.ListAsync,
+            "count" => queries.CountAsync,
             "check" => indexes.CheckAsync,
             "rebuild" => indexes.RebuildAsync,
             "drop" => indexes.DropAsync,
-            _ => throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: {Usage}"),
+            "recorders" => recorders.ListAsync,
+            "stop-history" => recorders.StopHistoryAsync,
+            "stop-feed" => recorders.StopFeedAsync,
+            "resend-feed" => recorders.ResendFeedAsync,
+            _ => throw new ShellException("BadArgument", $"{arguments[0].Quoted} does not fit here; usage: state {string.Join('|', Verbs)} ..."),
         };
         if (Options.Select(option => option.Name).Except(OptionsOf(verb)).FirstOrDefault(arguments.Has) is { } unused)
             throw new ShellException("BadOption", $"--{unused} does not belong to state {verb}; see help state");
@@ -90,8 +125,12 @@ internal sealed class StateCommand : ShellCommand
         "get" => ["service", "provider", "version", KeySpelling.Option],
         "put" => ["service", "provider", "if-version", "file", KeySpelling.Option],
         "del" => ["service", "provider", "if-version", KeySpelling.Option],
-        "restore" => ["service", "provider", "if-version", "from", "at", "key-file", KeySpelling.Option],
-        "query" => ["service", "equals", "from", "before", "limit", KeySpelling.Option],
+        "history" => ["service", "provider", "limit", "version", "at", KeySpelling.Option],
+        "erase-history" => ["service", "provider", KeySpelling.Option],
+        "restore" => ["service", "provider", "if-version", "version", "from", "at", "key-file", KeySpelling.Option],
+        "query" => ["service", "equals", "from", "before", "limit", "reverse", KeySpelling.Option],
+        "count" => ["service", "equals", "from", "before"],
+        "stop-feed" or "resend-feed" => ["service", "provider", "namespace"],
         _ => ["service"],
     };
 

@@ -29,7 +29,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
     public async Task RestoreAsync()
     {
         string path = TransferFile.PathOf(
-            arguments.Option("from") ?? throw new ShellException("BadOption", "--from must name the backup"));
+            arguments.Option("from") ?? throw new ShellException("BadOption", "--from must name the backup, or --version a version in the history"));
         using var backups = new NamedBackup(context, arguments, [path], token);
         byte[] key = await _keys.ReadKeyAsync();
         StateFilter filter = StateWords.FilterOf(arguments, key, arguments.Count);
@@ -65,7 +65,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         throw new ShellException("Refused", "the backup lacks a part of this state; nothing was written");
     }
 
-    private async Task<StateAddress> FindAsync(int words)
+    /// <summary>Finds the state that the first words name. It need not have a row.</summary>
+    public async Task<StateAddress> FindAsync(int words)
     {
         byte[] key = await _keys.ReadKeyAsync();
         StateFilter filter = StateWords.FilterOf(arguments, key, words);
@@ -80,7 +81,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 
     private StateAddress WithId(StateAddress address, byte[] key) => address.WithId(arguments[1].Bytes.Span, key);
 
-    private async Task ChangeAsync(StateAddress address, ReadOnlyMemory<byte>? value)
+    /// <param name="value">Null clears the state.</param>
+    public async Task ChangeAsync(StateAddress address, ReadOnlyMemory<byte>? value)
     {
         RecordWrite write = await new HandEdits(context.Store, context.States)
             .ChangeAsync(address, value, (version, _) => (arguments.IfVersion ?? version) == version, token);

@@ -67,20 +67,25 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
             ? await HandEdits.RowsOf(context.Store, kind.Service).ReadAsync(found[0], token)
             : null;
-        if (context.Output.Json is { } json)
+        if (context.Output.Json is null && arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
+        Print(context.Output, record?.Version.Number ?? 0, record?.Value);
+    }
+
+    /// <param name="stored">Null if the state is cleared or missing.</param>
+    public static void Print(ShellOutput output, long version, ReadOnlyMemory<byte>? stored)
+    {
+        if (output.Json is { } json)
         {
-            json.Number("version", record?.Version.Number ?? 0);
-            if (record?.Value is { } state && JsonText.IsJson(state.Span))
-                json.Flag("found", true).Nested("state", state.Span);
-            else json.Found(record?.Value);
+            json.Number("version", version);
+            if (stored is { } state && JsonText.IsJson(state.Span)) json.Flag("found", true).Nested("state", state.Span);
+            else json.Found(stored);
             return;
         }
-        if (arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
-        if (record?.Value is not { } value) context.Output.Nil();
-        else if (!JsonText.IsJson(value.Span)) context.Output.Line($"(binary, {value.Length} bytes)");
+        if (stored is not { } value) output.Nil();
+        else if (!JsonText.IsJson(value.Span)) output.Line($"(binary, {value.Length} bytes)");
         else
             foreach (string line in Encoding.UTF8.GetString(value.Span).Split('\n'))
-                context.Output.Text(line.TrimEnd('\r').Replace('\t', ' '));
+                output.Text(line.TrimEnd('\r').Replace('\t', ' '));
     }
 
     /// <summary>Keeps a misspelled name from looking like a type without states.</summary>

@@ -3,31 +3,49 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>The verb of <see cref="StateCommand"/> that has a silo query an index.</summary>
-internal sealed class IndexQueryAction(
+/// <summary>The verbs of <see cref="StateCommand"/> that have a silo query an index.</summary>
+internal sealed class IndexQueryActions(
     ShellContext context, CommandArguments arguments, IndexActions indexes, CancellationToken token)
 {
     private const int PageStates = 1024;
 
     private readonly KeySpelling _keys = new(context, arguments, token);
 
-    public async Task RunAsync()
+    private IStateEditor Silos => context.States ?? throw new ShellException("Refused", "this needs a running silo that has the index");
+
+    public async Task ListAsync()
     {
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
-        var search = new IndexSearch(
-            ValueOf("equals"), ValueOf("from"), ValueOf("before"), After: null, (int)Math.Min(limit, PageStates));
-        if (search is { Value: not null } and ({ First: not null } or { Before: not null }))
-            throw new ShellException("BadOption", "give --equals, or --from and --before, not both");
+        IndexSearch search = ReadSearch((int)Math.Min(limit, PageStates));
         (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
-        IStateEditor silos = context.States
-            ?? throw new ShellException("Refused", "this needs a running silo that has the index");
+        IAsyncEnumerable<byte[]> rows = Silos.QueryAllAsync(service, index.Shape, search, token);
         context.Output.Json?.BeginList("states");
-        await foreach (byte[] row in silos.QueryAllAsync(service, index.Shape, search, token))
+        await foreach (byte[] row in rows)
         {
             await ShowAsync(StateAddress.Parse(row)!);
             if (++count == limit) break;
         }
         context.Output.EndList($"({count} rows)");
+    }
+
+    public async Task CountAsync()
+    {
+        IndexSearch search = ReadSearch(PageStates);
+        (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
+        long count = await Silos.CountAsync(service, index.Shape, search, token);
+        if (context.Output.Json is { } json) json.Number("count", count);
+        else context.Output.Line($"{count}");
+    }
+
+    private IndexSearch ReadSearch(int limit)
+    {
+        var search = new IndexSearch(ValueOf("equals"), ValueOf("from"), ValueOf("before"), After: null, limit)
+        {
+            IsReversed = arguments.Has("reverse"),
+        };
+        return search is { Value: not null } and ({ First: not null } or { Before: not null })
+            ? throw new ShellException("BadOption", "give --equals, or --from and --before, not both")
+            : search;
     }
 
     private async Task ShowAsync(StateAddress state)
