@@ -46,6 +46,7 @@ public sealed class Application : IAsyncLifetime
         });
         builder.UseOrleans(silo => silo.UseLocalhostClustering(Ports.FreePort(), GatewayPort)
             .AddOrleansRaftGrainStorageAsDefault().UseOrleansRaftReminders()
+            .AddStateHistory<Draft>(TimeSpan.FromDays(1)).AddStateIndex<Draft>("rank", draft => draft.Rank)
             .AddStateIndex<Member>("email", member => member.Email, unique: true)
             .AddStateIndex<Member>("joined", member => (member.Level, member.Joined)));
         builder.Services.AddAuthentication("roles").AddScheme<AuthenticationSchemeOptions, RoleHeader>("roles", null);

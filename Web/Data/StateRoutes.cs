@@ -1,4 +1,3 @@
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Orleans.Raft.Extensions;
 
@@ -11,26 +10,15 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     private const int ListedJsonBytes = 64 << 10;
     private const int SlowRows = 10;
 
-    private static readonly Parameter[] OfKind =
-    [
-        .. Parameter.Bytes("type", "The grain's type."), new("name", "The state's name, if the type has several."),
-        new("provider", "The grain storage's name."), new("service", "The service id."),
-    ];
-
-    private static readonly Parameter[] OfState =
-    [
-        .. OfKind, .. Parameter.Bytes("key", "The grain's key as Orleans stores it: an integer is hexadecimal."),
-        new("appKey", "Instead of `key`, as the application writes it: a decimal integer, a GUID or a string. "
-            + "A compound key continues with `+` and its text."),
-    ];
-
     private static readonly Parameter[] Conditions = [Parameter.IfMatch, Parameter.IfNoneMatch];
+
+    private readonly StateLookup _lookup = new(backend);
 
     public Route[] All =>
     [
         Route.Get("/v1/state-types", "Lists each grain type and state name.", TypesAsync),
         Route.Get("/v1/states", "Lists the states of a grain type.", ListAsync,
-            [.. OfKind, new("json", "Whether to add each state that is JSON of at most 64 KiB, as text.", "boolean"),
+            [.. StateLookup.OfKind, new("json", "Whether to add each state that is JSON of at most 64 KiB, as text.", "boolean"),
                 Parameter.Limit, Parameter.After]),
         new StateCounts(backend).Route,
         Route.Get("/v1/app-key", "Spells a grain's stored key as the application writes it.", AppKeyAsync,
@@ -38,50 +26,22 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
         Route.Get("/v1/slow-requests", "Lists the slowest reads and writes of states in the last five minutes.", SlowAsync),
         new("GET", Path, Right.Read, "Reads a state. One that is not JSON comes as bytes.", GetAsync)
         {
-            Query = OfState, Headers = Conditions, Answer = "application/json", AnswerHeaders = [Parameter.ETag],
+            Query = StateLookup.OfState, Headers = Conditions, Answer = "application/json", AnswerHeaders = [Parameter.ETag],
         },
         new("PUT", Path, Right.Write, "Replaces a state, and updates its indexes.", PutAsync)
         {
-            Query = OfState, Headers = Conditions, Body = "application/json", AnswerHeaders = [Parameter.ETag],
+            Query = StateLookup.OfState, Headers = Conditions, Body = "application/json", AnswerHeaders = [Parameter.ETag],
         },
         new("DELETE", Path, Right.Write, "Clears a state.", call => ChangeAsync(call, value: null))
         {
-            Query = OfState, Headers = Conditions,
+            Query = StateLookup.OfState, Headers = Conditions,
         },
     ];
 
     private StateBrowser States => new(backend.Store);
 
-    private static byte[] Require(Call call, string name) =>
-        call.Bytes(name) ?? throw Refusal.BadArgument($"This needs the {name}.");
-
-    private static StateFilter FilterOf(Call call, byte[]? key)
-    {
-        return new StateFilter(NameOf("service"), NameOf("provider"), IdOf(Require(call, "type")), NameOf("name"),
-            key is null ? null : IdOf(key));
-
-        string? NameOf(string name) => call.Text(name) is { } text ? ProviderKeys.PartOrSelf(text) : null;
-
-        static string IdOf(byte[] id) => ProviderKeys.PartOrSelf(Encoding.Latin1.GetString(id));
-    }
-
-    private static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
-    {
-        [] => null,
-        [var only] => only,
-        _ => throw Refusal.BadArgument("This fits several states. Give the name, provider or service too."),
-    };
-
-    private async Task<byte[]> KeyOfAsync(Call call)
-    {
-        byte[] type = Require(call, "type");
-        if (call.Text("appKey") is not { } written) return Require(call, "key");
-        if (call.Bytes("key") is not null) throw Refusal.BadArgument("Give key or appKey, not both.");
-        return AppKeys.ToStored(await AppKeys.RequireKindAsync(backend.States, type, call.Token), Encoding.UTF8.GetBytes(written));
-    }
-
     private async Task<Spelling> AppKeyAsync(Call call) =>
-        new(await names.FindAppKeyAsync(Require(call, "type"), Require(call, "key"), call.Token));
+        new(await names.FindAppKeyAsync(call.RequireBytes("type"), call.RequireBytes("key"), call.Token));
 
     private async Task<SlowList> SlowAsync(Call call)
     {
@@ -106,7 +66,7 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     private Task<Paged<StateRow>> ListAsync(Call call)
     {
         bool addsJson = call.Flag("json");
-        return call.PageAsync(States.ListAsync(FilterOf(call, key: null), keysOnly: false, call.After, call.Token)
+        return call.PageAsync(States.ListAsync(StateLookup.FilterOf(call, key: null), keysOnly: false, call.After, call.Token)
             .Select(found => (found.Address, found.Row.Key, Head: RecordHead.Decode(found.Row.Key, found.Row.Value)))
             .Where(found => found.Head is not (null, null))
             .Select(async (found, token) =>
@@ -126,11 +86,11 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     {
         var conditions = new Preconditions(call.Request);
         (StateAddress Address, RecordHead Head)[] found = await States
-            .ListAsync(FilterOf(call, await KeyOfAsync(call)), keysOnly: false, token: call.Token)
+            .ListAsync(StateLookup.FilterOf(call, await _lookup.KeyOfAsync(call)), keysOnly: false, token: call.Token)
             .Select(one => (one.Address, RecordHead.Decode(one.Row.Key, one.Row.Value))).ToArrayAsync(call.Token);
         // A state in chunks may be too large to read first and count afterwards.
         await call.ReserveAsync(found.Sum(one => (long?)one.Head.Chunks?.ValueBytes ?? 0));
-        if (Only(found.Select(one => one.Address.Kind)) is not { } kind
+        if (StateLookup.Only(found.Select(one => one.Address.Kind)) is not { } kind
             || await HandEdits.RowsOf(backend.Store, kind.Service).ReadAsync(found[0].Address, call.Token)
                 is not { Value: { } value } state)
             throw Refusal.NotFound("There is no such state.");
@@ -150,14 +110,7 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     private async Task ChangeAsync(Call call, ReadOnlyMemory<byte>? value)
     {
         var conditions = new Preconditions(call.Request);
-        byte[] key = await KeyOfAsync(call);
-        StateFilter filter = FilterOf(call, key);
-        StateKind kind = Only(await States.ListAsync(filter, keysOnly: true, token: call.Token)
-                .Select(row => row.Address.Kind).ToListAsync(call.Token))
-            ?? Only(await States.KindsAsync(filter, call.Token).ToListAsync(call.Token))
-            ?? throw Refusal.NotFound("No grain has such a state. /v1/state-types lists them.");
-        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(
-            new StateAddress(kind, filter.Key!).WithId(call.Bytes("type"), key), value,
+        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(await _lookup.FindAsync(call), value,
             (version, isCleared) => conditions.Allow(isCleared ? 0 : version), call.Token);
         if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
         if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);

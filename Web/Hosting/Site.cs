@@ -78,7 +78,7 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
             .. new KeyRoutes(backend).All, TransactionRoute.Of(backend),
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
             .. new StateRoutes(backend, names).All, .. new IndexRoutes(backend, names).All,
-            .. new ProviderRoutes(backend, names).All,
+            .. new HistoryRoutes(backend).All, RecordersRoute.Of(backend), .. new ProviderRoutes(backend, names).All,
             .. new ClusterRoutes(backend, watch).All, new ActivityRoute(backend, watch).Route,
             .. new ActionRoutes(backend, watch).All, new BackupRoute(backend).Route,
             MetricsRoute.Of(endpoints, lifetime),

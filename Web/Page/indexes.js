@@ -1,9 +1,12 @@
 // The indexes of states, their builds, and queries on them.
 
-import { get } from "./api.js";
+import { get, lately } from "./api.js";
 import { bytesOf, number } from "./format.js";
-import { badge, card, code, input, link, notice, pager, progress, quiet, search, table } from "./parts.js";
+import { badge, card, code, input, link, notice, pager, progress, quiet, search, select, table } from "./parts.js";
 import { countOf, stateLink } from "./states.js";
+
+/** A count reads all matching entries, so it is repeated less often than the query. */
+const COUNT_MILLISECONDS = 15000;
 
 /** @param {StateIndex} index */
 export function stageOf(index) {
@@ -55,12 +58,20 @@ export async function indexes(place) {
   ];
 }
 
+/** @param {import("./api.js").Query} asked */
+function matchCount(asked) {
+  const { answer, failure } = lately("query-count", asked, COUNT_MILLISECONDS);
+  if (!answer) return quiet(failure ? `The matches cannot be counted. ${failure.message}` : "Counting…");
+  return quiet(`${answer.count.toLocaleString("en")} ${answer.count === 1 ? "match" : "matches"}`);
+}
+
 /** @param {Place} place */
 async function query(place) {
   const index = { index: place.index, class: place.class, service: place.service };
   const values = { equals: asJson(place.equals), from: asJson(place.from), before: asJson(place.before) };
-  const found = await get("query", { ...index, ...values, after: place.after, limit: 25 }).then(
+  const found = await get("query", { ...index, ...values, reverse: place.reverse, after: place.after, limit: 25 }).then(
     (/** @type {{rows: StateName[], next?: string}} */ { rows, next }) => [
+      matchCount({ ...index, ...values }),
       table("Matches", rows, { Key: stateLink, Type: (state) => code(bytesOf(state, "type")) }, "No state matches."),
       pager("data", place, next),
     ],
@@ -75,6 +86,10 @@ async function query(place) {
       input("Equals", "equals", place.equals),
       input("Or from", "from", place.from),
       input("To before", "before", place.before),
+      select("Order", "reverse", place.reverse ?? "", [
+        ["", "Lowest first"],
+        ["true", "Highest first"],
+      ]),
     ),
     quiet(
       'A value is text, a number, {"date":"2030-01-31"}, {"time":"00:10:00"}, {"guid":"…"}, or a tuple such as ' +

@@ -4,6 +4,7 @@ import { offer } from "./actions.js";
 import { Problem, get, send } from "./api.js";
 import { h } from "./dom.js";
 import { indent, size, typed, visible } from "./format.js";
+import { history } from "./history.js";
 import { parse, textOf, voidedBy, withValue } from "./json.js";
 import { address, button, card, input, link, notice, quiet, row, tabs } from "./parts.js";
 import { tree } from "./tree.js";
@@ -107,12 +108,15 @@ export async function state(place, cluster) {
     key: undefined,
     appKey: undefined,
     raw: undefined,
+    version: undefined,
+    after: undefined,
   });
   const found = await read(query).catch((failure) => {
     if (failure instanceof Problem && [400, 404].includes(failure.status)) return failure;
     throw failure;
   });
-  if (found instanceof Problem) return card(title, notice("warning", found.message), back);
+  const versions = await history(place, { title, query, tag: found instanceof Problem ? undefined : found.version });
+  if (found instanceof Problem) return [card(title, notice("warning", found.message), back), versions];
   const { version, content } = found;
   const isShown = content.type === "application/json" && content.size <= MOST_SHOWN_BYTES;
   const text = isShown ? await content.text() : "";
@@ -138,7 +142,7 @@ export async function state(place, cluster) {
       plan: () => `This clears the state and its index entries, ${consequence}`,
       run: () => change("DELETE", undefined),
     });
-  return card(
+  const present = card(
     title,
     h(
       "div",
@@ -159,4 +163,5 @@ export async function state(place, cluster) {
         : quiet(content.type === "application/json" ? "It is too large to show; use kv state get." : "It is not JSON."),
     row(isShown && button("Edit JSON", () => editWhole(target, text, parsed)), button("Delete", clear), back),
   );
+  return [present, versions];
 }

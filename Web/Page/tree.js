@@ -25,16 +25,16 @@ const remark = (text, title) => h("span", { class: "quiet", title }, text);
 const cut = (text, most) => (text.length > most ? `${visible(text.slice(0, most))}…` : visible(text));
 
 /** @param {Value} value The size of a value that is stored in Base64. */
-function binarySize(value) {
+export function binarySize(value) {
   const base64 = /^(\$binary$|System\.Byte\[\],)/.test(headOf(value, "$type") ?? "") && textOf(wrappedIn(value));
   return typeof base64 === "string" ? Math.floor((base64.replace(/=+$/, "").length * 3) / 4) : undefined;
 }
 
 /** @param {Value} value */
-const unwrapped = (value) => (binarySize(value) === undefined ? (wrappedIn(value) ?? value) : value);
+export const unwrapped = (value) => (binarySize(value) === undefined ? (wrappedIn(value) ?? value) : value);
 
 /** @param {Value} value */
-const hasEntries = (value) =>
+export const hasEntries = (value) =>
   value.kind !== "leaf" &&
   binarySize(value) === undefined &&
   headOf(value, "$ref") === undefined &&

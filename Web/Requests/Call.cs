@@ -63,6 +63,8 @@ internal sealed class Call : IDisposable
         ? Text($"{name}Base64") is null ? bytes : throw Refusal.BadArgument($"Give {name} or {name}Base64, not both.")
         : Wire.Bytes(name, null, Text($"{name}Base64"));
 
+    public byte[] RequireBytes(string name) => Bytes(name) ?? throw Refusal.BadArgument($"This needs the {name}.");
+
     /// <remarks>Python writes <c>True</c>.</remarks>
     public bool Flag(string name) => Text(name)?.ToUpperInvariant() switch
     {

@@ -1,4 +1,5 @@
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
@@ -46,6 +47,7 @@ internal sealed record Problem(int Status, string Code, string Detail, string Ou
         KeyValueException store => new(StatusOf(store), store.Code, store.Message, NotWritten),
         BackupException { Code: "Refused" } refused => new(409, refused.Code, refused.Message, NotWritten),
         BackupException backup => new(500, backup.Code, backup.Message, NotWritten),
+        NoHistoryException => new(409, "Refused", failure.Message, NotWritten),
         InvalidDataException => new(500, "Unreadable", failure.Message, NotWritten),
         _ => null,
     };

@@ -1,0 +1,129 @@
+using Deque.AxeCore.Playwright;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Playwright;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Processes;
+using static Microsoft.Playwright.Assertions;
+
+namespace Orleans.Raft.Web.Tests;
+
+/// <summary>Uses the page's views of histories and queries in a real browser, with a real silo.</summary>
+public sealed class HistoryPageTests(Application application) : IClassFixture<Application>
+{
+    private IPage _page = null!;
+
+    private IGrainFactory Grains => application.Web.Services.GetRequiredService<IGrainFactory>();
+
+    private ILocator Dialog => _page.GetByRole(AriaRole.Dialog);
+
+    private ILocator Changes => _page.GetByRole(AriaRole.Group, new() { Name = "Changes" }).Locator("tbody tr");
+
+    [ProgramFact("chromium")]
+    public async Task A_person_compares_versions_restores_one_and_finds_the_highest_values()
+    {
+        using IPlaywright playwright = await Playwright.CreateAsync();
+        await using IBrowser browser = await playwright.Chromium.LaunchAsync(new()
+        {
+            ExecutablePath = ProgramFactAttribute.Find("chromium"),
+            Args = ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
+            Timeout = (float)Wait.Deadline.TotalMilliseconds,
+        });
+        _page = await browser.NewPageAsync(new() { ViewportSize = new() { Width = 1280, Height = 860 }, Locale = "en-GB" });
+        _page.SetDefaultTimeout((float)Wait.Deadline.TotalMilliseconds);
+        SetDefaultExpectTimeout((float)Wait.Deadline.TotalMilliseconds);
+        await UndoAsync(await CompareAsync());
+        await QueryAsync();
+        // This comes last, because the index cannot read its binary state.
+        await CompareSizesAsync();
+        Assert.Empty(await _page.PageErrorsAsync());
+    }
+
+    /// <returns>The version before the clear.</returns>
+    private async Task<long> CompareAsync()
+    {
+        long[] versions = await Grains.GetGrain<IDraftGrain>("ada").Write(
+            new() { Title = "plain", Rank = 9007199254740992, Tags = ["a", "b"], Votes = new() { ["bob"] = 1, ["eve"] = 2 } },
+            new() { Title = "<b>bold</b>", Rank = 9007199254740993, Tags = ["new", "a", "b"], Votes = new() { ["eve"] = 2 } }, null);
+        await OpenAsync("raft", "type=draft&key=ada");
+        await Link($"Version {versions[1]}").ClickAsync();
+        await Expect(Changes).ToHaveTextAsync(
+        [
+            "Titlechanged\"plain\"\"<b>bold</b>\"", "Rankchanged90071992547409929007199254740993", "Tags/0added\"new\"",
+            "Votes/bobremoved1",
+        ]);
+        await Expect(_page.Locator("main b")).ToHaveCountAsync(0);
+        return versions[1];
+    }
+
+    private async Task UndoAsync(long version)
+    {
+        await _page.SetExtraHTTPHeadersAsync([new("Role", "read")]);
+        await OpenAsync("guarded", $"type=draft&key=ada&version={version}");
+        await RestoreAsync(version, "lack the right");
+
+        await OpenAsync("raft", $"type=draft&key=ada&version={version}");
+        await RestoreAsync(version, "Done.");
+        await Expect(_page.Locator(".tree")).ToContainTextAsync("9007199254740993");
+        await Expect(_page.GetByRole(AriaRole.Group, new() { Name = "Versions" }).GetByRole(AriaRole.Link)).ToHaveCountAsync(4);
+        await CheckAsync("history");
+
+        await Button($"Restore version {version}").ClickAsync();
+        long present = (await Grains.GetGrain<IDraftGrain>("ada").Write(new Draft { Title = "meanwhile" }))[0];
+        await Button("Restore").PressAsync("Enter");
+        await Expect(Dialog).ToContainTextAsync("has changed meanwhile");
+        await _page.Keyboard.PressAsync("Escape");
+        await Link($"Version {present}").ClickAsync();
+        await Expect(Changes.First).ToContainTextAsync("meanwhile");
+        await Expect(Button($"Restore version {present}")).ToHaveCountAsync(0);
+    }
+
+    private async Task RestoreAsync(long version, string result)
+    {
+        await Button($"Restore version {version}").ClickAsync();
+        await Button("Restore").PressAsync("Enter");
+        await Expect(Dialog).ToContainTextAsync(result);
+        await _page.Keyboard.PressAsync("Escape");
+    }
+
+    private async Task CompareSizesAsync()
+    {
+        var store = application.Web.Services.GetRequiredService<IKeyValueStore>();
+        var address = new StateAddress(await new StateBrowser(store).KindsAsync(new(Type: "draft"), default).SingleAsync(), "binary");
+        var edits = new HandEdits(store, silos: null);
+        await edits.ChangeAsync(address, new byte[3], (_, _) => true, default);
+        RecordWrite second = await edits.ChangeAsync(address, new byte[5], (_, _) => true, default);
+        await OpenAsync("raft", $"type=draft&key=binary&version={second.Version.Number}");
+        await Expect(_page.GetByText("3 B before, 5 B after")).ToBeVisibleAsync();
+        await Expect(_page.GetByText("Only sizes are compared")).ToBeVisibleAsync();
+
+        await Grains.GetGrain<ILedgerGrain>(1).Write(new Ledger());
+        await OpenAsync("raft", "type=ledger&key=1");
+        await Expect(_page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/1"]);
+    }
+
+    private async Task QueryAsync()
+    {
+        foreach (int rank in Enumerable.Range(1, 3)) await Grains.GetGrain<IDraftGrain>($"d{rank}").Write(new Draft { Rank = rank });
+        await OpenAsync("raft", "show=indexes&index=rank&from=1");
+        ILocator keys = _page.GetByRole(AriaRole.Group, new() { Name = "Matches" }).GetByRole(AriaRole.Link);
+        await Expect(keys).ToHaveTextAsync(["d1", "d2", "d3"]);
+        await Expect(_page.GetByText("3 matches")).ToBeVisibleAsync();
+        await _page.GetByLabel("Order").SelectOptionAsync("Highest first");
+        await Button("Find").ClickAsync();
+        await Expect(keys).ToHaveTextAsync(["d3", "d2", "d1"]);
+        await CheckAsync("query");
+    }
+
+    private async Task OpenAsync(string site, string place) => await _page.GotoAsync($"{application.Api.Address}/{site}/#data?{place}");
+
+    private ILocator Button(string name) => _page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+
+    private ILocator Link(string name) => _page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
+
+    private async Task CheckAsync(string name)
+    {
+        await _page.ScreenshotAsync(new() { Path = Path.Combine(AppContext.BaseDirectory, "pictures", $"{name}.png"), FullPage = true });
+        Assert.Empty((await _page.RunAxe()).Violations.Select(rule => $"{rule.Help}: {rule.Nodes[0].Html}"));
+    }
+}

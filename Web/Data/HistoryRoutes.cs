@@ -1,0 +1,117 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Web;
+
+/// <summary>Lists, reads, restores and erases the versions of grain states.</summary>
+internal sealed class HistoryRoutes(Backend backend)
+{
+    private const string Path = "/v1/state-history";
+
+    private readonly StateLookup _lookup = new(backend);
+
+    public Route[] All =>
+    [
+        Route.Get(Path, "Lists the versions of a state, the newest first.", ListAsync,
+        [
+            .. StateLookup.OfState, Parameter.Limit,
+            new("after", "The `next` of the previous page, or any version. Only older versions are listed."),
+        ]),
+        new("DELETE", Path, Right.Write, "Erases all versions of a grain's states except the present ones.", EraseAsync)
+        {
+            Query = [.. StateLookup.OfState.Where(parameter => parameter.Name != "name")], Answer = typeof(Erasure),
+        },
+        new("GET", "/v1/state-version", Right.Read, "Reads one version of a state. One that is not JSON comes as bytes.", GetAsync)
+        {
+            Query =
+            [
+                .. StateLookup.OfState, new("version", "The version's number.", "integer"),
+                new("at", $"Instead of `version`: {BackupTimes.MomentRule}."),
+            ],
+            Headers = [Parameter.IfMatch, Parameter.IfNoneMatch], Answer = "application/json", AnswerHeaders = [Parameter.ETag],
+        },
+        new("POST", "/v1/state-restore", Right.Write, "Writes a version of a state back, as a new version.", RestoreAsync)
+        {
+            Query = StateLookup.OfState, Headers = [Parameter.IfMatch, Parameter.IfNoneMatch], Body = typeof(RestoreBody),
+            AnswerHeaders = [Parameter.ETag],
+        },
+    ];
+
+    private static async Task<KeptVersion> RequireAsync(Call call, StateHistory history, long number) =>
+        await history.FindAsync(number, call.Token) ?? throw Refusal.NotFound($"The history has no version {number}. {Path} lists them.");
+
+    private static async Task<ReadOnlyMemory<byte>?> ReadAsync(Call call, StateHistory history, KeptVersion version)
+    {
+        await call.ReserveAsync(version.Bytes ?? 0);
+        return await history.ReadValueAsync(version, call.Token);
+    }
+
+    private StateHistory HistoryOf(StateAddress address) => new(HandEdits.RowsOf(backend.Store, address.Kind.Service), address);
+
+    private async Task<Paged<VersionRow>> ListAsync(Call call)
+    {
+        (long before, int limit) = (call.Number("after", 1, long.MaxValue) ?? long.MaxValue, call.Limit);
+        List<VersionRow> rows = await HistoryOf(await _lookup.FindAsync(call)).ListAsync(before, limit + 1, call.Token)
+            .Select(one => new VersionRow(one.Version, Cleared: one.Bytes is null, one.WrittenAt, one.Bytes)).ToListAsync(call.Token);
+        return rows.Count > limit ? new(rows[..limit], rows[limit - 1].Version.ToString(CultureInfo.InvariantCulture)) : new(rows);
+    }
+
+    private async Task GetAsync(Call call)
+    {
+        var conditions = new Preconditions(call.Request);
+        long? number = call.Number("version", 1, long.MaxValue);
+        DateTimeOffset? moment = call.Text("at") is not { } at ? null : BackupTimes.ParseMoment(at)
+            ?? throw Refusal.BadArgument($"at must be {BackupTimes.MomentRule}. Write %2B for a plus sign.");
+        if (number.HasValue == moment.HasValue) throw Refusal.BadArgument("Give either version or at.");
+        StateHistory history = HistoryOf(await _lookup.FindAsync(call));
+        KeptVersion version = number is { } wanted
+            ? await RequireAsync(call, history, wanted)
+            : await history.FindAsOfAsync(moment!.Value, call.Token) ?? throw Refusal.NotFound("The state did not exist at that moment.");
+        if (await ReadAsync(call, history, version) is not { } value)
+            throw Refusal.NotFound($"The state was cleared in version {version.Version}.");
+        if (conditions.IsNotModified(call.Response, version.Version)) return;
+        await call.AnswerStoredAsync(value, JsonText.IsJson(value.Span) ? "application/json" : "application/octet-stream");
+    }
+
+    private async Task RestoreAsync(Call call)
+    {
+        var conditions = new Preconditions(call.Request);
+        RestoreBody body = await call.ReadJsonAsync<RestoreBody>();
+        StateAddress address = await _lookup.FindAsync(call);
+        StateHistory history = HistoryOf(address);
+        ReadOnlyMemory<byte>? value = await ReadAsync(call, history, await RequireAsync(call, history, body.Version));
+        // The history lists a clear with its version, so a caller may require that one.
+        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(address, value,
+            (version, isCleared) => conditions.Allow(isCleared ? 0 : version) || conditions.OnlyVersion == version, call.Token);
+        if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
+        if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
+        call.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private async Task EraseAsync(Call call)
+    {
+        StateFilter grain = StateLookup.FilterOf(call, await _lookup.KeyOfAsync(call));
+        if (!await new StateBrowser(backend.Store).KindsAsync(grain, call.Token).AnyAsync(call.Token))
+            throw Refusal.NotFound("No grain of this type has a state with a history. /v1/state-types lists the types.");
+        try
+        {
+            await call.AnswerAsync(new Erasure(
+                await StateHistory.EraseAllAsync(backend.Store, grain, service => HandEdits.RowsOf(backend.Store, service), call.Token)));
+        }
+        catch (UnavailableException failure)
+        {
+            throw new OutcomeUnknownException($"Some versions may be erased. Repeat the request. {failure.Message}");
+        }
+    }
+
+    /// <param name="Time">Missing if the version was written before the history's span.</param>
+    private sealed record VersionRow(long Version, bool Cleared, DateTimeOffset? Time = null, int? Bytes = null);
+
+    private sealed record RestoreBody(long Version);
+
+    /// <param name="Erased">The number of versions.</param>
+    private sealed record Erasure(long Erased);
+}
