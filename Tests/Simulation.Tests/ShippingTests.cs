@@ -73,6 +73,42 @@ public sealed class ShippingTests
     }
 
     [Fact]
+    public void A_promotion_behind_a_hole_is_refused_once_after_a_demotion()
+    {
+        var scene = new Scene();
+        scene.Write("A", "1");
+        scene.Ship(seconds: 3);
+        var standby = new Standby(scene, new SimulatedPlace(scene.Files));
+        string[] loaded = [.. scene.Files.Keys];
+        scene.Write("A", "2");
+        scene.Step();
+        string lost = scene.Files.Keys.Except(loaded).Single(name => name.Contains("/seconds/", StringComparison.Ordinal));
+        scene.Cluster.Run(() => BackupRecords.Retirement.WriteAsync(scene.Client, new RetirementRecord(IsReplaced: false), default));
+        while (!scene.Backup.Record!.Log!.IsComplete) scene.Step();
+        foreach (string name in scene.Files.Keys.Except(loaded).Where(name => name == lost || !name.Contains("/seconds/", StringComparison.Ordinal)).ToArray())
+            scene.Files.Remove(name);
+
+        Assert.Contains("promote again to lose those writes", standby.Promote().Refusal);
+        Assert.Equal((true, false), standby.Promote() is var second ? (second.IsPromoted, second.IsComplete) : default);
+    }
+
+    [Fact]
+    public void A_promotion_that_fails_after_it_has_ended_the_log_is_completed_without_a_new_wish()
+    {
+        var scene = new Scene();
+        scene.Write("A", "1");
+        scene.Ship(seconds: 3);
+        bool failsAfterWrites = false, isDown = false;
+        var standby = new Standby(scene, new SimulatedPlace(scene.Files, (_, _) => isDown = failsAfterWrites,
+            () => isDown ? throw new IOException("The destination fails.") : Task.CompletedTask));
+
+        failsAfterWrites = true;
+        Assert.Equal((false, null, "The destination fails."), standby.Promote() is var failed ? (failed.IsPromoted, failed.Refusal, failed.Problem) : default);
+        (failsAfterWrites, isDown) = (false, false);
+        Assert.True(standby.Step().IsPromoted);
+    }
+
+    [Fact]
     public void A_committed_transaction_whose_client_has_died_is_shipped_whole() => AbandonCommit(default);
 
     internal static void AbandonCommit(FaultPoints faults)
@@ -93,6 +129,36 @@ public sealed class ShippingTests
         scene.Cluster.RunUntil(() => processes.Trap is null, TimeSpan.FromSeconds(5), "the transaction has committed");
         scene.Step();
         Assert.True(scene.Restore() == "!=1 A=1", $"the transaction is torn: {scene.Restore()}");
+    }
+
+    /// <summary>A standby that has loaded the scene's log, and takes a step only when it is told to.</summary>
+    private sealed class Standby
+    {
+        private readonly StoreCluster _cluster;
+        private readonly KvClient _client;
+        private readonly LogFollower _follower;
+        private ulong _wishes;
+
+        public Standby(Scene first, SimulatedPlace place)
+        {
+            _cluster = StoreCluster.Start(new() { Groups = 1, Beside = first.Cluster, Engine = StoreClusterOptions.InMemory });
+            _client = _cluster.CreateClient();
+            _cluster.Run(() => StandbyControl.EnlistAsync(_client, default));
+            _follower = new LogFollower(_client, place, () => null, new StartRestore(_client, _client.Time), first);
+            Assert.NotNull(Step().Moment);
+        }
+
+        public StandbyRecord Promote()
+        {
+            _cluster.Run(() => BackupRecords.Promotion.WriteAsync(_client, new BackupWish(LogFile.NewId(0, ++_wishes)), default));
+            return Step();
+        }
+
+        public StandbyRecord Step() => _cluster.Run(async () =>
+        {
+            await _follower.StepAsync(default);
+            return (await BackupRecords.Standby.ReadAsync(_client, default)).Record!;
+        });
     }
 
     /// <summary>One silo that ships to a destination without faults.</summary>

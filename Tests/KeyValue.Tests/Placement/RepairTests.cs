@@ -289,4 +289,27 @@ public sealed class RepairTests
         hot.LoadSplitKey = null;
         Assert.DoesNotContain(world.Decide(), d => d is SplitDecision);
     }
+
+    [Fact]
+    public void The_progress_of_a_repair_follows_the_bytes_of_the_groups_that_are_whole_again()
+    {
+        PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
+        (WorldGroup small, WorldGroup large) = (world.Add(1, 100, 1, 2, 3), world.Add(2, 300, 1, 2, 3));
+        var progress = new RepairProgress();
+        Assert.Null(At(second: 0));
+
+        world.SetUnheard(3, Gone);
+        Assert.Equal(new WorkProgress("repair", 0, Left: null), At(second: 10));
+        WorldMember learner = large.Join(Name(4), ReplicaRole.Learner);
+        small.Join(Name(4), ReplicaRole.Voter);
+        Assert.Equal(new WorkProgress("repair", 0.25, TimeSpan.FromSeconds(30)), At(second: 20));
+        learner.Role = ReplicaRole.Voter;
+        Assert.Null(At(second: 30));
+
+        WorkProgress? At(int second)
+        {
+            progress.Note(world.Model(), Options, TimeSpan.FromSeconds(second));
+            return progress.Current?.Single();
+        }
+    }
 }
