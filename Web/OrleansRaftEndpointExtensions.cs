@@ -23,7 +23,7 @@ public static class OrleansRaftEndpointExtensions
         var options = new OrleansRaftWebOptions();
         configure?.Invoke(options);
         IServiceProvider services = endpoints.ServiceProvider;
-        var gate = new ApplicationGate(options, services.GetRequiredService<IHostEnvironment>());
+        var gate = new EndpointGate(options, services.GetRequiredService<IHostEnvironment>());
         return new Site(Backend.Of(services), gate, RequestMemory.OfProcess).Map(endpoints, path);
     }
 }

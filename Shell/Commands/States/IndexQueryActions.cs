@@ -16,7 +16,8 @@ internal sealed class IndexQueryActions(
     public async Task ListAsync()
     {
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
-        IndexSearch search = ReadSearch((int)Math.Min(limit, PageStates));
+        // A query in reverse order needs its whole limit, to look for states that have moved into it.
+        IndexSearch search = ReadSearch((int)Math.Min(limit, arguments.Has("reverse") ? int.MaxValue : PageStates));
         (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
         IAsyncEnumerable<byte[]> rows = Silos.QueryAllAsync(service, index.Shape, search, token);
         context.Output.Json?.BeginList("states");

@@ -40,7 +40,7 @@ public sealed class RecordedFormatTests
         byte[] key = Encoding.ASCII.GetBytes("~orleans/grains/s/p/t/n/4f7/k/history/0000000000000007-08df72dd8daa8000-fffffffffffffffe");
         Assert.Equal(Key, HistoryKey.Parse(key));
         Assert.Equal(key, Key.Of(State));
-        Assert.Equal([.. State.RowKey, .. "/history/erased"u8], HistoryKey.ErasedKey(State));
+        Assert.Equal([.. State.RowKey, .. "/history/start"u8], HistoryKey.StartKey(State));
         byte[] row = Convert.FromBase64String("AQUAAAAAAAAAe30=");
         Assert.Equal(("{}", 5), (Encoding.ASCII.GetString(RecordHead.Decode(key, row).Value!.Value.Span), RecordHead.StampOf(row)));
     }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 namespace Orleans.Raft.Web;
 
 /// <summary>Applies an application's policies, or admits only its developer.</summary>
-internal sealed class ApplicationGate(OrleansRaftWebOptions options, IHostEnvironment environment) : Gate
+internal sealed class EndpointGate(OrleansRaftWebOptions options, IHostEnvironment environment) : Gate
 {
     /// <summary>A proxy on this machine makes every caller look local, but it leaves one of these.</summary>
     private static readonly string[] ProxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Original-For", "X-Real-IP"];
