@@ -77,7 +77,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false), cancellationToken);
         ClusterStatus status = await cluster.Administration.GetStatusAsync(cancellationToken);
         cluster.Silos.Kill(ScaleCluster.Victim);
-        Directory.Delete(cluster.VictimDirectory, recursive: true);
+        cluster.EmptyVictimDisk();
         await cluster.ReadThroughAsync(silo: 0, status, cancellationToken);
         PageCache.Evict(cluster.DataDirectory);
         cluster.Silos.StartMissing();

@@ -11,6 +11,9 @@ internal sealed class ScaleCluster : IAsyncDisposable
     /// <summary>The silo that is killed and refilled.</summary>
     public const int Victim = SiloCluster.Count - 1;
 
+    /// <summary>Ends the name of the folder in which a silo keeps its list of silos.</summary>
+    private const string Clustering = ".clustering";
+
     private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(30);
     private static readonly TimeSpan s_callTimeout = TimeSpan.FromSeconds(60);
 
@@ -36,13 +39,19 @@ internal sealed class ScaleCluster : IAsyncDisposable
         ScalePlan plan, string directory, string[] options, CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(directory);
-        // This file lists the ports of an earlier run.
-        File.Delete(Path.Combine(directory, "membership.json"));
+        // These folders list the ports of an earlier run.
+        foreach (string folder in Directory.CreateDirectory(Path.Combine(directory, "data")).GetDirectories($"*{Clustering}").Select(one => one.FullName))
+            Directory.Delete(folder, recursive: true);
         var silos = new SiloCluster(directory, options);
         try
         {
-            for (int silo = 0; plan.Silo is not null && silo < SiloCluster.Count; silo++)
-                silos.UseProgram(silo, plan.Silo);
+            // As in production. Only silos with seeds have direct links.
+            int[] seeds = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
+            for (int silo = 0; silo < SiloCluster.Count; silo++)
+            {
+                silos.UseArguments(silo, "--seeds", string.Join(',', seeds.Select(port => $"127.0.0.1:{port}")), "--seed-port", $"{seeds[silo]}");
+                if (plan.Silo is not null) silos.UseProgram(silo, plan.Silo);
+            }
             silos.StartMissing();
             await silos.ReadyAsync(s_patience, cancellationToken);
             return new ScaleCluster(
@@ -53,6 +62,12 @@ internal sealed class ScaleCluster : IAsyncDisposable
             silos.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Removes all files of the victim, which must have been killed.</summary>
+    public void EmptyVictimDisk()
+    {
+        foreach (string folder in (string[])[VictimDirectory, VictimDirectory + Clustering]) Directory.Delete(folder, recursive: true);
     }
 
     /// <summary>Reads a row of every group through one silo's gateway alone.</summary>
