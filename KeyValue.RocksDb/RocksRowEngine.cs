@@ -22,7 +22,8 @@ internal sealed class RocksRowEngine : IRowEngine
     private readonly Database _database;
     private readonly bool _flushes;
     private readonly Workers _readers = new("raft-rows-read", Readers);
-    private readonly Workers _background = new("raft-rows-work", mostThreads: 2);
+    // One for each replica that a node sends or receives at a time.
+    private readonly Workers _background = new("raft-rows-work", mostThreads: 4);
     private readonly Workers _writer = new("raft-rows-write", mostThreads: 1);
 
     // The other workers may all be in calls that only the closing ends.

@@ -39,9 +39,9 @@ public sealed record PlacementOptions
     public int MaxMoves { get; init; } = 4;
 
     /// <summary>
-    /// The maximum number of moving replicas that one node receives or, as their leader, sends. Default 2.
+    /// The maximum number of moving replicas that one node receives or, as their leader, sends. Default 4.
     /// </summary>
-    public int MaxMovesPerNode { get; init; } = 2;
+    public int MaxMovesPerNode { get; init; } = 4;
 
     /// <summary>The maximum number of leadership transfers in one round of decisions. Default 8.</summary>
     public int MaxTransfers { get; init; } = 8;

@@ -14,8 +14,8 @@ internal sealed class SnapshotSender(Replica replica)
     /// <summary>Or after this many while a disk is merely slow, as when its engine is behind with merges.</summary>
     private const int SlowDiskIntervals = 300;
 
-    /// <summary>The chunks in flight to one follower. Two transfers stay within what a link queues for one node.</summary>
-    private const int WindowBytes = 3 << 19;
+    /// <summary>The chunks in flight to one follower. Four transfers stay within what a link queues for one node.</summary>
+    private const int WindowBytes = 3 << 18;
 
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
@@ -46,7 +46,7 @@ internal sealed class SnapshotSender(Replica replica)
         }
         ReplicaLog.SendingSnapshot(
             replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
-        int chunks = mayBeOld ? 1 : Math.Min(WindowBytes / replica.Options.SnapshotChunkBytes, SnapshotSending.MostChunks);
+        int chunks = mayBeOld ? 1 : Math.Clamp(WindowBytes / replica.Options.SnapshotChunkBytes, 1, SnapshotSending.MostChunks);
         var sending = new SnapshotSending(follower, replica.Core.Term, content, chunks) { ProgressAt = replica.Now };
         _sending[follower] = sending;
         Continue(sending);
