@@ -49,6 +49,6 @@ public static class OrleansRaftCommitExtensions
     {
         ArgumentException.ThrowIfNullOrEmpty(reminderName);
         StagedReminders reminders = ActivationWrites.Of(grain.GrainContext).Reminders;
-        reminders.Add(reminderName, grain.GrainContext.ActivationServices.GetRequiredService<IReminderPlanner>().Check(reminderName, times));
+        reminders.Add(reminderName, grain.GrainContext.ActivationServices.GetRequiredService<ReminderNotices>().Check(reminderName, times));
     }
 }

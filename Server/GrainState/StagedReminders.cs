@@ -119,7 +119,7 @@ internal sealed partial class StagedReminders
         {
             RequireSameChange(writes);
             await Together.AllAsync(earlier);
-            WritePlan plan = await all._grain.ActivationServices.GetRequiredService<IReminderPlanner>()
+            WritePlan plan = await all._grain.ActivationServices.GetRequiredService<ReminderNotices>()
                 .PlanAsync(all._grain.GrainId, reminders, token);
             return first with { Change = first.Change with { Also = plan.Add(first.Change.Also), EmptyRowLife = EmptyRowLife } };
         }
@@ -164,15 +164,4 @@ internal sealed partial class StagedReminders
             }
         }
     }
-}
-
-/// <summary>A service that plans the rows of staged reminders.</summary>
-internal interface IReminderPlanner
-{
-    /// <summary>Checks a reminder as Orleans does, and returns when it starts.</summary>
-    /// <param name="times">Null for a removal.</param>
-    /// <exception cref="InvalidOperationException">The silo's reminders are not in the store.</exception>
-    (DateTime StartAt, TimeSpan Period)? Check(string name, (TimeSpan DueTime, TimeSpan Period)? times);
-
-    Task<WritePlan> PlanAsync(GrainId grain, IEnumerable<StagedReminder> reminders, CancellationToken token);
 }

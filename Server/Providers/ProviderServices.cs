@@ -53,8 +53,8 @@ internal static class ProviderServices
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
         services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
         if (services.Has<ReminderNotices>()) return;
-        services.AddSingleton<ReminderNotices>().AddSingleton<IReminderPlanner>(provider => provider.GetRequiredService<ReminderNotices>());
-        services.AddJob<ReminderNoticeJob>().AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
+        services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
+        services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
     }
 

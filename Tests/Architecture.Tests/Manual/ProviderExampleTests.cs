@@ -21,6 +21,7 @@ public sealed class ProviderExampleTests
         global using Orleans.Raft.Grains.Interfaces;
         global using Orleans.Runtime;
         global using Orleans.Streams;
+        global using Orleans.Streams.Core;
 
         public abstract class Given : Grain
         {
@@ -32,6 +33,9 @@ public sealed class ProviderExampleTests
             protected IAsyncObserver<OrderPlaced> observer = null!;
             protected StreamSubscriptionHandle<OrderPlaced> handle = null!;
             protected IPersistentState<Order> order = null!;
+            protected IPersistentState<List<string>> audit = null!;
+            protected IStateIndex<Order> orders = null!;
+            protected GrainId grainId;
             protected Progress state = null!;
             protected int id;
             protected DateTime yesterday;
@@ -47,6 +51,8 @@ public sealed class ProviderExampleTests
         public sealed record Progress(StreamSequenceToken LastToken);
         public sealed record User(string Email);
         public sealed record Session;
+        public sealed record Player(int Score);
+        public static class Reports { public static Task UpsertAsync(GrainId id, long version, Order? order) => Task.CompletedTask; }
         public sealed class Balance { public int Amount; }
         public sealed record Deposited(int Amount);
         public interface ICartGrain : IGrainWithStringKey;
@@ -64,6 +70,8 @@ public sealed class ProviderExampleTests
     [Theory]
     [InlineData("docs/use/streams.md", "")]
     [InlineData("docs/use/states.md", "public sealed record Cart(List<string> Items, bool IsOrdered, TimeSpan KeepFor);")]
+    [InlineData("docs/use/commits.md", "")]
+    [InlineData("docs/use/history.md", "")]
     [InlineData("docs/use/journals.md", "")]
     public void The_examples_compile(string page, string ownClasses)
     {

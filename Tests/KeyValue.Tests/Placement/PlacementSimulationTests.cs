@@ -51,7 +51,7 @@ public sealed class PlacementSimulationTests
         ClusterModel model = world.Model();
         IReadOnlyList<Decision> decisions = [];
         long allocated = Allocations.Of(() => decisions = PlacementController.Decide(model, world.Options));
-        Assert.Equal(2, decisions.OfType<AddLearnerDecision>().Count());
+        Assert.Equal(world.Options.MaxMovesPerNode, decisions.OfType<AddLearnerDecision>().Count());
         Assert.InRange(allocated, 0, 30_000_000);
     }
 

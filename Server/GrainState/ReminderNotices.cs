@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// Plans the rows of staged reminders. Orleans reads the table only every few minutes, so each change comes with a notice, which stays
 /// until <see cref="ReminderNoticeJob"/> has told the reminder's silo.
 /// </summary>
-internal sealed class ReminderNotices(IServiceProvider services, SiloStates states) : IReminderPlanner
+internal sealed class ReminderNotices(IServiceProvider services, SiloStates states)
 {
     private readonly GrainKeys _reminders = new("reminders", services.GetCluster().ServiceId);
 
@@ -16,6 +16,9 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
 
     private TimeProvider Time => services.GetKeyedService<TimeProvider>(ReminderTimeProviderNames.Reminders) ?? states.Runtime.Time;
 
+    /// <summary>Checks a reminder as Orleans does, and returns when it starts.</summary>
+    /// <param name="times">Null for a removal.</param>
+    /// <exception cref="InvalidOperationException">The silo's reminders are not in the store.</exception>
     public (DateTime StartAt, TimeSpan Period)? Check(string name, (TimeSpan DueTime, TimeSpan Period)? times)
     {
         RequireOwnTable();
