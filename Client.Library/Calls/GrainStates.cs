@@ -48,7 +48,8 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
     public async Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default)
     {
         RequireId(grain);
-        return await calls.EraseHistory(grain, cancellationToken) ?? throw NoStorage("Default");
+        return await calls.EraseHistory(grain, cancellationToken)
+            ?? throw new InvalidOperationException($"The store has no states of the grain type '{grain.Type}'. Pass the result of GetGrainId().");
     }
 
     private static void RequireId(GrainId grain)

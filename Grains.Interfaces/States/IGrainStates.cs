@@ -36,6 +36,7 @@ public interface IGrainStates
 
     /// <summary>Removes the former versions of all states of a grain. The present states stay, and so do backups.</summary>
     /// <returns>How many versions were removed.</returns>
+    /// <exception cref="InvalidOperationException">The id names an unknown grain type.</exception>
     Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default) => throw new NotSupportedException();
 }
 

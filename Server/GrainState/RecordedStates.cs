@@ -39,8 +39,15 @@ internal sealed class RecordedStates(SiloStates states)
         }
     }
 
-    public Task<long> EraseAsync(GrainId grain, CancellationToken token) => StateHistory.EraseAllAsync(Rows.Store,
-        new StateFilter(Rows.Service, Type: ProviderKeys.Part(grain.Type.AsSpan()), Key: ProviderKeys.Part(grain.Key.AsSpan())), _ => Rows, token);
+    /// <returns>Null if nothing is known of the grain's type here, so that the id may be a mistake.</returns>
+    public async Task<long?> EraseAsync(GrainId grain, CancellationToken token)
+    {
+        var filter = new StateFilter(Rows.Service, Type: ProviderKeys.Part(grain.Type.AsSpan()), Key: ProviderKeys.Part(grain.Key.AsSpan()));
+        long count = await StateHistory.EraseAllAsync(Rows.Store, filter, _ => Rows, token);
+        return count > 0 || states.Classes.HasGrainType(grain.Type) || await new StateBrowser(Rows.Store).KindsAsync(filter, token).AnyAsync(token)
+            ? count
+            : null;
+    }
 
     /// <returns>A <see cref="StateChanged{TState}"/>; null if this silo does not know the state's class.</returns>
     public async Task<object?> DecodeAsync(byte[] stored, CancellationToken token)

@@ -37,12 +37,20 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
         + "If it is no longer wanted, run: kv state stop-{Recorder} {Class}")]
     private static partial void LogLacked(ILogger logger, string recorder, string @class);
 
-    /// <summary>Removing a line from the build must not look as if it had stopped the recording.</summary>
+    [LoggerMessage(512, LogLevel.Warning, "The {Recorder} of {Class} records nothing so far, because no grain is known to keep a state of "
+        + "this class in the store. Check the class, and the grain's storage. A generic grain's states join with their first write.")]
+    private static partial void LogUnused(ILogger logger, string recorder, string @class);
+
+    /// <summary>A line that was removed from the build must not look like a stop, nor one with the wrong class like a recording.</summary>
     private async Task<IndexCatalog> CompareAsync(CancellationToken token)
     {
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token);
         foreach (Recorder recorder in catalog.Recorders)
-            if (!await States.Recorders.HasAsync(recorder, token)) LogLacked(logger, recorder.Feed is null ? "history" : "feed", recorder.Class);
+        {
+            string what = recorder.Feed is null ? "history" : "feed";
+            if (!await States.Recorders.HasAsync(recorder, token)) LogLacked(logger, what, recorder.Class);
+            else if (recorder.Kinds is []) LogUnused(logger, what, recorder.Class);
+        }
         _hasCompared = true;
         return catalog;
     }

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -45,6 +47,8 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
     /// <summary>Lists this silo's grain types that declare a state of this class.</summary>
     public IEnumerable<GrainType> GrainTypesOf(Type stateClass) => Declared.Where(state => state.Class == stateClass)
         .Select(state => ProviderKeys.BytesOf(state.Kind.Type)).OfType<byte[]>().Select(type => new GrainType(type));
+
+    public bool HasGrainType(GrainType type) => services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out _);
 
     /// <summary>Lists the prefixes of all kinds with this class, whether they have states or not.</summary>
     public async Task<string[]> KindsOfAsync(Type stateClass, CancellationToken token)

@@ -36,8 +36,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
     public Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken) =>
         Recorded.ReadAsync<T>(query, cancellationToken);
 
-    public async Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) =>
-        await Recorded.EraseAsync(grain, cancellationToken);
+    public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) => Recorded.EraseAsync(grain, cancellationToken);
 
     public async Task<RecordWrite?> PutAsync(
         StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token)

@@ -98,8 +98,10 @@ internal sealed class HistoryRoutes(Backend backend)
             throw Refusal.NotFound("No grain of this type has a state with a history. /v1/state-types lists the types.");
         try
         {
-            await call.AnswerAsync(new Erasure(
-                await StateHistory.EraseAllAsync(backend.Store, grain, service => HandEdits.RowsOf(backend.Store, service), call.Token)));
+            long count = await StateHistory.EraseAllAsync(backend.Store, grain, service => HandEdits.RowsOf(backend.Store, service), call.Token);
+            if (count == 0 && !await new StateBrowser(backend.Store).ListAsync(grain, keysOnly: true, token: call.Token).AnyAsync(call.Token))
+                throw Refusal.NotFound("No grain with this key has a state or a version. An integer key is hexadecimal; see appKey.");
+            await call.AnswerAsync(new Erasure(count));
         }
         catch (UnavailableException failure)
         {

@@ -30,6 +30,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     /// <exception cref="InvalidOperationException">The index has been dropped, or its build has failed.</exception>
     public async Task<QueryPage<FoundState<T>>?> AnswerAsync(QueryStep step, CancellationToken token)
     {
+        if ((values.IsReversed || step.Counts) && values.First.AsSpan().SequenceCompareTo(values.Before) > 0)
+            throw new ArgumentException("The range's first value is above its end. Give the lower bound first, also in reverse order.");
         // Another silo may have found the rows in a kind that has joined the index since this one looked.
         for (StoredIndex? index = step.Rows is null ? rows.Catalog.Known.Find(shape) : null; ;)
         {

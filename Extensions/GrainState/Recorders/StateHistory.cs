@@ -99,7 +99,8 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
     {
         Recorder[] histories = [.. HistoriesIn(await rows.Catalog.ReadAsync(token))];
         if (histories is [] && !await KeysAsync(0, long.MaxValue, token).AnyAsync(token))
-            throw new NoHistoryException($"The state {address} has no history. Check its name, or add one to the silos with AddStateHistory.");
+            throw new NoHistoryException($"The state {address} has no history. Check its name and its storage, "
+                + "and that the silos have AddStateHistory for its class.");
         await rows.Layout.RequireMovedAsync(token);
         byte[] key = HistoryKey.StartKey(address);
         DateTimeOffset ownStart = await Store.GetAsync(key, new(HistoryKey.Family), token) is { } row

@@ -6,6 +6,7 @@ namespace Orleans.Raft.Shell;
 internal sealed class HistoryActions(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
     private const int PageVersions = 1024;
+    private const string NoSuchGrain = "no grain with this key has a state or a version; an integer key is hexadecimal without --app-keys";
 
     private static readonly string[] s_selections = ["limit", "version", "at"];
 
@@ -41,6 +42,8 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
         if (!await new StateBrowser(context.Store).KindsAsync(grain, token).AnyAsync(token))
             throw new ShellException("BadArgument", "no grain of this type has a state with a history; state types lists the types");
         long count = await StateHistory.EraseAllAsync(context.Store, grain, service => HandEdits.RowsOf(context.Store, service), token);
+        if (count == 0 && !await new StateBrowser(context.Store).ListAsync(grain, keysOnly: true, token: token).AnyAsync(token))
+            throw new ShellException("BadArgument", $"{NoSuchGrain}; nothing was erased");
         if (context.Output.Json is { } json) json.Flag("ok", true).Number("erased", count);
         else context.Output.Line($"OK ({count} versions erased)");
     }
@@ -60,6 +63,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
     {
         // A state without a history must give its error alone, and no empty list before it.
         bool hasMore = await history.ListAsync(long.MaxValue, limit: 1, token).AnyAsync(token);
+        if (!hasMore) await context.Options.Log.WriteLineAsync($"Note: {NoSuchGrain}.");
         (long count, long before) = (0, long.MaxValue);
         context.Output.Json?.BeginList("versions");
         while (hasMore && count < limit)

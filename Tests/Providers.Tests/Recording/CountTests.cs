@@ -15,7 +15,9 @@ public sealed class CountTests(RecordingCluster cluster)
         await AddAsync(-1, 3, 3, 5, 8);
         IStateIndex<Score> index = cluster.States(onClient).Index<Score>("points");
         Assert.Equal<IEnumerable<long>>([5, 2, 0, 3, 0], await Task.WhenAll(index.CountAsync(_league), index.CountAsync((_league, 3)),
-            index.CountAsync((_league, 4)), index.CountRangeAsync((_league, 3), (_league, 8)), index.CountRangeAsync((_league, 8), (_league, 3))));
+            index.CountAsync((_league, 4)), index.CountRangeAsync((_league, 3), (_league, 8)), index.CountRangeAsync((_league, 8), (_league, 8))));
+        await Assert.ThrowsAnyAsync<ArgumentException>(() => index.CountRangeAsync((_league, 8), (_league, 3)));
+        await Assert.ThrowsAnyAsync<ArgumentException>(async () => await index.ReverseRangeAsync((_league, 8), (_league, 3), 1).ToListAsync());
         Assert.Equal(await index.RangeAsync(null, null).CountAsync(), await index.CountRangeAsync(null, null));
     }
 

@@ -63,6 +63,7 @@ public sealed class HistoryTests(RecordingCluster cluster)
         IPurchaseGrain grain = await cluster.NewGrainAsync(), other = await cluster.NewGrainAsync();
         foreach (string text in new[] { "a", "b", "c" }) await Task.WhenAll(grain.WriteAsync(text), other.WriteAsync(text));
         DateTimeOffset early = (await ListAsync(grain))[1].WrittenAt!.Value;
+        await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.States(onClient).EraseHistoryAsync(GrainId.Create("misspelled", "1")));
         Assert.Equal(2, await cluster.States(onClient).EraseHistoryAsync(grain.GetGrainId()));
         Assert.Equal("c", Assert.Single(await ListAsync(grain)).State!.Text);
         await Assert.ThrowsAsync<InvalidOperationException>(() => AsOfAsync(grain, early, onClient));

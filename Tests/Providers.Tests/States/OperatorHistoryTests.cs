@@ -102,6 +102,7 @@ public sealed class OperatorHistoryTests(OperatorHistoryTests.Silo silo) : IClas
         Assert.Matches($@"^version={versions[2]} time=unknown bytes=\d+\n\(1 rows\)$", await RunAsync("state history memo 8 text"));
         Assert.EndsWith("(2 rows)", await RunAsync("state history memo 9 text"));
         Assert.StartsWith("ERR BadArgument", await RunAsync("state erase-history memos 8"));
+        Assert.Contains("nothing was erased", await RunAsync("state erase-history memo 7654321"));
     }
 
     [Fact]
