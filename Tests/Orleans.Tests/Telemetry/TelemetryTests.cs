@@ -24,7 +24,8 @@ public sealed partial class TelemetryTests
         using var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, it) =>
         {
-            if (instrument.Meter.Name != StoreMetrics.Name) return;
+            // The metrics of streams have a table of their own, and exist only if another test has used streams.
+            if (instrument.Meter.Name != StoreMetrics.Name || instrument.Name.StartsWith("raft.stream_", StringComparison.Ordinal)) return;
             instruments[instrument.Name] = instrument;
             it.EnableMeasurementEvents(instrument);
         };
