@@ -11,19 +11,19 @@ public sealed class GrainStateMutations
 
     [Fact]
     public void Detects_a_build_that_indexes_an_outdated_state() => Mutation.IsFound(
-        FaultPoint.BuildIgnoresVersion, "the simulator finds", Mutation.Simulate(firstSeed: 23));
+        FaultPoint.BuildIgnoresVersion, "the simulator finds", Mutation.Simulate(firstSeed: 4));
 
     [Fact]
     public void Detects_a_duplicate_that_is_written_during_a_build() => Mutation.IsFound(
-        FaultPoint.ClaimDuringBuild, "the simulator finds", Mutation.Simulate(firstSeed: 11));
+        FaultPoint.ClaimDuringBuild, "the simulator finds", Mutation.Simulate(firstSeed: 3));
 
     [Fact]
     public void Detects_a_state_that_expires_by_a_corrected_rule() => Mutation.IsFound(
-        FaultPoint.ExpiryByFormerRule, "the simulator finds", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.ExpiryByFormerRule, "the simulator finds", Mutation.Simulate(firstSeed: 4));
 
     [Fact]
     public void Detects_a_sweep_that_removes_the_chunks_of_a_moved_state() => Mutation.IsFound(
-        FaultPoint.SweepIgnoresMarker, "the simulator finds", Mutation.Simulate(firstSeed: 27));
+        FaultPoint.SweepIgnoresMarker, "the simulator finds", Mutation.Simulate(firstSeed: 32));
 
     [Fact]
     public void Detects_a_query_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
