@@ -250,7 +250,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         lock (_lock) unit = _random.NextUnit();
         var wait = TimeSpan.FromMilliseconds(limit * (0.5 + unit / 2));
         TimeSpan left = deadline - Now;
-        if (left > TimeSpan.Zero) await Task.Delay(wait < left ? wait : left, _time);
+        // A delay of less than a millisecond ends at once, so the caller would spin until its deadline.
+        if (left > TimeSpan.Zero) await Task.Delay(wait < left ? wait : TimeSpan.FromTicks(Math.Max(left.Ticks, TimeSpan.TicksPerMillisecond)), _time);
     }
 
     /// <summary>Updates the range map with a descriptor from a group's answer.</summary>
