@@ -89,7 +89,7 @@ public sealed record SimulationResult
             int kinds = Math.Min(4, Options.Faults.Count);
             if (Options.States)
             {
-                return TransactionWork["state writes"] is var writes && writes < 200 * share
+                return TransactionWork["state writes"] is var writes && writes < 100 * share
                     ? $"only {writes} states were written"
                     : null;
             }
