@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
