@@ -6,13 +6,17 @@ namespace Orleans.Raft.Storage;
 internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk) : IDiskFile
 {
     /// <summary>
-    /// A write of at least this size is dropped from the page cache once it is flushed, because the log is read only at
-    /// startup.
+    /// A write of at least this size is dropped from the page cache by the next <see cref="WriteAndFlushAsync"/>, because
+    /// logs and snapshots are seldom read. That includes a new segment's zeros. Linux may cache each such write as one
+    /// unit, and would then walk through the whole unit, and count it as written, for each small batch.
     /// </summary>
     private const int UncachedBytes = 256 << 10;
 
     private long _length = RandomAccess.GetLength(handle);
     private bool _lengthChanged = true;
+
+    // Where the first large write begins that is still in the page cache.
+    private long? _cachedFrom;
 
     public string Path => path;
 
@@ -48,7 +52,8 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
         {
             Write(offset, bytes.Span);
             Flush();
-            if (flushToDisk && bytes.Length >= UncachedBytes) UnixSystemCalls.DropCache(handle, offset, bytes.Length);
+            if (flushToDisk && _cachedFrom is { } from) UnixSystemCalls.DropCache(handle, from, _length - from);
+            _cachedFrom = null;
             return true;
         }));
 
@@ -70,6 +75,7 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
     private void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         RandomAccess.Write(handle, bytes, offset);
+        if (bytes.Length >= UncachedBytes) _cachedFrom = Math.Min(_cachedFrom ?? offset, offset);
         if (offset + bytes.Length <= _length) return;
         _length = offset + bytes.Length;
         _lengthChanged = true;
