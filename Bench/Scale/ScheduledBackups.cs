@@ -12,6 +12,8 @@ internal static class ScheduledBackups
     public static async Task BackUpAsync(ScalePlan plan, CancellationToken cancellationToken)
     {
         if (Directory.Exists(PlaceOf(plan))) Directory.Delete(PlaceOf(plan), recursive: true);
+        // A store that has taken a backup does not create the folder again.
+        Directory.CreateDirectory(PlaceOf(plan));
         await using ScaleCluster cluster =
             await ScaleCluster.StartAsync(plan, Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
             ["--backup-to", PlaceOf(plan), "--backup-every", "15s"], cancellationToken);
