@@ -47,9 +47,8 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token);
         foreach (Recorder recorder in catalog.Recorders)
         {
-            string what = recorder.Feed is null ? "history" : "feed";
-            if (!await States.Recorders.HasAsync(recorder, token)) LogLacked(logger, what, recorder.Class);
-            else if (recorder.Kinds is []) LogUnused(logger, what, recorder.Class);
+            if (!await States.Recorders.HasAsync(recorder, token)) LogLacked(logger, recorder.Noun, recorder.Class);
+            else if (recorder.Kinds is []) LogUnused(logger, recorder.Noun, recorder.Class);
         }
         _hasCompared = true;
         return catalog;

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Security.Cryptography;
 
 namespace Orleans.Raft.Extensions;
@@ -63,7 +64,10 @@ internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
     public byte[] EntryOf(byte[] value, StateAddress state) =>
         Shape.IsUnique ? KeyOf(value) : [.. KeyOf(value), .. Digest(state.RowKey)];
 
-    public static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..DigestBytes];
+    /// <summary>Stands for a state in a query's memory, in fewer bytes than its row's key.</summary>
+    public static UInt128 IdOf(ReadOnlyMemory<byte> rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(rowKey.Span));
+
+    private static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..DigestBytes];
 }
 
 /// <summary>

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Extensions;
 internal sealed class RecordedChange(RecordStore records, Recorder[] recorders, StateWrite write)
 {
     /// <summary>A class that was renamed without an alias has two histories until the old one is stopped.</summary>
-    private readonly TimeSpan? _keep = recorders.Where(one => one.Feed is null).Max(one => (TimeSpan?)one.Keep);
+    private readonly TimeSpan? _keep = Recorder.LongestKeep(recorders);
 
     /// <summary>The write as the state's own row must take it.</summary>
     public StateWrite ForRow => write with

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.KeyValue;
 
@@ -30,7 +29,7 @@ internal static class ExactQuery
             foreach (QueryHit<T> hit in page.Hits)
             {
                 place = hit.Place;
-                if (seen?.Add(IdOf(hit.RowKey ?? throw OldSilo())) != false || hit.MayRepeat) yield return hit;
+                if (seen?.Add(StoredIndex.IdOf(hit.RowKey ?? throw OldSilo())) != false || hit.MayRepeat) yield return hit;
             }
             if (page.Next is null) break;
             page = await ask(new QueryStep(page.Next), token);
@@ -51,7 +50,7 @@ internal static class ExactQuery
         List<QueryHit<T>> hits = [];
         while (true)
         {
-            hits.AddRange(page.Hits.Where(hit => seen.Add(IdOf(hit.RowKey!)) || hit.MayRepeat));
+            hits.AddRange(page.Hits.Where(hit => seen.Add(StoredIndex.IdOf(hit.RowKey!)) || hit.MayRepeat));
             if (page.Next is null || hits.Count >= limit) break;
             page = await ask(new QueryStep(page.Next), token);
         }
@@ -67,7 +66,7 @@ internal static class ExactQuery
         while (cursor is not null)
         {
             QueryPage<T> page = await ask(new QueryStep(place) { Cursor = cursor }, token);
-            missed.AddRange(RowsOf(page).Where(row => seen!.Add(IdOf(row))));
+            missed.AddRange(RowsOf(page).Where(row => seen!.Add(StoredIndex.IdOf(row))));
             cursor = page.Cursor;
         }
         foreach (byte[][] some in missed.Chunk(RowsPerStep))
@@ -80,8 +79,6 @@ internal static class ExactQuery
             }
         }
     }
-
-    private static UInt128 IdOf(byte[] rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(StoredIndex.Digest(rowKey));
 
     private static byte[][] RowsOf<T>(QueryPage<T> page) => page.Rows ?? throw OldSilo();
 

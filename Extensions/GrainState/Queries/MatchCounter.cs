@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -24,8 +23,6 @@ internal sealed class MatchCounter(StateRows rows, KvClient client, StoredIndex 
         throw MissedStates.TooQuick(index);
     }
 
-    private static UInt128 IdOf(ReadOnlyMemory<byte> rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(StoredIndex.Digest(rowKey.ToArray()));
-
     /// <summary>Scans the entries. The states that got an entry meanwhile are counted by their ties, which list all at one moment.</summary>
     /// <returns>Null if a group has lost its changes.</returns>
     private async Task<long?> TryCountByStateAsync(CancellationToken token)
@@ -36,7 +33,7 @@ internal sealed class MatchCounter(StateRows rows, KvClient client, StoredIndex 
         for (byte[]? after = []; after is not null;)
         {
             KeyValueEntry[] page = await entries.ReadAsync(after is [] ? null : after, PageEntries, token);
-            foreach (UInt128 state in page.Select(entry => IdOf(entry.Value))) counts[state] = counts.GetValueOrDefault(state) + 1;
+            foreach (UInt128 state in page.Select(entry => StoredIndex.IdOf(entry.Value))) counts[state] = counts.GetValueOrDefault(state) + 1;
             if (await client.CatchUpAsync(entries.Range, mark, token) is not { } since) return null;
             changed.UnionWith(MissedStates.Written(since.Changes));
             (mark, after) = (since.Token, page.Length < PageEntries ? null : entries.PlaceOf(page[^1]));
@@ -44,7 +41,7 @@ internal sealed class MatchCounter(StateRows rows, KvClient client, StoredIndex 
         foreach (ReadOnlyMemory<byte>[] some in changed.Chunk(PageEntries))
         {
             int[] tied = await Together.AllAsync(some.Select(state => CountTiedAsync(state, token)));
-            foreach ((ReadOnlyMemory<byte> state, int count) in some.Zip(tied)) counts[IdOf(state)] = count;
+            foreach ((ReadOnlyMemory<byte> state, int count) in some.Zip(tied)) counts[StoredIndex.IdOf(state)] = count;
         }
         return counts.Values.Sum(count => (long)count);
     }

@@ -68,7 +68,7 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
     /// <returns>How many there were.</returns>
     public async Task<long> EraseAsync(CancellationToken token)
     {
-        TimeSpan? keep = HistoriesIn(await rows.Catalog.ReadAsync(token)).Max(one => (TimeSpan?)one.Keep);
+        TimeSpan? keep = Recorder.LongestKeep(HistoriesIn(await rows.Catalog.ReadAsync(token)));
         long before = (await Store.ReadAsync(address.RowKey, default, token))?.Version ?? long.MaxValue, count = 0;
         await Together.ForEachAsync(Store.ScanAsync(HistoryKey.Between(address, 0, before), new(HistoryKey.Family), token), atOnce: 64, row =>
         {

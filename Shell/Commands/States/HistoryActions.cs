@@ -20,7 +20,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
             throw new ShellException("BadOption", "give only one of --limit, --version and --at");
         (long? number, DateTimeOffset? moment) = (Version, arguments.At);
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue);
-        StateHistory history = HistoryOf(await _edits.FindAsync(arguments.Count));
+        StateHistory history = HandEdits.HistoryOf(context.Store, await _edits.FindAsync(arguments.Count));
         if (number is not null) await PrintAsync(history, await RequireAsync(history, number.Value));
         else if (moment is not null) await PrintAsync(history, await history.FindAsOfAsync(moment.Value, token));
         else await ListAsync(history, limit);
@@ -32,7 +32,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
             throw new ShellException("BadOption", $"--version restores from the history, and --{other} from a backup; give only one");
         long number = Version!.Value;
         StateAddress address = await _edits.FindAsync(arguments.Count);
-        StateHistory history = HistoryOf(address);
+        StateHistory history = HandEdits.HistoryOf(context.Store, address);
         await _edits.ChangeAsync(address, await history.ReadValueAsync(await RequireAsync(history, number), token));
     }
 
@@ -47,8 +47,6 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
         if (context.Output.Json is { } json) json.Flag("ok", true).Number("erased", count);
         else context.Output.Line($"OK ({count} versions erased)");
     }
-
-    private StateHistory HistoryOf(StateAddress address) => new(HandEdits.RowsOf(context.Store, address.Kind.Service), address);
 
     private async Task<KeptVersion> RequireAsync(StateHistory history, long number) => await history.FindAsync(number, token)
         ?? throw new ShellException("BadArgument", $"the history has no version {number}; state history lists the versions");

@@ -23,19 +23,17 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
 
     public Task ResendFeedAsync() => ChangeAsync("feed", (keeper, feed) => keeper.ResendAsync(feed, token));
 
-    private static string KindOf(Recorder recorder) => recorder.Feed is null ? "history" : "feed";
-
     private static bool IsSending(Recorder feed) => feed.Kinds.Any(kind => kind.SentThrough is not null);
 
     private static string Describe(string service, Recorder recorder) =>
-        $"kind={KindOf(recorder)} class={Fields.Of(recorder.Class)} service={StateWords.Name(service)} " + (recorder.Feed is { } feed
+        $"kind={recorder.Noun} class={Fields.Of(recorder.Class)} service={StateWords.Name(service)} " + (recorder.Feed is { } feed
             ? $"provider={Fields.Of(feed.Provider)} namespace={Fields.Of(feed.Namespace)} "
                 + $"sending_existing={(IsSending(recorder) ? "yes" : "no")}"
             : $"keep={recorder.Keep:c}");
 
     private static void Describe(JsonResult json, string service, Recorder recorder)
     {
-        json.Text("kind", KindOf(recorder)).Text("class", recorder.Class).Text("service", StateWords.TextOf(service));
+        json.Text("kind", recorder.Noun).Text("class", recorder.Class).Text("service", StateWords.TextOf(service));
         if (recorder.Feed is not { } feed) json.Fraction("keepSeconds", recorder.Keep.TotalSeconds);
         else json.Text("provider", feed.Provider).Text("namespace", feed.Namespace).Flag("sendingExisting", IsSending(recorder));
     }
@@ -44,7 +42,7 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
     {
         string name = arguments[1].ToText("the class");
         List<(string Service, Recorder Recorder)> found = (await ReadAllAsync()).FindAll(one => one.Recorder.Class == name
-            && KindOf(one.Recorder) == kind && Fits("provider", one.Recorder.Feed?.Provider) && Fits("namespace", one.Recorder.Feed?.Namespace));
+            && one.Recorder.Noun == kind && Fits("provider", one.Recorder.Feed?.Provider) && Fits("namespace", one.Recorder.Feed?.Namespace));
         if (found is []) throw new ShellException("BadArgument", $"there is no such {kind}; state recorders lists them with their classes");
         // Feeds that differ only in their queue are one for an operator.
         if (found.DistinctBy(one => (one.Service, one.Recorder.Feed?.Provider, one.Recorder.Feed?.Namespace)).Count() > 1)
