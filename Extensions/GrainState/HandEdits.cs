@@ -9,8 +9,6 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
     public static StateRows RowsOf(IKeyValueStore store, string service) =>
         new(store, service, () => Task.FromResult(false));
 
-    public static StateHistory HistoryOf(IKeyValueStore store, StateAddress address) => new(RowsOf(store, address.Kind.Service), address);
-
     /// <param name="value">Null clears the state.</param>
     /// <param name="allows">Gets the row's version, and whether the state is cleared.</param>
     /// <exception cref="AdministrationRefusedException">Nothing was written.</exception>

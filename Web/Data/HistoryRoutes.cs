@@ -52,7 +52,7 @@ internal sealed class HistoryRoutes(Backend backend)
     private async Task<Paged<VersionRow>> ListAsync(Call call)
     {
         (long before, int limit) = (call.Number("after", 1, long.MaxValue) ?? long.MaxValue, call.Limit);
-        List<VersionRow> rows = await HandEdits.HistoryOf(backend.Store, await _lookup.FindAsync(call)).ListAsync(before, limit + 1, call.Token)
+        List<VersionRow> rows = await StateHistory.Of(backend.Store, await _lookup.FindAsync(call)).ListAsync(before, limit + 1, call.Token)
             .Select(one => new VersionRow(one.Version, Cleared: one.Bytes is null, one.WrittenAt, one.Bytes)).ToListAsync(call.Token);
         return rows.Count > limit ? new(rows[..limit], rows[limit - 1].Version.ToString(CultureInfo.InvariantCulture)) : new(rows);
     }
@@ -64,7 +64,7 @@ internal sealed class HistoryRoutes(Backend backend)
         DateTimeOffset? moment = call.Text("at") is not { } at ? null : BackupTimes.ParseMoment(at)
             ?? throw Refusal.BadArgument($"at must be {BackupTimes.MomentRule}. Write %2B for a plus sign.");
         if (number.HasValue == moment.HasValue) throw Refusal.BadArgument("Give either version or at.");
-        StateHistory history = HandEdits.HistoryOf(backend.Store, await _lookup.FindAsync(call));
+        StateHistory history = StateHistory.Of(backend.Store, await _lookup.FindAsync(call));
         KeptVersion version = number is { } wanted
             ? await RequireAsync(call, history, wanted)
             : await history.FindAsOfAsync(moment!.Value, call.Token) ?? throw Refusal.NotFound("The state did not exist at that moment.");
@@ -79,7 +79,7 @@ internal sealed class HistoryRoutes(Backend backend)
         var conditions = new Preconditions(call.Request);
         RestoreBody body = await call.ReadJsonAsync<RestoreBody>();
         StateAddress address = await _lookup.FindAsync(call);
-        StateHistory history = HandEdits.HistoryOf(backend.Store, address);
+        StateHistory history = StateHistory.Of(backend.Store, address);
         ReadOnlyMemory<byte>? value = await ReadAsync(call, history, await RequireAsync(call, history, body.Version));
         // The history lists a clear with its version, so a caller may require that one.
         RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(address, value,

@@ -19,6 +19,9 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
 {
     private IKeyValueStore Store => rows.Store;
 
+    /// <summary>The history as an operator's tool sees it, outside a silo.</summary>
+    public static StateHistory Of(IKeyValueStore store, StateAddress address) => new(HandEdits.RowsOf(store, address.Kind.Service), address);
+
     /// <summary>Lists versions, the newest first.</summary>
     /// <param name="before">The first version that is left out.</param>
     /// <exception cref="NoHistoryException">The state has no history.</exception>

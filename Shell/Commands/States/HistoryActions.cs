@@ -20,7 +20,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
             throw new ShellException("BadOption", "give only one of --limit, --version and --at");
         (long? number, DateTimeOffset? moment) = (Version, arguments.At);
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue);
-        StateHistory history = HandEdits.HistoryOf(context.Store, await _edits.FindAsync(arguments.Count));
+        StateHistory history = StateHistory.Of(context.Store, await _edits.FindAsync(arguments.Count));
         if (number is not null) await PrintAsync(history, await RequireAsync(history, number.Value));
         else if (moment is not null) await PrintAsync(history, await history.FindAsOfAsync(moment.Value, token));
         else await ListAsync(history, limit);
@@ -32,7 +32,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
             throw new ShellException("BadOption", $"--version restores from the history, and --{other} from a backup; give only one");
         long number = Version!.Value;
         StateAddress address = await _edits.FindAsync(arguments.Count);
-        StateHistory history = HandEdits.HistoryOf(context.Store, address);
+        StateHistory history = StateHistory.Of(context.Store, address);
         await _edits.ChangeAsync(address, await history.ReadValueAsync(await RequireAsync(history, number), token));
     }
 
