@@ -93,7 +93,8 @@ public sealed class LocalDisk : IDisk
             SafeFileHandle handle = BusyFiles.OfThisSystem.Run(() =>
                 File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete));
             _expected.Add(Full(path));
-            return new LocalDiskFile(Full(path), handle, thread, _flushToDisk);
+            return new LocalDiskFile(Full(path), handle, thread, _flushToDisk,
+                isSegment: path.StartsWith($"{DataDirectory.LogDirectory}/", StringComparison.Ordinal));
         });
     }
 

@@ -3,19 +3,20 @@ using Microsoft.Win32.SafeHandles;
 namespace Orleans.Raft.Storage;
 
 /// <summary>A real open file; all its operations run on one <see cref="DiskThread"/>.</summary>
-internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk) : IDiskFile
+internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThread thread, bool flushToDisk, bool isSegment)
+    : IDiskFile
 {
     /// <summary>
-    /// A write of at least this size is dropped from the page cache by the next <see cref="WriteAndFlushAsync"/>, because
-    /// logs and snapshots are seldom read. That includes a new segment's zeros. Linux may cache each such write as one
-    /// unit, and would then walk through the whole unit, and count it as written, for each small batch.
+    /// <see cref="WriteAndFlushAsync"/> drops a log segment's writes of at least this size from the page cache, because
+    /// the log is read only at startup. It drops the zeros that fill a new segment too: Linux may cache each large write
+    /// as one unit, and then counts the whole unit as written whenever a small batch changes it.
     /// </summary>
     private const int UncachedBytes = 256 << 10;
 
     private long _length = RandomAccess.GetLength(handle);
     private bool _lengthChanged = true;
 
-    // Where the first large write begins that is still in the page cache.
+    // The lowest offset of the large writes that are still to be dropped; null if there are none.
     private long? _cachedFrom;
 
     public string Path => path;
@@ -75,7 +76,7 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
     private void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         RandomAccess.Write(handle, bytes, offset);
-        if (bytes.Length >= UncachedBytes) _cachedFrom = Math.Min(_cachedFrom ?? offset, offset);
+        if (isSegment && bytes.Length >= UncachedBytes) _cachedFrom = Math.Min(_cachedFrom ?? offset, offset);
         if (offset + bytes.Length <= _length) return;
         _length = offset + bytes.Length;
         _lengthChanged = true;
