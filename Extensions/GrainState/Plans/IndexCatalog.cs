@@ -64,10 +64,10 @@ internal sealed record StoredIndex(long Id, IndexShape Shape, string[] Kinds)
     public byte[] EntryOf(byte[] value, StateAddress state) =>
         Shape.IsUnique ? KeyOf(value) : [.. KeyOf(value), .. Digest(state.RowKey)];
 
-    /// <summary>Stands for a state in a query's memory, in fewer bytes than its row's key.</summary>
-    public static UInt128 IdOf(ReadOnlyMemory<byte> rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(rowKey.Span));
+    /// <summary>Identifies a state by a digest of its row's key, so that a query can remember many states in little memory.</summary>
+    public static UInt128 IdOf(ReadOnlyMemory<byte> rowKey) => BinaryPrimitives.ReadUInt128LittleEndian(Digest(rowKey.Span));
 
-    private static byte[] Digest(byte[] bytes) => SHA256.HashData(bytes)[..DigestBytes];
+    private static byte[] Digest(ReadOnlySpan<byte> bytes) => SHA256.HashData(bytes)[..DigestBytes];
 }
 
 /// <summary>

@@ -16,10 +16,10 @@ internal sealed record Recorder(string Class, FeedStream? Feed)
 
     public RecordedKind[] Kinds { get; init; } = [];
 
-    /// <summary>What operators call it.</summary>
+    /// <summary>"history" or "feed", as logs and commands name this recorder.</summary>
     public string Noun => Feed is null ? "history" : "feed";
 
-    /// <returns>Null if none of them is a history.</returns>
+    /// <returns>Null if none of the recorders is a history.</returns>
     public static TimeSpan? LongestKeep(IEnumerable<Recorder> recorders) => recorders.Where(one => one.Feed is null).Max(one => (TimeSpan?)one.Keep);
 
     public static Recorder Read(BinaryReader reader) =>

@@ -19,7 +19,7 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
 {
     private IKeyValueStore Store => rows.Store;
 
-    /// <summary>The history as an operator's tool sees it, outside a silo.</summary>
+    /// <summary>Opens a state's history for the shell or the HTTP API.</summary>
     public static StateHistory Of(IKeyValueStore store, StateAddress address) => new(HandEdits.RowsOf(store, address.Kind.Service), address);
 
     /// <summary>Lists versions, the newest first.</summary>
