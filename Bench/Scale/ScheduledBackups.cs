@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
@@ -17,6 +18,8 @@ internal static class ScheduledBackups
         await using ScaleCluster cluster =
             await ScaleCluster.StartAsync(plan, Path.Combine(plan.Directory, $"scale-{plan.Keys}"),
             ["--backup-to", PlaceOf(plan), "--backup-every", "15s"], cancellationToken);
+        // A leader that the controller moves would count as an election.
+        await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false), cancellationToken);
         var rows = new ScaleRows(cluster.Store, plan.Keys);
         ScaleMeter meter = await ScaleMeter.StartAsync(cluster, cancellationToken);
         Task<GoodBackup> full = NextAsync(cluster, since: null, cancellationToken);
@@ -36,6 +39,7 @@ internal static class ScheduledBackups
             (_, _) => new ValueTask(rows.UseAsync(putShare: 1)));
         Console.WriteLine(
             $"backup of changes: {Describe(await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken))}");
+        await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: true), cancellationToken);
 
         Task<Measurement> PutAsync() => rows.RunAsync(Callers, TimeSpan.FromSeconds(1), putShare: 1, cancellationToken);
     }
