@@ -23,10 +23,13 @@ internal sealed class GroupFiller(KvClient client, Func<byte[], Task> noteStored
         (IReadOnlyList<FillPlan.Part> parts, List<byte[]> splitKeys) = plan.Finish();
         await new RestoreSplits(client, splitKeys).RunAsync(token);
         long done = 0;
-        foreach (FillPlan.Part part in parts)
+        foreach ((int number, FillPlan.Part part) in parts.Index())
         {
             if (!await IsStoredAsync(part, token))
             {
+                // A split may have failed. Each further fill of that group would then copy the rows of the earlier ones.
+                if (parts.ElementAtOrDefault(number + 1) is { } next && client.Ranges!.Find(part.Start).Contains(next.Start))
+                    await new RestoreSplits(client, [next.Start]).RunAsync(token);
                 var fill = new RowFill(baseVersion, new KeyRange(part.Start, part.End), backup, part.Sum);
                 FillStatus status = await FillAsync(fill, rows => progress(done + rows), token);
                 // If another silo has ended the restore, nothing is left to do.

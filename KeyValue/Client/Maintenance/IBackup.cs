@@ -18,8 +18,8 @@ public interface IBackup
     /// <summary>All rows of the cluster, by key and then by family.</summary>
     IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>The same rows, several at a time, which is faster. A page is never empty, and is valid until the next
-    /// one is read.</summary>
+    /// <summary>The same rows, several at a time, which is faster. A page is never empty. Its array may be reused for
+    /// the next page, but its keys and values stay valid.</summary>
     IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken) =>
         BackupRows.InPages(ReadAsync(cancellationToken));
 

@@ -33,7 +33,7 @@ internal sealed class RestoreSplits(KvClient client, List<byte[]>? keys = null)
     public async Task RunAsync(CancellationToken token)
     {
         await SplitAsync(0, _keys.Count, token);
-        await client.LookForRoutesAsync();
+        await client.RefreshRoutesAsync(client.NextDeadline());
     }
 
     /// <summary>

@@ -22,6 +22,7 @@ public sealed class FillTests
     private readonly ListedBackups _backups = new();
     private readonly FaultPoints _faults;
     private StoreCluster _cluster = null!;
+    private IStoreConnection? _connection;
     private byte[] _storedUntil = [];
 
     public FillTests()
@@ -54,6 +55,40 @@ public sealed class FillTests
         KvClient client = _cluster.CreateClient();
         _cluster.Get(client, "A10");
         Assert.Equal(3, client.Ranges!.Groups.Count);
+        RequireRestored();
+    }
+
+    [Fact]
+    public void A_refused_split_is_asked_for_again_before_its_group_is_filled()
+    {
+        Start(change: options => options with { Groups = 1, Controller = new ControllerOptions() });
+        var connection = new WrappedConnection(_cluster);
+        connection.Handle = (_, call) =>
+        {
+            if (connection.Requests[^1].Kind != RequestKind.Administer) return call();
+            connection.Handle = null;
+            return Task.FromResult(new GroupReply(GroupReplyStatus.Answered,
+                AdministrationCodec.Encode(new AdministrationAnswer(AdministrationStatus.Refused, "busy"))));
+        };
+        _connection = connection;
+        Restore(partBytes: 6000);
+        KvClient client = _cluster.CreateClient();
+        _cluster.Get(client, "A10");
+        Assert.Null(connection.Handle);
+        Assert.Equal(3, client.Ranges!.Groups.Count);
+        RequireRestored();
+    }
+
+    [Fact]
+    public void A_replica_that_fails_to_read_the_backup_twice_is_not_replaced()
+    {
+        Start(change: options => options with { Groups = 1, Controller = new ControllerOptions() });
+        (NodeName unlucky, int failures) = (_cluster.Followers()[0], 0);
+        ReplicaId before = _cluster.ReplicaOn(unlucky).Id;
+        _backups.CopyOf = (node, backup) => node == unlucky && failures++ < 2 ? null : backup;
+        Restore();
+        _cluster.RunFor(Seconds(30));
+        Assert.Equal(before, _cluster.ReplicaOn(unlucky).Id);
         RequireRestored();
     }
 
@@ -259,7 +294,9 @@ public sealed class FillTests
 
     private ClusterRestore MakeRestore(BackupRow[] rows, long partBytes = 1 << 20)
     {
-        KvClient client = _cluster.CreateClient();
+        KvClient client = _connection is null
+            ? _cluster.CreateClient()
+            : new KvClient(_connection, _cluster.Time, _cluster.Scheduler, new KvClientOptions(), 1);
         var filler = new GroupFiller(client, until => Task.FromResult(_storedUntil = until))
         {
             PartBytes = partBytes, StoredUntil = _storedUntil,

@@ -24,12 +24,15 @@ internal sealed class BackupFeed(Func<string, IAsyncEnumerable<ArraySegment<Back
     private Place? _place;
 
     /// <param name="take">Gets the rows of the fill's range, in order.</param>
-    public async Task ReadAsync(RowFill fill, Func<ArraySegment<BackupRow>, Task> take, TimeProvider time)
+    /// <param name="requireWanted">Throws if the rows are no longer needed when their turn comes. The feed then keeps its place.</param>
+    public async Task ReadAsync(RowFill fill, Func<ArraySegment<BackupRow>, Task> take, Action requireWanted, TimeProvider time)
     {
         await WaitForTurnAsync(fill.Range.Start);
-        bool keepsPlace = false;
+        bool keepsPlace = _place is not null;
         try
         {
+            requireWanted();
+            keepsPlace = false;
             if (_place is { } kept && (kept.Backup != fill.Backup || kept.Passed.Span.SequenceCompareTo(fill.Range.Start.Span) > 0))
                 await CloseAsync();
             _place ??= new Place(fill.Backup, open(fill.Backup).GetAsyncEnumerator(), time.GetTimestamp());

@@ -10,6 +10,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class FillApplier(Replica replica, MemberSnapshots members)
 {
+    /// <summary>A source of backups can fail for a moment, and a replacement costs a copy of all the group's rows.</summary>
+    private const int MostTries = 3;
+
     private readonly SnapshotTrouble _trouble = new();
     private readonly TurnTimer _retry = new(replica);
     private FillBuild? _build;
@@ -58,7 +61,7 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     {
         if (Problem is not { } problem || !_awaitsRetry) return;
         // As damage of the engine, so that DamageReports asks for the replacement.
-        if (_lacksBackup && members.HasMajority(_trouble.Last.Index))
+        if (_lacksBackup && _trouble.Failures >= MostTries && members.HasMajority(_trouble.Last.Index))
             throw new CorruptionException(DiskEngine.Folder, 0, $"{problem}. Its group replaces this replica.");
         if (replica.Core is { Role: Role.Leader, IsTransferringLeadership: false }
             && members.FindVoterWith(_trouble.Last.Index) is { } heir)
@@ -109,8 +112,8 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
 
     private void OnFailed(RowFill fill, EntryId entry, Exception failure)
     {
-        // A snapshot would need the same room.
-        (_build, _awaitsRetry, _lacksBackup) = (null, true, failure is not (DiskException or InsufficientMemoryException));
+        // Lack of room is no reason for a replacement, whose snapshot would need the same room.
+        (_build, _awaitsRetry, _lacksBackup) = (null, true, failure is not (DiskException or OutOfMemoryException));
         string reason = failure.Message.TrimEnd('.');
         TimeSpan wait = _trouble.Note(
             entry, $"{replica.Group} cannot restore its rows from the backup {fill.Backup}: {reason}", replica.Now);

@@ -48,19 +48,24 @@ internal sealed class FillBuild
                 : _replica.Host.Memory.TryHoldForSnapshot(_fill.Sum.Bytes + _present.KeyValueBytes, replacesState: false)
                     ?? throw new InsufficientMemoryException("this node has no memory for them");
             _isOnRow = await _builder.RunAsync(() => _walk.Seek([]));
-            await feed.ReadAsync(_fill, AddAsync, _replica.Host.Time);
+            await feed.ReadAsync(_fill, AddAsync, RequireRunning, _replica.Host.Time);
             if (_sum != _fill.Sum && !_replica.Faults.Has(FaultPoint.FillUnchecked))
-                throw new IOException("this node's copy has other rows than that of the silo which restores");
+                throw new IOException("this node's copy of the backup differs from the copy that was checked");
             while (_isOnRow) await _builder.RunAsync(() => Merge(ArraySegment<BackupRow>.Empty));
             return await _builder.FinishAsync();
         }
+    }
+
+    private void RequireRunning()
+    {
+        if (_replica.StopReason is { } reason) throw new FencedException(reason);
     }
 
     private async Task AddAsync(ArraySegment<BackupRow> rows)
     {
         while (rows.Count > 0)
         {
-            if (_replica.StopReason is { } reason) throw new FencedException(reason);
+            RequireRunning();
             rows = rows[await _builder.RunAsync(() => Merge(rows))..];
             Volatile.Write(ref _rows, _sum.Rows);
         }

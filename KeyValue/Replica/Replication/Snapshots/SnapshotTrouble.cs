@@ -3,18 +3,19 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Tracks consecutive snapshots that did not fit on the disk. Each failure lengthens the wait before the next try.
+/// Tracks consecutive failures to write a snapshot or build a fill. Each lengthens the wait before the next try.
 /// </summary>
 internal sealed class SnapshotTrouble
 {
     private static readonly TimeSpan FirstWait = TimeSpan.FromSeconds(1);
 
     private volatile string? _problem;
-    private int _failures;
     private TimeSpan _retryAt;
 
     /// <summary>Why the last try failed; null if it succeeded. Any thread may read it.</summary>
     public string? Problem => _problem;
+
+    public int Failures { get; private set; }
 
     /// <summary>The last entry covered by the most recent failed snapshot.</summary>
     public EntryId Last { get; private set; }
@@ -24,7 +25,7 @@ internal sealed class SnapshotTrouble
     /// <returns>How long to wait before the next try.</returns>
     public TimeSpan Note(EntryId last, string problem, TimeSpan now)
     {
-        TimeSpan wait = FirstWait * (1 << Math.Min(_failures++, 6));
+        TimeSpan wait = FirstWait * (1 << Math.Min(Failures++, 6));
         _retryAt = now + wait;
         Last = last;
         _problem = problem;
@@ -33,7 +34,7 @@ internal sealed class SnapshotTrouble
 
     public void Forget()
     {
-        _failures = 0;
+        Failures = 0;
         _problem = null;
     }
 }
