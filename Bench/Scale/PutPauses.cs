@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Text;
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Measures how long single puts wait while their group deletes a large range, and while it splits.</summary>
+/// <summary>Measures how long single puts wait while their group deletes a large range, splits, or gets another leader.</summary>
 /// <param name="clients">The first one asks for the work.</param>
 internal sealed class PutPauses(
     IKeyValueStore[] clients, IClusterAdministration administration, CancellationToken cancellation)
@@ -19,6 +20,8 @@ internal sealed class PutPauses(
     /// <summary>One key stays in the group at its split, and the other goes to the new group.</summary>
     private static readonly byte[][] s_probes = ["a"u8.ToArray(), "z"u8.ToArray()];
 
+    private NodeName? _formerLeader;
+
     /// <summary>Fills a new cluster of one group, deletes its first rows, and splits the rest in the middle.</summary>
     public static async Task RunAsync(ScalePlan plan, int deleted, CancellationToken cancellation)
     {
@@ -28,11 +31,14 @@ internal sealed class PutPauses(
         await using SiloClient other =
             await SiloClient.ConnectAsync(cluster.Silos.Gateways, TimeSpan.FromMinutes(1), cancellation);
         var pauses = new PutPauses([cluster.Store, other.Silos.Store], cluster.Administration, cancellation);
+        // The controller would move a leader after each split. That has a row of its own.
+        await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false), cancellation);
         await pauses.FillAsync(deleted + plan.Keys, KeyOf);
         await pauses.FillAsync(2 * WarmUpRows, WarmUpKeyOf);
-        // The first delete and the first split of a process also wait for the JIT compiler, so they get a row of their own.
-        string[] first = await pauses.MeasureAsync($"first delete and split, of {WarmUpRows:N0} rows", async () =>
+        // The first of each in a process also waits for the JIT compiler, so these get a row of their own.
+        string[] first = await pauses.MeasureAsync($"first move, delete and split, of {WarmUpRows:N0} rows", async () =>
         {
+            await pauses.MoveLeaderAsync();
             await pauses.DeleteAsync(WarmUpRows, WarmUpKeyOf);
             await pauses.SplitAsync(WarmUpKeyOf(0));
         });
@@ -44,6 +50,7 @@ internal sealed class PutPauses(
         table.Add(await pauses.MeasureAsync($"delete of {deleted:N0} rows", () => pauses.DeleteAsync(deleted, KeyOf)));
         table.Add(await pauses.MeasureAsync($"split of {(long)plan.Keys * ScaleRows.RowBytes >> 20:N0} MiB",
             () => pauses.SplitAsync(KeyOf(deleted + (plan.Keys / 2)))));
+        table.Add(await pauses.MeasureAsync("move of the leader", pauses.MoveLeaderAsync));
         table.Write(Console.Out);
     }
 
@@ -70,13 +77,26 @@ internal sealed class PutPauses(
         if (removed != rows) throw new BenchException($"The delete has removed {removed} rows instead of {rows}.");
     }
 
-    private async Task SplitAsync(byte[] key)
+    private Task SplitAsync(byte[] key) => AskAsync(new SplitRequest(key), new SplitRequest(key) { IsRepeat = true });
+
+    /// <summary>Moves the first group's leader between two silos.</summary>
+    private async Task MoveLeaderAsync()
     {
-        AdministrationAnswer answer = await administration.AdministerAsync(new SplitRequest(key), cancellation);
+        ClusterStatus status = await administration.GetStatusAsync(cancellation);
+        GroupStatus first = status.Groups.First(group => group.Group.Value == 1);
+        NodeName other = _formerLeader ?? status.Nodes.First(node => node.Node != first.Leader).Node;
+        _formerLeader = first.Leader;
+        var move = new TransferLeaderRequest(first.Group, other);
+        await AskAsync(move, move);
+    }
+
+    private async Task AskAsync(AdministrationRequest request, AdministrationRequest repeat)
+    {
+        AdministrationAnswer answer = await administration.AdministerAsync(request, cancellation);
         while (answer.Status == AdministrationStatus.UnderWay)
         {
             await Task.Delay(100, cancellation);
-            answer = await administration.AdministerAsync(new SplitRequest(key) { IsRepeat = true }, cancellation);
+            answer = await administration.AdministerAsync(repeat, cancellation);
         }
         if (answer.Status != AdministrationStatus.Done) throw new BenchException(answer.Text);
     }
