@@ -23,6 +23,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly ulong _ownNumber;
     private SplitMix64 _random;
     private volatile StoreRoutes? _routes;
+    private volatile Task? _looking;
     private int _queued;
     private int _queuedReads; // How many of the queued calls are linearizable reads.
     private volatile bool _disposed;
@@ -236,10 +237,19 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal Task BackOffAsync(int failures) => BackOffAsync(failures, TimeSpan.MaxValue);
 
-    /// <summary>Refreshes the routes once, for a lane that keeps being refused.</summary>
-    internal async Task LookForRoutesAsync()
+    /// <summary>
+    /// Refreshes the routes once, for a lane that keeps being refused. Lanes share a lookup that is under way, because the
+    /// routes of thousands of groups would add to the overload that makes those lanes fail.
+    /// </summary>
+    internal Task LookForRoutesAsync()
     {
-        if (await GetRoutesAsync(NextDeadline()) is { } fresh) Adopt(fresh);
+        // Two lanes may both begin a lookup, which does no harm.
+        return _looking is { IsCompleted: false } looking ? looking : _looking = LookAsync();
+
+        async Task LookAsync()
+        {
+            if (await GetRoutesAsync(NextDeadline()) is { } fresh) Adopt(fresh);
+        }
     }
 
     private async Task BackOffAsync(int failures, TimeSpan deadline)

@@ -92,6 +92,27 @@ public class CallTests
     }
 
     [Fact]
+    public void The_lanes_of_many_refusing_groups_share_a_lookup_of_the_routes()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 8 });
+        var connection = new WrappedConnection(cluster);
+        var client = new KvClient(connection, cluster.Time, cluster.Scheduler, new KvClientOptions { Timeout = Seconds(5) }, 1);
+        cluster.Put(client, "k", "1");
+        (int running, int most) = (0, 0);
+        connection.Handle = (_, _) => Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+        connection.Routes = async () =>
+        {
+            most = Math.Max(most, ++running);
+            await Task.Delay(Seconds(0.5), cluster.Time);
+            running--;
+            return await cluster.GetRoutesAsync();
+        };
+        Assert.Throws<UnavailableException>(() => cluster.Run(
+            () => Tasks.AwaitAllAsync([.. client.Ranges!.Groups.Select(group => client.GetAsync((byte[])[.. group.Start, 1]))])));
+        Assert.Equal(1, most);
+    }
+
+    [Fact]
     public void A_call_that_no_replica_accepted_is_unavailable_at_its_deadline()
     {
         StoreCluster cluster = StoreCluster.Start();
