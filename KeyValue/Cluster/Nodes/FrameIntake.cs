@@ -97,10 +97,10 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         OwnReplica? own = node.FindOwn(address.Group);
         if (own?.Id == address.To)
         {
-            // Messages to a replica that is not open are dropped. The exception is a removal notice for a failed
-            // replica, which will never open again and so is deleted now. Any other replica must be open before it is
-            // removed, because a group that was split off from it may still need its log.
+            // A failed replica will never open again, so a removal notice deletes it now. Any other replica must be open
+            // before it is removed, because a group that was split off from it may still need its log.
             if (message is ReplicaRemoved && live is { Status.Role: "failed" }) node.Retire(address.Group, address.To);
+            else KeepOrDrop(sender, address, message);
         }
         else if (address.To <= node.Storage.FindReplica(address.Group).Removed)
         {
@@ -115,6 +115,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         else if (own is null)
         {
             node.Create(address.Group, address.To);
+            KeepOrDrop(sender, address, message);
         }
         // The group has given this node a new replica, so it has removed the old one. The old replica is empty and can
         // be deleted at once; a later message creates the new one.
@@ -131,6 +132,15 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
             node.Send(sender, new MessageAddress(address.Group, own.Id, address.From), GroupMembers.MembershipQuestion);
             node.FlushLinks();
         }
+    }
+
+    /// <summary>
+    /// Takes a message to a replica that is not open. A pre-vote waits for it, because the replicas of a new group open
+    /// at almost the same time, and callers wait for its first election.
+    /// </summary>
+    private void KeepOrDrop(NodeName sender, in MessageAddress address, RaftMessage message)
+    {
+        if (message is PreVote preVote) node.KeepUntilOpen(new EarlyPreVote(sender, address, preVote));
     }
 
     private bool MakesReplica(GroupId group, RaftMessage message) => message switch

@@ -17,7 +17,6 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     /// <summary>The file and the flushes of a snapshot cost about as much as this many bytes.</summary>
     private const long SnapshotOverheadBytes = 1 << 20;
 
-    private static readonly TimeSpan IdlePeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RemeasurePeriod = TimeSpan.FromSeconds(20);
 
     private readonly MemoryPool _pool = options.Memory ?? new MemoryPool(heap: null);
@@ -164,7 +163,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + lent + allowedExcess;
             _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
-            _idle = (appliedEntries, _state == SpaceState.Enough && logRoom >= 0 ? now + IdlePeriod : now);
+            bool mayRest = _state == SpaceState.Enough && logRoom >= 0;
+            _idle = (appliedEntries, mayRest ? now + SpaceGuard.LongestPause(replicas.Length) : now);
         }
         finally
         {

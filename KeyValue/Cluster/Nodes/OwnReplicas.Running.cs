@@ -3,11 +3,21 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Gives the open replicas their ticks and their shares of memory and bandwidth.</content>
 internal sealed partial class OwnReplicas
 {
+    /// <summary>The election queue waits while more replicas than this are still to be opened.</summary>
+    private const int MostUnopened = 400;
+
+    /// <summary>The queue waits only while this many replicas open within each <see cref="OpeningPatience"/>.</summary>
+    private const int OpeningStep = 20;
+
+    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(2);
+
     private readonly Alarms _alarms = new();
     private readonly DamageReports _damageReports = new(node);
     private bool _wasTroubled;
+    private (int Open, TimeSpan At) _lastStep;
     private long _logBytes;
     private long _changedKeyBytes;
+    private int _awakeLeaders;
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
@@ -19,6 +29,10 @@ internal sealed partial class OwnReplicas
 
     /// <summary>Each replica's share of that limit.</summary>
     public long LogBytesShare => node.Space.Memory.LogLimitBytes / Math.Max(1, _open.Count);
+
+    public int AwakeLeaders => Volatile.Read(ref _awakeLeaders);
+
+    public void NoteAwakeLeaders(int change) => Interlocked.Add(ref _awakeLeaders, change);
 
     public void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
 
@@ -36,7 +50,7 @@ internal sealed partial class OwnReplicas
     {
         foreach (Replica replica in TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
-        Elections.Tick(now);
+        if (!AreManyOpening(now)) Elections.Tick(now);
         _wasTroubled = isTroubled;
         _damageReports.Tick(now);
     }
@@ -57,6 +71,20 @@ internal sealed partial class OwnReplicas
         {
             if (replica.Silence.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);
             else _open.UpdateAwake(replica);
+        }
+    }
+
+    /// <summary>
+    /// A group that is elected before all its replicas are open cannot fall silent. The heartbeats of thousands of such
+    /// groups would leave no processor time for opening the rest.
+    /// </summary>
+    private bool AreManyOpening(TimeSpan now)
+    {
+        lock (nodeLock)
+        {
+            _lastStep.Open = Math.Min(_lastStep.Open, _open.Count);
+            if (_open.Count >= _lastStep.Open + OpeningStep) _lastStep = (_open.Count, now);
+            return _own.Count - _open.Count > MostUnopened && now - _lastStep.At < OpeningPatience;
         }
     }
 

@@ -21,6 +21,9 @@ internal sealed partial class OwnReplicas(
     // The replicas that could not be opened because their data is damaged. Guarded by the lock.
     private readonly Dictionary<GroupId, ReplicaId> _damaged = [];
 
+    // The latest pre-vote for each replica that belongs here and is not open. Guarded by the lock.
+    private readonly Dictionary<GroupId, EarlyPreVote> _early = [];
+
     // False on a node that joined the cluster, until it has barred the replica ids that an earlier node of the same
     // name may have used.
     private volatile bool _mayCreate;
@@ -93,6 +96,7 @@ internal sealed partial class OwnReplicas(
             if (_own.TryGetValue(group, out OwnReplica? own) && own.Id <= replica)
             {
                 _own.Remove(group);
+                _early.Remove(group);
                 own.Base?.Dispose();
             }
             live = _open.Find(group);
@@ -172,6 +176,19 @@ internal sealed partial class OwnReplicas(
         }
         ReplicasLog.Created(node.Logger, node.Name, group, replica);
         options.ReplicaWanted?.Invoke(group);
+    }
+
+    /// <summary>Delivers a pre-vote once its replica is open. Drops it if that replica does not belong here.</summary>
+    public void KeepUntilOpen(EarlyPreVote early)
+    {
+        GroupId group = early.Address.Group;
+        Replica? live;
+        lock (nodeLock)
+        {
+            live = _open.Find(group) is { StopReason: null } open ? open : null;
+            if (live is null && _own.GetValueOrDefault(group)?.Id == early.Address.To) _early[group] = early;
+        }
+        if (live is not null) early.DeliverTo(live);
     }
 
     /// <inheritdoc cref="IReplicaHost.StartSplitOffReplica"/>
@@ -291,6 +308,7 @@ internal sealed partial class OwnReplicas(
     public bool Adopt(Replica replica)
     {
         Replica? fenced;
+        EarlyPreVote? early = null;
         bool missedBase;
         lock (nodeLock)
         {
@@ -302,7 +320,9 @@ internal sealed partial class OwnReplicas(
             missedBase = isWanted && isYoungest && own!.Base is not null && replica.Descriptor.IsUnknown;
             if (isWanted && isYoungest && !missedBase) _open.Set(replica);
             else fenced = replica;
+            if (fenced != replica) _early.Remove(replica.Group, out early);
         }
+        early?.DeliverTo(replica);
         if (fenced != replica) NoteAsleep(replica);
         // The host may reuse its tick timer for the next instance, so stopping this one must not pause the timer.
         else replica.Silence.SetTicking = null;

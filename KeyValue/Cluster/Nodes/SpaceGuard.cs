@@ -56,8 +56,11 @@ internal sealed class SpaceGuard
     /// When to measure again: so soon that the fastest writes cannot use up the room unnoticed, unless thousands of
     /// replicas make a measurement costly.
     /// </summary>
-    public static TimeSpan PauseFor(long roomBytes, int replicas) => TimeSpan.FromSeconds(
-        Math.Min(1, Math.Max(roomBytes / FastestBytesPerSecond, replicas * PauseSecondsPerReplica)));
+    public static TimeSpan PauseFor(long roomBytes, int replicas) => TimeSpan.FromSeconds(Math.Min(
+        LongestPause(replicas).TotalSeconds, Math.Max(roomBytes / FastestBytesPerSecond, replicas * PauseSecondsPerReplica)));
+
+    /// <summary>One second, or more with over 2,000 replicas, because a measurement visits each.</summary>
+    public static TimeSpan LongestPause(int replicas) => TimeSpan.FromSeconds(Math.Max(1, replicas / 2000.0));
 
     /// <summary>One caller at a time.</summary>
     public void Tick(TimeSpan now)

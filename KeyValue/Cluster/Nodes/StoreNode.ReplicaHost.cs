@@ -78,6 +78,10 @@ public sealed partial class StoreNode : IReplicaHost
 
     void IReplicaHost.NoteAsleep(Replica replica) => _replicas.NoteAsleep(replica);
 
+    int IReplicaHost.AwakeLeaders => _replicas.AwakeLeaders;
+
+    void IReplicaHost.NoteAwakeLeaders(int change) => _replicas.NoteAwakeLeaders(change);
+
     void IReplicaHost.SetAlarm(Replica replica, TimeSpan? time) => _replicas.SetAlarm(replica, time);
 
     void IReplicaHost.NoteGroupChanged() => NoteGroupChanged();

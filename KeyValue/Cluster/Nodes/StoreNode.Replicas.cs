@@ -49,7 +49,10 @@ public sealed partial class StoreNode
                 replica.Stop(refusal);
                 throw new ReplicaRefusedException(refusal);
             }
-            if (isAdopted) return replica;
+            if (!isAdopted) continue;
+            // Callers wait for the election of a split-off group, so it does not wait for the host's timer.
+            if (own.IsBesideLeader) replica.Tick();
+            return replica;
         }
     }
 
@@ -99,6 +102,8 @@ public sealed partial class StoreNode
     internal bool MayVoteFromNothing(GroupId group) => _replicas.MayVoteFromNothing(group);
 
     internal void Create(GroupId group, ReplicaId replica) => _replicas.Create(group, replica);
+
+    internal void KeepUntilOpen(EarlyPreVote early) => _replicas.KeepUntilOpen(early);
 
     internal void StartSplitOffReplica(ReplicaId id, GroupStateSnapshot start, bool isBesideLeader) =>
         _replicas.StartSplitOffReplica(id, start, isBesideLeader);

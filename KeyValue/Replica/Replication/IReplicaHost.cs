@@ -115,6 +115,11 @@ internal interface IReplicaHost
     /// <summary>Called when a replica opens, stops needing ticks, or needs them again.</summary>
     void NoteAsleep(Replica replica);
 
+    /// <summary>How many replicas on this node lead and are not silent.</summary>
+    int AwakeLeaders { get; }
+
+    void NoteAwakeLeaders(int change);
+
     /// <summary>Sets the time from which a silent replica needs ticks again. Null cancels the alarm.</summary>
     void SetAlarm(Replica replica, TimeSpan? time);
 

@@ -70,8 +70,7 @@ public sealed partial class Replica
         if (isSplitOff && own.Base!.Changes is { } changes) replica._changes.Restart(changes);
         if (isSplitOff) replica.Maintenance.InheritChanges(own.Base!);
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
-            replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval,
-                peersStartSoon: isSplitOff && state.Rows.OnDisk is not null);
+            replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval);
         return replica;
     }
 

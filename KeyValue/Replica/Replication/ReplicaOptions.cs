@@ -11,7 +11,8 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// A group without requests for this long falls silent: it sends nothing and needs no ticks until a request arrives
-    /// or a node is suspected. If null, groups never fall silent. Default 1 s.
+    /// or a node is suspected. If null, groups never fall silent. Default 1 s. The wait is shorter while over 100 of a
+    /// node's leaders are awake.
     /// </summary>
     public TimeSpan? SilenceAfter { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -38,6 +38,57 @@ public sealed class ElectionQueueTests
     }
 
     [Fact]
+    public void Queued_elections_wait_while_many_replicas_open_but_not_for_a_slow_disk()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 1500 });
+        NodeName name = cluster.Names[0];
+        foreach (NodeName other in cluster.Names) cluster.CrashNode(other);
+        // Each replica opens with one flush.
+        TimeSpan flush = Seconds(0.001);
+        foreach (NodeName node in cluster.Names)
+        {
+            cluster.Disks[node].Latency = operation => operation.Kind == DiskOperationKind.Flush
+                ? new ValueTask(cluster.Time.AfterAsync(flush))
+                : ValueTask.CompletedTask;
+            cluster.StartNode(node);
+        }
+
+        RunUntilOpen(700);
+        HashSet<Replica> queued = [.. cluster.Nodes[name].Replicas.Where(replica => replica.Silence.Election.IsWaiting)];
+        Assert.NotEmpty(queued);
+        RunUntilOpen(1000);
+        Assert.All(queued, replica => Assert.True(replica.Silence.Election.IsWaiting));
+
+        flush = Seconds(0.5);
+        cluster.RunUntil(() => queued.Any(replica => !replica.Silence.Election.IsWaiting), Seconds(3), "elections begin");
+
+        void RunUntilOpen(int count) => cluster.RunUntil(
+            () => cluster.Nodes.TryGetValue(name, out StoreNode? node) && node.Replicas.Count >= count, Seconds(30), $"{count} are open");
+    }
+
+    [Fact]
+    public void Groups_fall_silent_sooner_while_many_leaders_of_a_node_are_awake()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = Groups });
+        cluster.RunFor(Seconds(15));
+        Replica[] leaders = [.. cluster.Nodes[cluster.Names[0]].Replicas.Where(replica => replica.Status.Role == "leader")];
+
+        Assert.Equal(SilenceKeeper.MostAwakeLeaders, CountAwakeAfterReads(SilenceKeeper.MostAwakeLeaders));
+        Assert.InRange(CountAwakeAfterReads(2 * SilenceKeeper.MostAwakeLeaders), 0, SilenceKeeper.MostAwakeLeaders);
+
+        int CountAwakeAfterReads(int groups)
+        {
+            cluster.RunFor(Seconds(3));
+            var read = new ReadBatchWriter();
+            read.AddScan(ColumnFamily.Default, [], [], limit: 1, reverse: false);
+            var request = new GroupRequest(RequestKind.LinearizableRead, read.ToArray());
+            cluster.Run(() => Tasks.AwaitAllAsync([.. leaders[..groups].Select(leader => leader.ExecuteAsync(request))]));
+            cluster.RunFor(Seconds(0.7));
+            return leaders.Count(leader => !leader.IsAsleep);
+        }
+    }
+
+    [Fact]
     public void Silent_followers_wake_in_turn_and_all_have_leaders_after_a_partition_and_after_restarts()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = Groups });

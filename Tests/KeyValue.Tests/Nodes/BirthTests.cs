@@ -70,6 +70,24 @@ public sealed class BirthTests
     }
 
     [Fact]
+    public void A_split_off_group_is_elected_without_a_tick_although_its_voters_open_after_the_campaign_began()
+    {
+        _cluster.Put(_cluster.CreateClient(), "z", "v");
+        NodeName leader = _cluster.Leader();
+        Assert.Equal(SplitStatus.Split, _cluster.Run(() => _cluster.ReplicaOn(leader).SplitAsync(Bytes.Of("m"), Child)).Status);
+        _cluster.RunUntil(() => _cluster.Nodes.Values.All(node => node.FindOwn(Child) is not null), Seconds(5), "it is born");
+
+        Replica chosen = OpenWithoutTicks(leader);
+        _cluster.RunFor(Seconds(0.2));
+        Assert.Equal("pre-candidate", chosen.Status.Role);
+        OpenWithoutTicks(_cluster.Followers()[0]);
+        _cluster.RunUntil(() => chosen.Status.Role == "leader", Seconds(5), "it leads");
+
+        Replica OpenWithoutTicks(NodeName node) =>
+            _cluster.Run(() => _cluster.Nodes[node].OpenReplicaAsync(Child, _cluster.SchedulerOf(node), setTicking: _ => { }));
+    }
+
+    [Fact]
     public void A_message_during_the_removal_of_a_replica_does_not_recreate_it()
     {
         ReplicaId id = _cluster.ReplicaOn(_node.Name).Id;

@@ -39,14 +39,11 @@ internal sealed class FirstCampaigns
         return state.VotedFor == own.Id ? host.Now + host.ReplicaOptions.ElectionTimeout : null;
     }
 
-    /// <param name="peersStartSoon">
-    /// Whether the peers start within moments, as after a split that was announced. Two shorter pauses then come first.
-    /// </param>
-    public void Expect(TimeSpan from, TimeSpan heartbeatInterval, bool peersStartSoon)
+    public void Expect(TimeSpan from, TimeSpan heartbeatInterval)
     {
-        _left = peersStartSoon ? MostCampaigns + 2 : MostCampaigns;
+        _left = MostCampaigns;
         _nextAt = from;
-        _pause = heartbeatInterval / (peersStartSoon ? 8 : 2);
+        _pause = heartbeatInterval / 2;
     }
 
     public void Tick(RaftNode core, TimeSpan now)

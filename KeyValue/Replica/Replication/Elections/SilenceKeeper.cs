@@ -9,7 +9,14 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
+    /// <summary>
+    /// With more leaders awake on a node, groups fall silent after two heartbeats. Callers that visit thousands of
+    /// groups would otherwise keep so many awake that heartbeats take all processor time, and leaders are lost.
+    /// </summary>
+    internal const int MostAwakeLeaders = 100;
+
     private TimeSpan _lastAskedAt;
+    private bool _isAwakeLeader;
     private NodeName[] _watched = [];
     private ulong? _leaderLife;
     private TimeSpan? _alarm;
@@ -24,7 +31,15 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     public ElectionTicket Election { get; } = new(replica);
 
     /// <summary>Whether the replica has had no request for so long that its group should fall silent.</summary>
-    public bool IsDue => replica.Now - _lastAskedAt >= replica.Options.SilenceAfter;
+    public bool IsDue
+    {
+        get
+        {
+            if (replica.Options.SilenceAfter is not { } usual) return false;
+            TimeSpan idle = replica.Now - _lastAskedAt;
+            return idle >= usual || (idle >= 2 * replica.Options.HeartbeatInterval && replica.Host.AwakeLeaders > MostAwakeLeaders);
+        }
+    }
 
     /// <summary>Whether this is a silent follower whose leader's node is heard, and has not restarted.</summary>
     public bool HearsItsLeaderAgain => replica.Core.Role != Role.Leader && _watched is [var leader]
@@ -67,6 +82,9 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         if (alarm != _alarm) replica.Host.SetAlarm(replica, alarm);
         _alarm = alarm;
         bool isAsleep = isSilent || Election.IsWaiting || replica.StopReason is not null;
+        bool isAwakeLeader = !isAsleep && replica.Core.Role == Role.Leader;
+        if (isAwakeLeader != _isAwakeLeader) replica.Host.NoteAwakeLeaders(isAwakeLeader ? 1 : -1);
+        _isAwakeLeader = isAwakeLeader;
         if (isAsleep == _isAsleep) return;
         _isAsleep = isAsleep;
         replica.Host.NoteAsleep(replica);

@@ -33,12 +33,6 @@ internal static class SplitCounting
             await ProposeAsync(leader, new ReplicaNote(NoteKind.Counted, id) { Content = Encode(await reading) });
     }
 
-    /// <summary>
-    /// Tells the followers that the split is committed, which the new group's election needs. They would otherwise
-    /// learn it from the next write or heartbeat.
-    /// </summary>
-    public static Task AnnounceAsync(Replica leader) => ProposeAsync(leader, new ReplicaNote(NoteKind.Empty));
-
     /// <summary>Called on every replica when it has applied a note.</summary>
     public static void OnNote(GroupState state, ReplicaNote note)
     {

@@ -49,6 +49,16 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
 
     public override void Abandon(Replica replica) => End(new SplitAnswer(SplitStatus.NotLeader));
 
+    /// <summary>
+    /// Tells the followers that the split is committed, which the new group's election needs. They would otherwise
+    /// learn it from the next write or heartbeat.
+    /// </summary>
+    private static void Announce(Replica leader)
+    {
+        if (leader.CanPropose && leader.State.Level.Number >= FeatureLevel.CountedSplits)
+            _ = leader.ProposeOwn(new ReplicaNote(NoteKind.Empty).Encode());
+    }
+
     private async Task FindMiddleAsync(Replica replica, IRowsOnDisk disk, IRowView view)
     {
         using (view) _middle = (true, await replica.TryReadAsync(disk, () => RowWalk.FindMiddleKey(view)));
@@ -84,7 +94,7 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
         AnswerStatus? status = reply.Status == GroupReplyStatus.Answered
             ? OperationAnswer.ReadAll(reply.Answers.Span)[0].Status
             : null;
-        if (status == AnswerStatus.Ok && _hasCounted) _ = SplitCounting.AnnounceAsync(replica);
+        if (status == AnswerStatus.Ok) replica.Post(new ContinuationInput(Announce));
         End(reply.Status switch
         {
             GroupReplyStatus.Answered when status == AnswerStatus.Ok => new SplitAnswer(SplitStatus.Split, key),
