@@ -28,19 +28,22 @@ internal sealed class ClusterAdministration(
         int failures = 0;
         bool wasAnswered = false;
         ClusterStatus? status = null;
+        // A late answer counts too, because the status of thousands of groups can take longer than one attempt.
+        List<Task<ClusterViewMessage>> unanswered = [];
         // A silo that is still starting does not know the cluster yet, but other silos may. So try several router
         // grains, each of which may be reached through a different gateway.
         for (int asked = 0; asked < Routers && failures < MaxFailures; asked++)
         {
-            Task<ClusterViewMessage> call = cluster
-                .GetGrain<IRouterGrain>(Interlocked.Increment(ref _key) & (Routers - 1)).GetStatus();
-            await ((Task)call).WaitAsync(statusTimeout, cancellationToken)
+            unanswered.Add(cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _key) & (Routers - 1)).GetStatus());
+            await ((Task)Task.WhenAny(unanswered)).WaitAsync(statusTimeout, cancellationToken)
                 .ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             cancellationToken.ThrowIfCancellationRequested();
-            if (!call.IsCompletedSuccessfully)
+            Task<ClusterViewMessage>? call = unanswered.Find(one => one.IsCompleted);
+            if (call is not null) unanswered.Remove(call);
+            if (call is not { IsCompletedSuccessfully: true })
             {
-                last = call.Exception?.InnerException;
+                last = call?.Exception?.InnerException;
                 failures++;
                 continue;
             }
