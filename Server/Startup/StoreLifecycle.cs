@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -51,7 +52,12 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
     private async Task OpenAsync(CancellationToken cancellationToken)
     {
         if (!nodes.Options.StoresData) return;
-        if (Formation is { } formation) await formation.PlanAsync(nodes.Options);
+        if (Formation is { } formation)
+        {
+            string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
+            if (SettingsWatch.FindAbove(directory, services.GetService<IConfiguration>()) is { } root) LogWatched(logger, root);
+            await formation.PlanAsync(nodes.Options);
+        }
         await nodes.OpenOwnAsync();
     }
 
@@ -132,4 +138,8 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
 
     [LoggerMessage(165, LogLevel.Warning, "This silo waits for the store: {Why}.")]
     private static partial void LogWaiting(ILogger logger, string why);
+
+    [LoggerMessage(645, LogLevel.Information, "The store's data lies below {Root}, which the host watches for changed settings. "
+        + "That costs about 5 % of the write rate. In production, set OrleansRaft:DataDirectory to a folder outside it.")]
+    private static partial void LogWatched(ILogger logger, string root);
 }
