@@ -799,4 +799,9 @@ internal enum FaultPoint
     /// A sealed group serves reads. Breaks: a retired cluster serves no stale read.
     /// </summary>
     ReadAfterSeal,
+
+    /// <summary>
+    /// A leader keeps its first ranking of voters. Breaks: only one write waits when a prompt voter slows down.
+    /// </summary>
+    FirstRankingKept,
 }

@@ -30,7 +30,7 @@ internal sealed class GroupMembers(Replica replica)
     /// <summary>How many messages came from a node that does not hold the sending replica.</summary>
     public long Misplaced { get; private set; }
 
-    public PromptFollowers Prompt { get; } = new();
+    public PromptFollowers Prompt { get; } = new(replica.Faults);
 
     /// <summary>
     /// A replica's node in the current configuration or an earlier one. Earlier ones count so that a removed replica

@@ -10,11 +10,16 @@ public class LateFollowerTests
 {
     private static readonly TimeSpan Hop = TimeSpan.FromMilliseconds(0.1);
 
-    private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions { LateFollowers = true });
+    private readonly StoreCluster _cluster;
     private readonly KvClient _client;
 
-    public LateFollowerTests()
+    public LateFollowerTests() : this(default)
     {
+    }
+
+    internal LateFollowerTests(FaultPoints faults)
+    {
+        _cluster = StoreCluster.Start(new StoreClusterOptions { LateFollowers = true, Faults = faults });
         _cluster.Network.Faults = new NetworkFaults { Delay = (Hop, Hop) };
         _client = _cluster.CreateClient();
         _cluster.Put(_client, "k", "0");
@@ -53,7 +58,7 @@ public class LateFollowerTests
     {
         MakeOneFaster();
         _cluster.Disks[_cluster.Leader()].SlowDown(_cluster.Time, Seconds(0.05), Seconds(0.05));
-        Assert.All(Write(100)[1..], took => Assert.True(took < PromptFollowers.UsualDelay, $"{took}"));
+        Assert.All(Write(100)[1..], took => Assert.True(took < PromptFollowers.UsualDelay, $"a later write has waited for {took}"));
     }
 
     [Fact]

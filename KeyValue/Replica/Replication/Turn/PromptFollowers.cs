@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// slows down or dies, a late one acknowledges before it and takes its place.
 /// </summary>
 /// <remarks>Raft allows any message to be delayed, so no choice made here can harm safety.</remarks>
-internal sealed class PromptFollowers
+internal sealed class PromptFollowers(FaultPoints faults)
 {
     /// <summary>One append in this many goes to all followers at once, so that the leader notices one that has become faster.
     /// </summary>
@@ -38,7 +38,7 @@ internal sealed class PromptFollowers
             place = _ranking.Count;
             _ranking.Add(default);
         }
-        else if (match <= _ranking[place].Match) return;
+        else if (match <= _ranking[place].Match || faults.Has(FaultPoint.FirstRankingKept)) return;
         for (; place > 0 && _ranking[place - 1].Match < match; place--) _ranking[place] = _ranking[place - 1];
         _ranking[place] = (voter, match);
     }
