@@ -12,6 +12,9 @@ public sealed partial class RaftNode
     /// </summary>
     public bool IsSilent => _silence.IsOn;
 
+    /// <summary>Whether this leader has offered silence in its latest round. The next round voids that offer.</summary>
+    internal bool IsOfferingSilence => Role == Role.Leader && !IsSilent && _silence.Round != 0 && _silence.Round == _leading.Rounds.Latest;
+
     /// <summary>
     /// Whether the replica may fall silent. Default false. The driver sets it when it has no work of its own under way.
     /// It must then call <see cref="SuspectLeader"/> whenever the leader's node may be gone.

@@ -76,14 +76,19 @@ public sealed class ElectionQueueTests
         Assert.Equal(SilenceKeeper.MostAwakeLeaders, CountAwakeAfterReads(SilenceKeeper.MostAwakeLeaders));
         Assert.InRange(CountAwakeAfterReads(2 * SilenceKeeper.MostAwakeLeaders), 0, SilenceKeeper.MostAwakeLeaders);
 
-        int CountAwakeAfterReads(int groups)
+        // As under overload, answers take longer than a heartbeat interval.
+        cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.08), Seconds(0.08)) };
+        Assert.InRange(CountAwakeAfterReads(2 * SilenceKeeper.MostAwakeLeaders, seconds: 3), 0, SilenceKeeper.MostAwakeLeaders);
+        Assert.All(leaders, leader => Assert.Equal("leader", leader.Status.Role));
+
+        int CountAwakeAfterReads(int groups, double seconds = 0.7)
         {
             cluster.RunFor(Seconds(3));
             var read = new ReadBatchWriter();
             read.AddScan(ColumnFamily.Default, [], [], limit: 1, reverse: false);
             var request = new GroupRequest(RequestKind.LinearizableRead, read.ToArray());
             cluster.Run(() => Tasks.AwaitAllAsync([.. leaders[..groups].Select(leader => leader.ExecuteAsync(request))]));
-            cluster.RunFor(Seconds(0.7));
+            cluster.RunFor(Seconds(seconds));
             return leaders.Count(leader => !leader.IsAsleep);
         }
     }

@@ -16,6 +16,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     internal const int MostAwakeLeaders = 100;
 
     private TimeSpan _lastAskedAt;
+    private TimeSpan _offeredAt;
     private bool _isAwakeLeader;
     private NodeName[] _watched = [];
     private ulong? _leaderLife;
@@ -37,9 +38,18 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         {
             if (replica.Options.SilenceAfter is not { } usual) return false;
             TimeSpan idle = replica.Now - _lastAskedAt;
-            return idle >= usual || (idle >= 2 * replica.Options.HeartbeatInterval && replica.Host.AwakeLeaders > MostAwakeLeaders);
+            return idle >= usual || (idle >= 2 * replica.Options.HeartbeatInterval && IsCrowded);
         }
     }
+
+    /// <summary>
+    /// Whether the leader puts off its next heartbeat, which would void its offer of silence. On an overloaded node the
+    /// answers take longer than a heartbeat interval, so no group would fall silent, and the overload would never end.
+    /// </summary>
+    public bool AwaitsAnswers => replica.Core.IsOfferingSilence && IsCrowded && IsDue
+        && replica.Now - _offeredAt < replica.Options.ElectionTimeout * replica.Core.Slowness / 2;
+
+    private bool IsCrowded => replica.Host.AwakeLeaders > MostAwakeLeaders;
 
     /// <summary>Whether this is a silent follower whose leader's node is heard, and has not restarted.</summary>
     public bool HearsItsLeaderAgain => replica.Core.Role != Role.Leader && _watched is [var leader]
@@ -62,10 +72,11 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
     {
         RaftNode core = replica.Core;
         if (core.Role != Role.Leader || core.IsSilent || !core.MayFallSilent) return;
-        if (!IsDue) return;
+        if (!IsDue || core.IsOfferingSilence) return;
         // Stay awake if the group would soon have to wake for its deadlines.
         if (expiry.NextAt - replica.Now < replica.Options.SilenceAfter) return;
         core.OfferSilence([.. AbsentMembers().Select(member => member.Id)], replica.Now);
+        _offeredAt = replica.Now;
     }
 
     /// <summary>

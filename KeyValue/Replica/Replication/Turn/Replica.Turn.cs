@@ -104,7 +104,7 @@ public sealed partial class Replica
         Core.Slowness = Host.Liveness.SlownessAt(now);
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
-        Core.Tick(now);
+        if (!Silence.AwaitsAnswers) Core.Tick(now);
         Snapshots.Tick();
         _members.Tick();
         _campaigns.Tick(Core, Now);

@@ -50,7 +50,7 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
     /// <summary>Whether the leader has work that needs every tick.</summary>
     private bool HasTimedWork() => replica.Core.IsTransferringLeadership || !replica.Snapshots.Sender.IsIdle
         // A leader can fall silent only in a tick that proposes nothing. If ticks are rare, each may log the time.
-        || replica.Silence.IsDue
+        || replica.Silence is { IsDue: true, AwaitsAnswers: false }
         // The host reads this result only after its present pause, and then starts another. So look past both pauses.
         || (expiry.NextAt is { } due && due < replica.Now + (3 * LongestPause));
 }
