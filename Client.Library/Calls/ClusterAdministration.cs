@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Threading.Channels;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -29,25 +30,22 @@ internal sealed class ClusterAdministration(
         bool wasAnswered = false;
         ClusterStatus? status = null;
         // A late answer counts too, because the status of thousands of groups can take longer than one attempt.
-        List<Task<ClusterViewMessage>> unanswered = [];
+        var answers = Channel.CreateUnbounded<ClusterViewMessage>();
         // A silo that is still starting does not know the cluster yet, but other silos may. So try several router
         // grains, each of which may be reached through a different gateway.
         for (int asked = 0; asked < Routers && failures < MaxFailures; asked++)
         {
-            unanswered.Add(cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _key) & (Routers - 1)).GetStatus());
-            await ((Task)Task.WhenAny(unanswered)).WaitAsync(statusTimeout, cancellationToken)
-                .ConfigureAwait(
+            Task call = AskAsync();
+            await ((Task)Task.WhenAny(call, answers.Reader.WaitToReadAsync(CancellationToken.None).AsTask()))
+                .WaitAsync(statusTimeout, cancellationToken).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             cancellationToken.ThrowIfCancellationRequested();
-            Task<ClusterViewMessage>? call = unanswered.Find(one => one.IsCompleted);
-            if (call is not null) unanswered.Remove(call);
-            if (call is not { IsCompletedSuccessfully: true })
+            if (!answers.Reader.TryRead(out ClusterViewMessage? view))
             {
-                last = call?.Exception?.InnerException;
+                last = call.Exception?.InnerException;
                 failures++;
                 continue;
             }
-            ClusterViewMessage view = await call;
             wasAnswered = true;
             if (view.Formation is not { } formation) continue;
             status = ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
@@ -63,6 +61,9 @@ internal sealed class ClusterAdministration(
         if (wasAnswered) throw new UnavailableException("The cluster has not formed yet: start all of its silos.");
         throw new UnavailableException("No gateway reported the cluster's status "
             + $"({last?.Message ?? "no answer in time"}). Check that a silo can be reached.");
+
+        async Task AskAsync() => answers.Writer.TryWrite(
+            await cluster.GetGrain<IRouterGrain>(Interlocked.Increment(ref _key) & (Routers - 1)).GetStatus());
     }
 
     public Task<AdministrationAnswer> AdministerAsync(
