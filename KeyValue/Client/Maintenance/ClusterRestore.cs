@@ -138,7 +138,7 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
             throw new AdministrationRefusedException("The backup's versions are out of range; nothing was written.");
         StoreLimits limits = (await client.GetLimitsAsync(token))!;
         long rows = 0;
-        // A plan for each way, because the feature level decides later whether the replicas can read the backup.
+        // Splits for a load through the log, and a plan for fills. The feature level decides later which is used.
         _splits = new RestoreSplits(client);
         _plan = Filler is null ? null : new FillPlan(client.Ranges!, Filler.PartBytes);
         await foreach (ArraySegment<BackupRow> page in ReadDataAsync(backup, token))

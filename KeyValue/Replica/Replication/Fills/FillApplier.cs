@@ -17,7 +17,7 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     private readonly TurnTimer _retry = new(replica);
     private FillBuild? _build;
     private bool _awaitsRetry;
-    private bool _lacksBackup;
+    private int _failedReads;
 
     /// <summary>The last fill that the state has taken; zero if there is none.</summary>
     public LogIndex LastApplied { get; set; }
@@ -61,7 +61,7 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     {
         if (Problem is not { } problem || !_awaitsRetry) return;
         // As damage of the engine, so that DamageReports asks for the replacement.
-        if (_lacksBackup && _trouble.Failures >= MostTries && members.HasMajority(_trouble.Last.Index))
+        if (_failedReads >= MostTries && members.HasMajority(_trouble.Last.Index))
             throw new CorruptionException(DiskEngine.Folder, 0, $"{problem}. Its group replaces this replica.");
         if (replica.Core is { Role: Role.Leader, IsTransferringLeadership: false }
             && members.FindVoterWith(_trouble.Last.Index) is { } heir)
@@ -97,7 +97,7 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
 
     private void OnBuilt(IRows rows, EntryId entry)
     {
-        _build = null;
+        (_build, _failedReads) = (null, 0);
         _trouble.Forget();
         if (replica.StopReason is not null)
         {
@@ -113,7 +113,8 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
     private void OnFailed(RowFill fill, EntryId entry, Exception failure)
     {
         // Lack of room is no reason for a replacement, whose snapshot would need the same room.
-        (_build, _awaitsRetry, _lacksBackup) = (null, true, failure is not (DiskException or OutOfMemoryException));
+        _failedReads = failure is DiskException or OutOfMemoryException ? 0 : _failedReads + 1;
+        (_build, _awaitsRetry) = (null, true);
         string reason = failure.Message.TrimEnd('.');
         TimeSpan wait = _trouble.Note(
             entry, $"{replica.Group} cannot restore its rows from the backup {fill.Backup}: {reason}", replica.Now);

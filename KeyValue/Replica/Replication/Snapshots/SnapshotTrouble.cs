@@ -10,12 +10,11 @@ internal sealed class SnapshotTrouble
     private static readonly TimeSpan FirstWait = TimeSpan.FromSeconds(1);
 
     private volatile string? _problem;
+    private int _failures;
     private TimeSpan _retryAt;
 
     /// <summary>Why the last try failed; null if it succeeded. Any thread may read it.</summary>
     public string? Problem => _problem;
-
-    public int Failures { get; private set; }
 
     /// <summary>The last entry covered by the most recent failed snapshot.</summary>
     public EntryId Last { get; private set; }
@@ -25,7 +24,7 @@ internal sealed class SnapshotTrouble
     /// <returns>How long to wait before the next try.</returns>
     public TimeSpan Note(EntryId last, string problem, TimeSpan now)
     {
-        TimeSpan wait = FirstWait * (1 << Math.Min(Failures++, 6));
+        TimeSpan wait = FirstWait * (1 << Math.Min(_failures++, 6));
         _retryAt = now + wait;
         Last = last;
         _problem = problem;
@@ -34,7 +33,7 @@ internal sealed class SnapshotTrouble
 
     public void Forget()
     {
-        Failures = 0;
+        _failures = 0;
         _problem = null;
     }
 }
