@@ -81,6 +81,14 @@ internal sealed class LeaderState
         return true;
     }
 
+    /// <summary>Takes the place of the periodic round. It is safe, because the network may also repeat a heartbeat.</summary>
+    public void RepeatRoundIfDue(TimeSpan now)
+    {
+        if (now < NextHeartbeatAt) return;
+        NextHeartbeatAt = now + _options.HeartbeatInterval;
+        SendHeartbeats();
+    }
+
     /// <summary>
     /// Starts a heartbeat round when a silent leader wakes. There is no lease until a quorum has answered.
     /// </summary>

@@ -83,6 +83,7 @@ public sealed partial class RaftNode
         }
 
         _leading.Transfer.AbortIfOverdue(_now);
+        if (KeepsOfferOpen && IsOfferingSilence) _leading.RepeatRoundIfDue(_now);
         if (!_leading.StartRoundIfDue(_now)) return;
         if (IsConfigurationCommitted) Followers.DropRemoved(_configurations.InForceIndex, _now);
         Followers.NoteCommit(CommitIndex, _now);

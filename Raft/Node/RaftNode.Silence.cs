@@ -16,6 +16,12 @@ public sealed partial class RaftNode
     internal bool IsOfferingSilence => Role == Role.Leader && !IsSilent && _silence.Round != 0 && _silence.Round == _leading.Rounds.Latest;
 
     /// <summary>
+    /// While the driver sets this, a leader that has offered silence repeats its latest heartbeat instead of starting a round.
+    /// Followers that have accepted ignore the repetition, and the others hear their leader as often as ever.
+    /// </summary>
+    internal bool KeepsOfferOpen { get; set; }
+
+    /// <summary>
     /// Whether the replica may fall silent. Default false. The driver sets it when it has no work of its own under way.
     /// It must then call <see cref="SuspectLeader"/> whenever the leader's node may be gone.
     /// </summary>

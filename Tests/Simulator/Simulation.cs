@@ -69,6 +69,8 @@ public sealed class Simulation
                 SnapshotLogBytes = 4 << 10 << _random.Next(4),
                 SnapshotChunkBytes = 1 << 10 << _random.Next(4),
                 SilenceAfter = TimeSpan.FromMilliseconds(_random.Next(4) switch { 0 => 0, 1 => 50, 2 => 200, _ => 600 }),
+                // Some runs behave as on a node with thousands of groups.
+                MostAwakeLeaders = options.Seed % 4 == 3 ? 0 : int.MaxValue,
             },
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(1.5) },
             Controller = DrawController(),

@@ -6,18 +6,20 @@ internal sealed partial class OwnReplicas
     /// <summary>The election queue waits while more replicas than this are still to be opened.</summary>
     private const int MostUnopened = 400;
 
-    /// <summary>The queue waits only while this many replicas open within each <see cref="OpeningPatience"/>.</summary>
-    private const int OpeningStep = 20;
+    /// <summary>The queue waits only while this many replicas open within each <see cref="OpeningStepLimit"/>.</summary>
+    private const int OpeningStep = 50;
 
-    private static readonly TimeSpan OpeningPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OpeningStepLimit = TimeSpan.FromSeconds(2);
 
     private readonly Alarms _alarms = new();
     private readonly DamageReports _damageReports = new(node);
     private bool _wasTroubled;
-    private (int Open, TimeSpan At) _lastStep;
     private long _logBytes;
     private long _changedKeyBytes;
     private int _awakeLeaders;
+
+    // How many replicas were open when their number last rose by a step, and when that was.
+    private (int Open, TimeSpan At) _lastStep;
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
@@ -84,7 +86,7 @@ internal sealed partial class OwnReplicas
         {
             _lastStep.Open = Math.Min(_lastStep.Open, _open.Count);
             if (_open.Count >= _lastStep.Open + OpeningStep) _lastStep = (_open.Count, now);
-            return _own.Count - _open.Count > MostUnopened && now - _lastStep.At < OpeningPatience;
+            return _own.Count - _open.Count > MostUnopened && now - _lastStep.At < OpeningStepLimit;
         }
     }
 

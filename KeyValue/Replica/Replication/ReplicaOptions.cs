@@ -16,6 +16,12 @@ public sealed record ReplicaOptions
     /// </summary>
     public TimeSpan? SilenceAfter { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// With more leaders awake on a node, groups fall silent after two heartbeats. Callers that visit thousands of
+    /// groups would otherwise keep so many awake that heartbeats take all processor time, and leaders are lost.
+    /// </summary>
+    internal int MostAwakeLeaders { get; init; } = 100;
+
     /// <summary>A flush that takes longer makes the replica give up leadership and answer Busy. Default 2 s.</summary>
     public TimeSpan StallLimit { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -24,7 +24,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Transactions that add rows to queues.</summary>
     public const int EnqueueInTransaction = 3;
 
-    /// <summary>The notes that count the rows of a split before it is proposed.</summary>
+    /// <summary>The notes that count the rows of a split before it is proposed, and that announce its commit.</summary>
     public const int CountedSplits = 3;
 
     /// <summary>Snapshots with several chunks in flight and the checksum at the end, and fills from a backup.</summary>

@@ -73,12 +73,13 @@ public sealed class ElectionQueueTests
         cluster.RunFor(Seconds(15));
         Replica[] leaders = [.. cluster.Nodes[cluster.Names[0]].Replicas.Where(replica => replica.Status.Role == "leader")];
 
-        Assert.Equal(SilenceKeeper.MostAwakeLeaders, CountAwakeAfterReads(SilenceKeeper.MostAwakeLeaders));
-        Assert.InRange(CountAwakeAfterReads(2 * SilenceKeeper.MostAwakeLeaders), 0, SilenceKeeper.MostAwakeLeaders);
+        int most = new ReplicaOptions().MostAwakeLeaders;
+        Assert.Equal(most, CountAwakeAfterReads(most));
+        Assert.InRange(CountAwakeAfterReads(2 * most), 0, most);
 
         // As under overload, answers take longer than a heartbeat interval.
         cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.08), Seconds(0.08)) };
-        Assert.InRange(CountAwakeAfterReads(2 * SilenceKeeper.MostAwakeLeaders, seconds: 3), 0, SilenceKeeper.MostAwakeLeaders);
+        Assert.InRange(CountAwakeAfterReads(2 * most, seconds: 3), 0, most);
         Assert.All(leaders, leader => Assert.Equal("leader", leader.Status.Role));
 
         int CountAwakeAfterReads(int groups, double seconds = 0.7)

@@ -28,6 +28,21 @@ public sealed class SilenceTests
     }
 
     [Fact]
+    public void While_an_offer_is_kept_open_its_heartbeats_reach_a_busy_follower_and_wake_no_silent_one()
+    {
+        Cluster cluster = new Cluster(3).Elect(1);
+        foreach (Replica replica in cluster.Replicas) replica.FallsSilent = replica.Id != cluster[3].Id;
+        cluster.Run(1);
+        cluster[1].Node.KeepsOfferOpen = true;
+        // Without new offers, any new round would leave the second replica awake.
+        cluster[1].FallsSilent = false;
+        Term term = cluster[1].Node.Term;
+        cluster.Run(10);
+        Assert.Equal([false, true, false], cluster.Replicas.Select(replica => replica.Node.IsSilent));
+        Assert.Equal((true, term), (cluster[1].IsLeader, cluster[1].Node.Term));
+    }
+
+    [Fact]
     public void A_leader_is_silent_only_once_every_follower_has_agreed_in_the_same_round()
     {
         Lone lone = Idle(out ulong round);

@@ -9,12 +9,6 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKeeper changes)
 {
-    /// <summary>
-    /// With more leaders awake on a node, groups fall silent after two heartbeats. Callers that visit thousands of
-    /// groups would otherwise keep so many awake that heartbeats take all processor time, and leaders are lost.
-    /// </summary>
-    internal const int MostAwakeLeaders = 100;
-
     private TimeSpan _lastAskedAt;
     private TimeSpan _offeredAt;
     private bool _isAwakeLeader;
@@ -38,18 +32,18 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         {
             if (replica.Options.SilenceAfter is not { } usual) return false;
             TimeSpan idle = replica.Now - _lastAskedAt;
-            return idle >= usual || (idle >= 2 * replica.Options.HeartbeatInterval && IsCrowded);
+            return idle >= usual || (idle >= 2 * replica.Options.HeartbeatInterval && AreManyAwake);
         }
     }
 
     /// <summary>
-    /// Whether the leader puts off its next heartbeat, which would void its offer of silence. On an overloaded node the
+    /// Whether the leader puts off its next round, which would void its offer of silence. On an overloaded node the
     /// answers take longer than a heartbeat interval, so no group would fall silent, and the overload would never end.
     /// </summary>
-    public bool AwaitsAnswers => replica.Core.IsOfferingSilence && IsCrowded && IsDue
-        && replica.Now - _offeredAt < replica.Options.ElectionTimeout * replica.Core.Slowness / 2;
+    public bool AwaitsAnswers => replica.Core.IsOfferingSilence && AreManyAwake && IsDue
+        && replica.Now - _offeredAt < replica.Options.ElectionTimeout * replica.Core.Slowness / 3;
 
-    private bool IsCrowded => replica.Host.AwakeLeaders > MostAwakeLeaders;
+    private bool AreManyAwake => replica.Host.AwakeLeaders > replica.Options.MostAwakeLeaders;
 
     /// <summary>Whether this is a silent follower whose leader's node is heard, and has not restarted.</summary>
     public bool HearsItsLeaderAgain => replica.Core.Role != Role.Leader && _watched is [var leader]

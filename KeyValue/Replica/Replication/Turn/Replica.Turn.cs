@@ -104,7 +104,8 @@ public sealed partial class Replica
         Core.Slowness = Host.Liveness.SlownessAt(now);
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
-        if (!Silence.AwaitsAnswers) Core.Tick(now);
+        Core.KeepsOfferOpen = Silence.AwaitsAnswers;
+        Core.Tick(now);
         Snapshots.Tick();
         _members.Tick();
         _campaigns.Tick(Core, Now);
