@@ -81,6 +81,14 @@ public sealed record SiloViewMessage(
     /// </summary>
     [Id(5)]
     internal string[]? Events { get; init; }
+
+    /// <summary>Whether the node's silo has <c>RestoreFrom</c>. False before version 0.4.0.</summary>
+    [Id(6)]
+    internal bool HasRestoreSource { get; init; }
+
+    /// <summary>Whether the silo serves because it has found no sign of a restore. False before version 0.4.0.</summary>
+    [Id(7)]
+    internal bool ServesUnrestored { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

@@ -135,8 +135,14 @@ public sealed class SiloNode : IAsyncDisposable
         {
             Events = status.Events
                 ?.Select(one => $"{one.Time.UtcTicks}\n{one.Node}\n{(one.IsDown ? "down" : "back")}\n{one.Text}").ToArray(),
+            HasRestoreSource = Options.HasRestoreSource,
+            ServesUnrestored = Options.ServesUnrestored,
         }
-        : new SiloViewMessage(Name.Value, null, []) { HasStore = _store?.Storage.Formation is not null };
+        : new SiloViewMessage(Name.Value, null, [])
+        {
+            HasStore = _store?.Storage.Formation is not null,
+            HasRestoreSource = Options.HasRestoreSource,
+        };
 
     /// <summary>
     /// Whether a replica has failed for the lifetime of this process and is still this node's current replica of its

@@ -117,6 +117,12 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
+    /// <inheritdoc cref="Interfaces.SiloViewMessage.HasRestoreSource"/>
+    internal bool HasRestoreSource { get; set; }
+
+    /// <inheritdoc cref="Interfaces.SiloViewMessage.ServesUnrestored"/>
+    internal bool ServesUnrestored { get; set; }
+
     /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
     internal string? WhyClosed { get; set; }
 

@@ -21,7 +21,7 @@ internal static class BackupServices
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
         {
-            store.WhyHeldBack = SiloRestore.Reason;
+            (store.WhyHeldBack, store.HasRestoreSource) = (SiloRestore.Reason, backups.RestoreFrom is not null);
             if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
             if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });

@@ -27,6 +27,9 @@ internal sealed partial class SiloRestore(
     private readonly Lock _lock = new();
     private Task? _run;
     private volatile bool _isConfirmed;
+
+    // Whether the last check has found a silo with a source, which has not recorded its decision yet.
+    private bool _awaitsDecision;
     private long _noticedAt = TimeProvider.System.GetTimestamp();
 
     public bool HasSource => settings.RestoreFrom is not null;
@@ -66,6 +69,7 @@ internal sealed partial class SiloRestore(
         FillsBy = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null
             ? nodes.Options.Controller.Placement
             : null,
+        FindServingSilo = () => progress.FindOtherAsync(silo => silo.ServesUnrestored),
     };
 
     private static IOException Refuse(string why, Exception? cause = null) => new(
@@ -127,8 +131,8 @@ internal sealed partial class SiloRestore(
             bool isLast = nodes.Serving.IsCompleted;
             if (isLast) await nodes.Serving;
             _isConfirmed = await TryCheckAsync(token);
-            if (_isConfirmed || isLast) return;
-            await Task.Delay(HoldPeriod, token);
+            if (_isConfirmed || (isLast && !_awaitsDecision)) return;
+            await Task.Delay(_awaitsDecision ? RetryPause : HoldPeriod, token);
         }
     }
 
@@ -137,9 +141,16 @@ internal sealed partial class SiloRestore(
     private async Task<bool> TryCheckAsync(CancellationToken token)
     {
         await using KvClient client = store.CreateRestoreClient();
+        _awaitsDecision = false;
         try
         {
             var restore = new StartRestore(client, TimeProvider.System);
+            if (!await restore.IsDecidedAsync(token))
+            {
+                _awaitsDecision = await progress.FindOtherAsync(silo => silo.HasRestoreSource) is not null;
+                if (_awaitsDecision) return false;
+                nodes.Options.ServesUnrestored = true;
+            }
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
                 await role.LookForRetirementAsync(token);

@@ -12,6 +12,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class RestoreAtStartTests : IAsyncLifetime
 {
     private readonly ApplicationSilos _silos = new();
+    private readonly int[] _seeds = ReservedPorts.Next(3);
 
     private string Place => Directory.CreateDirectory(_silos.DirectoryOf("backups")).FullName;
 
@@ -86,6 +87,33 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Null(await second.Get<IKeyValueStore>().ReadAsync("early"));
     }
 
+    [Fact]
+    public async Task A_silo_without_a_source_that_starts_beside_silos_with_one_never_serves_the_empty_store()
+    {
+        IHost first = await StartAsync("first", Place);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        await WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+
+        Task<IHost>[] starts = [StartOfThreeAsync(0, Place), StartOfThreeAsync(1, Place), StartOfThreeAsync(2, null)];
+        await Task.WhenAny(starts[2]);
+        // It is refused, unless the restore has ended between two of its checks.
+        if (starts[2].IsFaulted) Assert.Contains("RestoreFrom", starts[2].Exception!.Message, StringComparison.Ordinal);
+        else Assert.Equal("1", (await (await starts[2]).Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+        IHost[] restored = await Task.WhenAll(starts[..2]);
+        Assert.Equal("1", (await restored[0].Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+    }
+
+    [Fact]
+    public async Task No_restore_begins_while_another_silo_serves_the_empty_store()
+    {
+        IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, 3).Select(number => StartOfThreeAsync(number, null)));
+        await _silos.StopAsync(hosts[0]);
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => StartOfThreeAsync(0, Place));
+        Assert.Contains("has no RestoreFrom, and already serves", refusal.Message, StringComparison.Ordinal);
+        Assert.Null((await BackupRecords.Restore.ReadAsync(hosts[1].Get<IKeyValueStore>(), default)).Record);
+    }
+
     [Theory]
     [InlineData("Backup:Evry=1m", "OrleansRaft:Backup:Evry is not a setting")]
     [InlineData("Backup=/backups", "OrleansRaft:Backup is not a setting")]
@@ -155,6 +183,10 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         _silos.StartAsync(folder, options =>
         (options.RestoreFrom, options.Backup.To, options.Backup.KeyFile, options.Backup.Every) =
             (place, place, key, TimeSpan.FromSeconds(1)));
+
+    private Task<IHost> StartOfThreeAsync(int number, string? source) => _silos.StartAsync($"s{number}", options =>
+        (options.Name, options.SeedPort, options.Seeds, options.RestoreFrom) =
+            ($"s{number}", _seeds[number], ReservedPorts.AsSeeds(_seeds), source));
 
     private async Task<string> RefusalAsync(
         Action<OrleansRaftSiloOptions> configure, Action<ISiloBuilder>? parts = null) =>
