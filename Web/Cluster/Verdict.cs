@@ -57,7 +57,10 @@ internal sealed record Verdict(string Level, string Text)
         int[] copies = [.. cluster.Status.Members.Where(group => group.Descriptor.Group != GroupId.Meta).Select(group =>
             group.Descriptor.Replicas.Count(replica => replica.Role != ReplicaRole.Learner))];
         return copies.Count(count => count < FormationPlan.ReplicationFactor) is > 0 and var few
-            ? $"{few} of {Count(copies.Length, "group")} would not survive the loss of a silo: run three silos or more."
+            ? $"{few} of {Count(copies.Length, "group")} would not survive the loss of a silo"
+                + (cluster.Nodes.Count(node => node.State == NodeState.Up) < FormationPlan.ReplicationFactor
+                    ? ": run three silos or more."
+                    : " until the missing replicas have been copied.")
             : null;
     }
 

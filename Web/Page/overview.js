@@ -139,7 +139,12 @@ function silo(node, cluster) {
 
 /** @param {Cluster} cluster */
 function longWork(cluster) {
-  const all = cluster.nodes.flatMap((node) => node.health?.work ?? []);
+  const all = cluster.nodes.flatMap((node) =>
+    (node.health?.work ?? []).map((work) => ({
+      ...work,
+      what: work.what.startsWith("copy-") ? `copy of ${work.what.slice("copy-".length)} to ${node.name}` : work.what,
+    })),
+  );
   return (
     all.length > 0 &&
     card(

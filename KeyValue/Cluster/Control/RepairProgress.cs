@@ -7,6 +7,9 @@ internal sealed class RepairProgress
 {
     private const string What = "repair";
 
+    /// <summary>Tiny groups end first, and say nothing about the rate. So nothing counts before this, or a twentieth of all.</summary>
+    private const long TellingBytes = 64 << 20;
+
     private readonly WorkMeters _meters = new();
     private long _leftBytes;
     private long _doneBytes;
@@ -23,7 +26,8 @@ internal sealed class RepairProgress
         long left = model.Groups.Sum(group => group.Bytes * Math.Max(group.Move is null ? 0 : 1,
             wanted - group.Descriptor.Replicas.Count(one => one.Role != ReplicaRole.Learner && staying.Contains(one.Node))));
         (_doneBytes, _leftBytes) = (left == 0 ? 0 : _doneBytes + Math.Max(0, _leftBytes - left), left);
+        long total = _doneBytes + left;
         if (left == 0) _meters.End(What);
-        else _meters.Note(What, _doneBytes, _doneBytes + left, now);
+        else _meters.Note(What, _doneBytes < Math.Min(TellingBytes, total / 20) ? 0 : _doneBytes, total, now);
     }
 }

@@ -25,6 +25,8 @@ internal sealed partial class OwnReplicas
 
     public ElectionQueue Elections { get; } = new();
 
+    public WorkMeters Work { get; } = new();
+
     /// <summary>Whether all replicas here together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
     public bool HasLongLogs => Interlocked.Read(ref _logBytes) > node.Space.Memory.LogLimitBytes;

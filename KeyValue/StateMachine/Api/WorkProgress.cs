@@ -1,7 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How far some long work has come.</summary>
-/// <param name="What"><c>repair</c> (copying replicas), <c>restore</c> or <c>backup</c>.</param>
+/// <param name="What">
+/// <c>repair</c> (all copying of replicas), <c>copy-g4</c> (one replica that arrives), <c>restore</c> or <c>backup</c>.
+/// </param>
 /// <param name="Share">The part that is done, from 0 to 1.</param>
 /// <param name="Left">The time that the rest takes at the rate so far; null while that is unknown.</param>
 public sealed record WorkProgress(string What, double Share, TimeSpan? Left);

@@ -294,12 +294,15 @@ public sealed class RepairTests
     public void The_progress_of_a_repair_follows_the_bytes_of_the_groups_that_are_whole_again()
     {
         PlacementWorld world = new PlacementWorld(Options).WithNodes(4);
-        (WorldGroup small, WorldGroup large) = (world.Add(1, 100, 1, 2, 3), world.Add(2, 300, 1, 2, 3));
+        (WorldGroup small, WorldGroup large) = (world.Add(1, 99, 1, 2, 3), world.Add(2, 300, 1, 2, 3));
+        WorldGroup tiny = world.Add(3, 1, 1, 2, 3);
         var progress = new RepairProgress();
         Assert.Null(At(second: 0));
 
         world.SetUnheard(3, Gone);
         Assert.Equal(new WorkProgress("repair", 0, Left: null), At(second: 10));
+        tiny.Join(Name(4), ReplicaRole.Voter);
+        Assert.Equal(new WorkProgress("repair", 0, Left: null), At(second: 15));
         WorldMember learner = large.Join(Name(4), ReplicaRole.Learner);
         small.Join(Name(4), ReplicaRole.Voter);
         Assert.Equal(new WorkProgress("repair", 0.25, TimeSpan.FromSeconds(30)), At(second: 20));

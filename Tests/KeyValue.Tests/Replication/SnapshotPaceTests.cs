@@ -66,6 +66,20 @@ public class SnapshotPaceTests
         RequireCaughtUp(cluster, behind);
     }
 
+    [Fact]
+    public void The_status_of_the_receiver_shows_how_far_a_copy_has_come()
+    {
+        StoreCluster cluster = Start();
+        NodeName behind = CutOff(cluster, cluster.CreateClient());
+        cluster.Disks[behind].SlowDown(cluster.Time, Seconds(0.05), Seconds(0.05));
+        cluster.Network.Heal();
+        cluster.RunUntil(() => Work() is [{ What: "copy-g1", Share: > 0 and < 1, Left: not null }], Seconds(10), "the copy shows");
+        RequireCaughtUp(cluster, behind);
+        Assert.Null(Work());
+
+        IReadOnlyList<WorkProgress>? Work() => cluster.Nodes[behind].GetStatus().Health!.Work;
+    }
+
     /// <summary>The whole snapshot is never held in one array either.</summary>
     [Fact]
     public void No_part_of_a_large_snapshot_on_disk_or_on_the_wire_exceeds_a_mebibyte()

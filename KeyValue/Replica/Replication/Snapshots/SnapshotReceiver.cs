@@ -23,6 +23,8 @@ internal sealed class SnapshotReceiver(Replica replica)
     /// </summary>
     public string? Problem => _trouble.Problem;
 
+    private string WorkName => $"copy-{replica.Group}";
+
     public void OnChunk(ReplicaId from, SnapshotChunk chunk)
     {
         RaftNode core = replica.Core;
@@ -178,6 +180,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         }
         receiving.NextOffsetBytes += chunk.Data.Length;
         replica.Host.Counters.Add(StoreCount.SnapshotReceivedBytes, chunk.Data.Length);
+        replica.Host.Work.Note(WorkName, receiving.NextOffsetBytes, receiving.TotalBytes, replica.Now);
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
         if (receiving.State is null)
         {
@@ -226,6 +229,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         {
             _receiving = null;
             _memory!.Dispose();
+            replica.Host.Work.End(WorkName);
         }
         if (!receiving.IsWorking) _ = receiving.Installation.DisposeAsync().AsTask();
     }
