@@ -12,7 +12,8 @@ namespace Orleans.Raft.Server;
 /// Starts the store before the application and stops it afterwards. The store serves before Orleans starts reminders,
 /// startup tasks and the gateway. It stops after the last grain has been deactivated.
 /// </summary>
-internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider services, ILogger<StoreLifecycle> logger)
+internal sealed partial class StoreLifecycle(
+    SiloNodes nodes, Departures departures, IServiceProvider services, ILogger<StoreLifecycle> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
@@ -131,7 +132,8 @@ internal sealed partial class StoreLifecycle(SiloNodes nodes, IServiceProvider s
     {
         if (!cancellationToken.IsCancellationRequested)
             await services.GetRequiredService<SiloStore>().Client.FinishTransactionsAsync();
-        await services.GetRequiredService<Departures>().WaitForOthersAsync(cancellationToken);
+        // After a failed start, this runs with a cancelled token while the services are being disposed of.
+        await departures.WaitForOthersAsync(cancellationToken);
         await nodes.StopWatchesAsync();
         await nodes.StopStoresAsync(cancellationToken);
     }
