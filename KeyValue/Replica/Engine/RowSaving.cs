@@ -143,14 +143,17 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private void DeleteOutsideClip(IEngineBatch batch, ColumnFamily family, SavedRows saved)
     {
         // Every range deletion slows the engine's cursors until it is compacted, so leave out those without effect.
-        DeleteIfAny(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, saved.Clip.Start));
-        if (saved.Clip.End is { } end)
-            DeleteIfAny(EngineFormat.RowKey(Space, family, end), EngineFormat.RowsEnd(Space, family));
+        byte[] first = EngineFormat.RowKey(Space, family, saved.Clip.Start);
+        byte[] last = saved.Clip.End is { } cut ? EngineFormat.RowKey(Space, family, cut) : EngineFormat.RowsEnd(Space, family);
+        DeleteIfAny(EngineFormat.RowKey(Space, family, []), first);
+        DeleteIfAny(last, EngineFormat.RowsEnd(Space, family));
         foreach (KeyRange gap in saved.Clip.GapsOf(family).All)
         {
             _gaps.Add((EngineFormat.RowKey(Space, family, gap.Start.Span),
                 gap.End.IsEmpty ? EngineFormat.RowsEnd(Space, family) : EngineFormat.RowKey(Space, family, gap.End.Span)));
-            DeleteIfAny(_gaps[^1].Start, _gaps[^1].End);
+            // A split may have cut the gap off since, which the deletions above cover.
+            (byte[] from, byte[] until) = _gaps[^1];
+            DeleteIfAny(IsBelow(from, first) ? first : from, IsBelow(last, until) ? last : until);
         }
 
         using IEngineCursor? deadlines = saved.SeekDeadline(family, saved.Earliest[(int)family]);
@@ -162,10 +165,12 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
         void DeleteIfAny(byte[] start, byte[] end)
         {
-            if (start.AsSpan().SequenceEqual(end)) return;
+            if (!IsBelow(start, end)) return;
             using IEngineCursor rows = target.Cursor(start, end);
             if (rows.SeekAtOrAfter(start)) batch.DeleteRange(start, end);
         }
+
+        static bool IsBelow(byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other) < 0;
     }
 
     private long FindOldDeadline(ColumnFamily family, byte[] key)
