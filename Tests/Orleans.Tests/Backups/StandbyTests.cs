@@ -138,7 +138,9 @@ public sealed class StandbyTests : IAsyncLifetime
         // This activation could answer from its memory.
         await silo.Alarm().Read();
         await BackupRecords.Retirement.WriteAsync(silo.Store(), new RetirementRecord(IsReplaced: true), default);
-        await RaftTestCluster.WaitAsync("the silo closes", () => silo.Get<OrleansRaftHealth>().WhyNotReady is not null);
+        // A slow flush also makes a silo unready for a moment.
+        await RaftTestCluster.WaitAsync("the silo closes",
+            () => silo.Get<OrleansRaftHealth>().WhyNotReady?.Contains("a standby was promoted", StringComparison.Ordinal) == true);
         await AssertClosedAsync(silo, "a standby was promoted");
     }
 
