@@ -16,19 +16,19 @@ public sealed partial class KvClient
     /// </summary>
     internal async ValueTask<bool> CanCatchUpAsync(CancellationToken token)
     {
-        if (_routes?.Ranges.Level >= FeatureLevel.CatchUp) return true;
+        if (Routes?.Ranges.Level >= FeatureLevel.CatchUp) return true;
         // The known level may be out of date.
         TimeSpan deadline = NextDeadline();
         await LoadRoutesAsync(deadline, token);
         await WaitForLevelAsync(deadline, token);
-        return _routes!.Ranges.Level >= FeatureLevel.CatchUp;
+        return Routes!.Ranges.Level >= FeatureLevel.CatchUp;
     }
 
     /// <summary>Reads all rows of a range as they are at one moment; null if that takes more than one page.</summary>
     internal async Task<KeyValueEntry[]?> TryReadAtOnceAsync(KeyRange range, int limit, CancellationToken token)
     {
         TimeSpan deadline = NextDeadline();
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, token);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, token);
         if (!routes.Ranges.Find(range.Start.Span).ContainsRange(range.Start.Span, range.End.Span)) return null;
         var position = new ScanPosition(range.Start.ToArray(), range.End.ToArray(), reverse: false);
         (GroupDescriptor group, OperationAnswer answer) =
@@ -50,13 +50,13 @@ public sealed partial class KvClient
     internal async Task<RangeChanges?> CatchUpAsync(KeyRange range, WatchToken? since, CancellationToken token)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) await LoadRoutesAsync(deadline, token);
+        if (Routes is null) await LoadRoutesAsync(deadline, token);
         var positions = new WatchPositions(range, since);
         List<WatchedChange> changes = [];
         for (int failures = 1; ;)
         {
             token.ThrowIfCancellationRequested();
-            RangeMap groups = _routes!.Ranges;
+            RangeMap groups = Routes!.Ranges;
             positions.Arrange(groups);
             WatchPosition[] open = [.. positions.All.Where(position => !position.IsAsked)];
             if (open.Length == 0) return new RangeChanges(changes, positions.ToToken());

@@ -15,7 +15,7 @@ public sealed partial class KvClient
         // The known level may be out of date, so ask the cluster.
         await LoadRoutesAsync(deadline, cancellationToken);
         await WaitForLevelAsync(deadline, cancellationToken);
-        return _routes!.Ranges.Level is var level && level <= FeatureLevel.Highest.Number
+        return Routes!.Ranges.Level is var level && level <= FeatureLevel.Highest.Number
             ? FeatureLevel.Of(level).Program
             : throw new UpgradeNeededException("The cluster's formats are newer than this client; use a newer one.");
     }
@@ -29,7 +29,7 @@ public sealed partial class KvClient
     internal async Task UseNewestFormatsAsync(string what, CancellationToken token)
     {
         int level = FeatureLevel.Highest.Number;
-        if (_routes?.Ranges.Level >= level) return;
+        if (Routes?.Ranges.Level >= level) return;
         AdministrationAnswer answer = await new AdministrationClient(Connection, _time, Options.BoundedTimeout)
             .AskAsync(new FinishUpgradeRequest(), token);
         if (answer.Status == AdministrationStatus.Refused)
@@ -44,7 +44,7 @@ public sealed partial class KvClient
     {
         TimeSpan refusesAt = deadline - (Options.BoundedTimeout / 2);
         // A cluster that has just been upgraded raises its level within a second or two.
-        for (int failures = 1; _routes!.Ranges.Level < level; failures++)
+        for (int failures = 1; Routes!.Ranges.Level < level; failures++)
         {
             if (failures > 1 && Now >= refusesAt)
                 throw new UpgradeNeededException(

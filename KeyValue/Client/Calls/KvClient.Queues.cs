@@ -9,12 +9,12 @@ public sealed partial class KvClient
         TimeSpan deadline = NextDeadline();
         byte[] last = QueueKeys.Last(prefix.Span);
         byte[] operation = Operation.Enqueue(ColumnFamily.Default, last, value.Span);
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(last, ColumnFamily.Default, routes.Limits);
         ArgumentChecks.CheckValue(value, routes.Limits);
         if (routes.Ranges.Level < FeatureLevel.Ranges)
             await AwaitLevelAsync(FeatureLevel.Ranges, "An ordered append", deadline, cancellationToken);
-        OperationAnswer answer = await Write(_routes!, deadline, last, operation, expected: null, cancellationToken);
+        OperationAnswer answer = await Write(Routes!, deadline, last, operation, expected: null, cancellationToken);
         if (answer.Status == AnswerStatus.Malformed)
             throw new KeyValueArgumentException("BadArgument", "A group begins at a key between the queue's next row "
                 + "and its end; nothing was appended. Merge that group with the one before it, or use a longer "
@@ -28,6 +28,6 @@ public sealed partial class KvClient
     /// upgraded cluster leave its old formats.
     /// </summary>
     internal bool CanEnqueueTogether(IEnumerable<byte[]> prefixes) =>
-        _routes?.Ranges is { Level: >= FeatureLevel.EnqueueInTransaction } ranges
+        Routes?.Ranges is { Level: >= FeatureLevel.EnqueueInTransaction } ranges
         && prefixes.Select(prefix => ranges.Find(QueueKeys.Last(prefix)).Group).Distinct().Count() == 1;
 }

@@ -56,7 +56,7 @@ public sealed partial class KvClient
         byte[]? stop = null;
         for (int lockWaits = 0; ;)
         {
-            GroupDescriptor group = position.NextGroup(_routes!.Ranges);
+            GroupDescriptor group = position.NextGroup(Routes!.Ranges);
             (byte[] from, byte[] to) = position.Within(group);
             if (stop is not null && new KeyRange(from, to).Contains(stop)) to = stop;
             // The session repeats a part's first answer, so a part is only sent anew if it was certainly refused.
@@ -81,7 +81,7 @@ public sealed partial class KvClient
             }
             bool isLocked = answer.Status == AnswerStatus.Mismatch;
             if (!isLocked) Require(answer, AnswerStatus.WrongRange);
-            if (!isLocked && position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
+            if (!isLocked && position.NextGroup(Routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
             if (isLocked && answer.Content.AsSpan().SequenceCompareTo(from) > 0) stop = answer.Content;
             else if (isLocked)
             {
@@ -126,7 +126,7 @@ public sealed partial class KvClient
     {
         range = new KeyRange(Copy(range.Start), Copy(range.End));
         TimeSpan deadline = NextDeadline();
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, token);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, token);
         ArgumentChecks.CheckBound(range.Start, routes.Limits);
         ArgumentChecks.CheckEnd(range.End, routes.Limits);
         ArgumentChecks.CheckFamily(family);

@@ -28,7 +28,7 @@ public sealed partial class KvClient
     /// </summary>
     internal (GroupDescriptor Owner, GroupDescriptor? Other) OwnersOf(PendingOperation operation, RequestKind kind)
     {
-        RangeMap ranges = _routes!.Ranges;
+        RangeMap ranges = Routes!.Ranges;
         if (kind == RequestKind.Write) return ranges.OwnersOf(operation.Encoded, Limits);
         var read = new ReadBatchReader(operation.Encoded);
         read.MoveNext();

@@ -10,8 +10,8 @@ public sealed partial class KvClient
         ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) (start, end) = (Copy(start), Copy(end));
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) (start, end) = (Copy(start), Copy(end));
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckBound(start, routes.Limits);
         ArgumentChecks.CheckEnd(end, routes.Limits);
         ArgumentChecks.CheckFamily(options.Family);
@@ -52,7 +52,7 @@ public sealed partial class KvClient
     {
         for (int lockWaits = 0; ;)
         {
-            GroupDescriptor group = position.NextGroup(_routes!.Ranges);
+            GroupDescriptor group = position.NextGroup(Routes!.Ranges);
             (byte[] from, byte[] to) = position.Within(group);
             var read = new ReadBatchWriter();
             read.AddRange(options.Family, from, to, options.Limit, flags, Limits.ScanPageBytes);
@@ -65,7 +65,7 @@ public sealed partial class KvClient
             Learn(answer.Descriptor!);
             bool isLocked = answer.Descriptor!.Group == group.Group && answer.Descriptor.ContainsRange(from, to);
             if (isLocked) await WaitForLockAsync(lockWaits++, deadline);
-            else if (position.NextGroup(_routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
+            else if (position.NextGroup(Routes!.Ranges).Group == group.Group) await RefreshRoutesAsync(deadline);
             if (Now >= deadline)
                 throw new UnavailableException("No replica could serve the scan before its deadline "
                     + $"({(isLocked ? KeysLocked : RangeMoved)}). Try again.");

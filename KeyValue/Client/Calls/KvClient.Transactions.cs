@@ -22,8 +22,8 @@ public sealed partial class KvClient
         ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) key = Copy(key);
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) key = Copy(key);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(key, options.Family, routes.Limits);
         RequestKind kind = KindOf(options.Consistency);
         var read = new ReadBatchWriter();
@@ -66,12 +66,12 @@ public sealed partial class KvClient
     internal async Task<TransactionResult> CommitAsync(TimeSpan deadline,
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, CancellationToken token, bool mayUseReserve = false)
     {
-        if (_routes is null)
+        if (Routes is null)
         {
             conditions = [.. conditions.Select(static c => c with { Key = Copy(c.Key), Value = Copy(c.Value) })];
             writes = [.. writes.Select(static w => w with { Key = Copy(w.Key), Value = Copy(w.Value) })];
         }
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, token);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, token);
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
@@ -103,7 +103,7 @@ public sealed partial class KvClient
     internal Task<OperationAnswer>? TrySendGuardedPut(
         byte[] key, long version, ReadOnlyMemory<byte> guard, byte[] value, CancellationToken token)
     {
-        if (_routes is not { Ranges: var ranges, Limits: var limits } || ranges.Level < FeatureLevel.Versions
+        if (Routes is not { Ranges: var ranges, Limits: var limits } || ranges.Level < FeatureLevel.Versions
             || key.Length > limits.MaxKeyBytes || value.Length > limits.MaxValueBytes) return null;
         GroupId owner = ranges.Find(key).Group;
         if (ranges.Find(guard.Span).Group != owner) return null;
@@ -132,7 +132,7 @@ public sealed partial class KvClient
 
     /// <summary>Sends a write of many keys. If they lie in several groups, the answer is WrongRange.</summary>
     private Task<OperationAnswer> SendToOneGroup(byte[] operation, TimeSpan deadline, CancellationToken token) =>
-        _routes!.Ranges.OwnersOf(operation, Limits) is (var owner, null)
+        Routes!.Ranges.OwnersOf(operation, Limits) is (var owner, null)
             ? SendWrite(owner.Group, operation, deadline, canMove: true, token)
             : Task.FromResult(new OperationAnswer(AnswerStatus.WrongRange));
 
@@ -169,12 +169,12 @@ public sealed partial class KvClient
     /// <summary>Finds out whether all nodes support row versions and transactions.</summary>
     private async Task<bool> WaitForLevelAsync(TimeSpan deadline, CancellationToken token)
     {
-        if (_routes!.Ranges.Level >= FeatureLevel.Versions) return true;
+        if (Routes!.Ranges.Level >= FeatureLevel.Versions) return true;
         for (int failures = 1; ; failures++)
         {
             token.ThrowIfCancellationRequested();
-            if (await GetRoutesAsync(deadline) is { } fresh) Adopt(fresh);
-            int level = _routes!.Ranges.Level;
+            if (await GetRoutesAsync(deadline) is { } fresh) _known.Adopt(fresh);
+            int level = Routes!.Ranges.Level;
             if (level >= FeatureLevel.Versions) return true;
             if (level == 0) return false;
             // The feature level is still unknown. A new or restarted cluster determines it within a second or two.

@@ -8,7 +8,7 @@ public sealed partial class KvClient
     private WatchSender? _watchSender;
 
     /// <summary>How often a new cluster has taken the place of the one that this client knew.</summary>
-    internal int ClustersReplaced { get => Volatile.Read(ref field); private set; }
+    internal int ClustersReplaced => _known.ClustersReplaced;
 
     internal bool IsDisposed => _disposed;
 
@@ -18,7 +18,7 @@ public sealed partial class KvClient
     {
         TimeSpan deadline = NextDeadline();
         range = new KeyRange(Copy(range.Start), Copy(range.End));
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckBound(range.Start, routes.Limits);
         ArgumentChecks.CheckEnd(range.End, routes.Limits);
         if (!range.End.IsEmpty && range.Start.Span.SequenceCompareTo(range.End.Span) >= 0)

@@ -21,9 +21,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly Dictionary<(GroupId Group, RequestKind Kind), GroupLane> _lanes = [];
     private readonly ulong _ownNumber;
+    private readonly KnownRoutes _known = new();
     private SplitMix64 _random;
-    private volatile StoreRoutes? _routes;
-    private volatile Task? _looking;
     private int _queued;
     private int _queuedReads; // How many of the queued calls are linearizable reads.
     private volatile bool _disposed;
@@ -56,7 +55,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// cluster gives out the same session ids again, so two clients can come to share one. With numbers that lie far
     /// apart, neither gets the other's answers. A connection that names no cluster ends with its store.
     /// </summary>
-    internal ulong FirstNumber => _routes?.Cluster is { } cluster && cluster != Guid.Empty ? _ownNumber : 0;
+    internal ulong FirstNumber => Routes?.Cluster is { } cluster && cluster != Guid.Empty ? _ownNumber : 0;
 
     internal IStoreConnection Connection { get; }
 
@@ -65,10 +64,12 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <summary>How many calls are queued or under way.</summary>
     internal int WaitingCalls => Volatile.Read(ref _queued);
 
-    internal StoreLimits Limits => _routes!.Limits;
+    internal StoreLimits Limits => Routes!.Limits;
 
     /// <summary>The range map as this client knows it; null until it is first loaded.</summary>
-    internal RangeMap? Ranges => _routes?.Ranges;
+    internal RangeMap? Ranges => Routes?.Ranges;
+
+    private StoreRoutes? Routes => _known.Current;
 
     internal TimeSpan Now => _time.GetElapsedTime(_startTimestamp);
 
@@ -76,7 +77,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family, CancellationToken cancellationToken)
     {
         // The most frequent call returns its operation's task directly, to avoid an async state machine.
-        return _routes is { } routes
+        return Routes is { } routes
             ? Put(routes, NextDeadline(), key, value, family, cancellationToken)
             : PutFirstAsync(Copy(key), Copy(value), family, cancellationToken);
     }
@@ -112,8 +113,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) (key, suffix) = (Copy(key), Copy(suffix));
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) (key, suffix) = (Copy(key), Copy(suffix));
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(key, family, routes.Limits);
         ArgumentChecks.CheckValue(suffix, routes.Limits);
         byte[] operation = Operation.Append(family, key.Span, suffix.Span);
@@ -128,8 +129,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ReadOnlyMemory<byte> key, ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) key = Copy(key);
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) key = Copy(key);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(key, family, routes.Limits);
         await Write(routes, deadline, key, Operation.Delete(family, key.Span), AnswerStatus.Ok, cancellationToken);
     }
@@ -138,8 +139,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) (key, expected, replacement) = (Copy(key), Copy(expected), Copy(replacement));
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) (key, expected, replacement) = (Copy(key), Copy(expected), Copy(replacement));
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(key, family, routes.Limits);
         if (expected is { } old) ArgumentChecks.CheckValue(old, routes.Limits);
         if (replacement is { } next) ArgumentChecks.CheckValue(next, routes.Limits);
@@ -153,9 +154,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private async Task BatchCoreAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null)
+        if (Routes is null)
             operations = [.. operations.Select(static o => o with { Key = Copy(o.Key), Value = Copy(o.Value) })];
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         if (operations.Count == 0)
             throw new KeyValueArgumentException("BadArgument", "A batch needs at least one write.");
         bool hasDeadline = false;
@@ -189,8 +190,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken)
     {
         TimeSpan deadline = NextDeadline();
-        if (_routes is null) key = Copy(key);
-        StoreRoutes routes = _routes ?? await LoadRoutesAsync(deadline, cancellationToken);
+        if (Routes is null) key = Copy(key);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(key, options.Family, routes.Limits);
         RequestKind kind = KindOf(options.Consistency);
         byte[] read = ReadBatchWriter.OneGet(options.Family, key.Span);
@@ -203,10 +204,10 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>Merges in routes that the client received without asking for them.</summary>
-    public void Learn(StoreRoutes routes) => Adopt(routes);
+    public void Learn(StoreRoutes routes) => _known.Adopt(routes);
 
     public async ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
-        (_routes ?? await LoadRoutesAsync(NextDeadline(), cancellationToken)).Limits;
+        (Routes ?? await LoadRoutesAsync(NextDeadline(), cancellationToken)).Limits;
 
     /// <summary>
     /// Stops the client. Waiting calls end as if their deadline had passed. Writes already sent may still be applied.
@@ -237,20 +238,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal Task BackOffAsync(int failures) => BackOffAsync(failures, TimeSpan.MaxValue);
 
-    /// <summary>
-    /// Refreshes the routes once, for a lane that keeps being refused. Lanes share a lookup that is under way, because the
-    /// routes of thousands of groups would add to the overload that makes those lanes fail.
-    /// </summary>
-    internal Task LookForRoutesAsync()
-    {
-        // Two lanes may both begin a lookup, which does no harm.
-        return _looking is { IsCompleted: false } looking ? looking : _looking = LookAsync();
-
-        async Task LookAsync()
-        {
-            if (await GetRoutesAsync(NextDeadline()) is { } fresh) Adopt(fresh);
-        }
-    }
+    /// <summary>Refreshes the routes once, for a lane that keeps being refused.</summary>
+    internal Task LookForRoutesAsync() => _known.ShareLookupAsync(() => GetRoutesAsync(NextDeadline()));
 
     private async Task BackOffAsync(int failures, TimeSpan deadline)
     {
@@ -265,15 +254,12 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>Updates the range map with a descriptor from a group's answer.</summary>
-    internal void Learn(GroupDescriptor descriptor)
-    {
-        lock (_lock) _routes = _routes! with { Ranges = _routes.Ranges.With(descriptor) };
-    }
+    internal void Learn(GroupDescriptor descriptor) => _known.Learn(descriptor);
 
     /// <summary>The lowest key that a group is known to have, or to have had.</summary>
     internal byte[]? LeastStart(GroupId group, byte[]? known)
     {
-        foreach (GroupDescriptor slice in _routes!.Ranges.Groups)
+        foreach (GroupDescriptor slice in Routes!.Ranges.Groups)
         {
             if (slice.Group == group && (known is null || slice.Start.AsSpan().SequenceCompareTo(known) < 0))
                 known = slice.Start;
@@ -281,7 +267,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         return known;
     }
 
-    internal GroupId OwnerOf(ReadOnlySpan<byte> key) => _routes!.Ranges.Find(key).Group;
+    internal GroupId OwnerOf(ReadOnlySpan<byte> key) => Routes!.Ranges.Find(key).Group;
 
     internal void Enqueue(GroupId group, RequestKind kind, PendingOperation operation)
     {
@@ -294,23 +280,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     internal async Task RefreshRoutesAsync(TimeSpan deadline)
     {
         await BackOffAsync(1, deadline);
-        if (await GetRoutesAsync(deadline) is { } fresh) Adopt(fresh);
-    }
-
-    /// <summary>Merges new routes with the known ones, parts of which may be newer.</summary>
-    private StoreRoutes Adopt(StoreRoutes fresh)
-    {
-        lock (_lock)
-        {
-            if (_routes is not { } known) return _routes = fresh;
-            if (fresh.Cluster == Guid.Empty) fresh = fresh with { Cluster = known.Cluster };
-            if (known.Cluster == Guid.Empty || known.Cluster == fresh.Cluster)
-                return _routes = fresh with { Ranges = known.Ranges.With(fresh.Ranges) };
-            // A new cluster has taken the place of the known one, as for a restore. Its groups are unrelated.
-            _routes = fresh;
-            ClustersReplaced++;
-            return fresh;
-        }
+        if (await GetRoutesAsync(deadline) is { } fresh) _known.Adopt(fresh);
     }
 
     private Task<StoreRoutes?> GetRoutesAsync(TimeSpan deadline) =>
@@ -385,7 +355,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         for (int failures = 1; ; failures++)
         {
             token.ThrowIfCancellationRequested();
-            if (await GetRoutesAsync(deadline) is { } routes) return Adopt(routes);
+            if (await GetRoutesAsync(deadline) is { } routes) return _known.Adopt(routes);
             if (Now >= deadline)
                 throw new UnavailableException("No node sent the list of groups before the deadline; nothing was "
                     + "sent. Check that a node can be reached, and try again.");
