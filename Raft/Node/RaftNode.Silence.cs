@@ -13,13 +13,18 @@ public sealed partial class RaftNode
     public bool IsSilent => _silence.IsOn;
 
     /// <summary>Whether this leader has offered silence in its latest round. The next round voids that offer.</summary>
-    internal bool IsOfferingSilence => Role == Role.Leader && !IsSilent && _silence.Round != 0 && _silence.Round == _leading.Rounds.Latest;
+    public bool IsOfferingSilence =>
+        Role == Role.Leader && !IsSilent && _silence.Round != 0 && _silence.Round == _leading.Rounds.Latest;
 
     /// <summary>
     /// While the driver sets this, a leader that has offered silence repeats its latest heartbeat instead of starting a round.
     /// Followers that have accepted ignore the repetition, and the others hear their leader as often as ever.
     /// </summary>
-    internal bool KeepsOfferOpen { get; set; }
+    public bool KeepsOfferOpen
+    {
+        get => _silence.KeepsOfferOpen;
+        set => _silence.KeepsOfferOpen = value;
+    }
 
     /// <summary>
     /// Whether the replica may fall silent. Default false. The driver sets it when it has no work of its own under way.

@@ -6,6 +6,9 @@ internal struct Silence
     /// <summary>Whether the driver lets the replica fall silent.</summary>
     public bool IsAllowed { get; set; }
 
+    /// <inheritdoc cref="RaftNode.KeepsOfferOpen"/>
+    public bool KeepsOfferOpen { get; set; }
+
     public bool IsOn { get; private set; }
 
     /// <summary>The round in which the leader last offered silence, or in which a follower accepted it.</summary>

@@ -3,14 +3,6 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Gives the open replicas their ticks and their shares of memory and bandwidth.</content>
 internal sealed partial class OwnReplicas
 {
-    /// <summary>The election queue waits while more replicas than this are still to be opened.</summary>
-    private const int MostUnopened = 400;
-
-    /// <summary>The queue waits only while this many replicas open within each <see cref="OpeningStepLimit"/>.</summary>
-    private const int OpeningStep = 50;
-
-    private static readonly TimeSpan OpeningStepLimit = TimeSpan.FromSeconds(2);
-
     private readonly Alarms _alarms = new();
     private readonly DamageReports _damageReports = new(node);
     private bool _wasTroubled;
@@ -18,14 +10,9 @@ internal sealed partial class OwnReplicas
     private long _changedKeyBytes;
     private int _awakeLeaders;
 
-    // How many replicas were open when their number last rose by a step, and when that was.
-    private (int Open, TimeSpan At) _lastStep;
-
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
     public ElectionQueue Elections { get; } = new();
-
-    public WorkMeters Work { get; } = new();
 
     /// <summary>Whether all replicas here together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
@@ -54,7 +41,9 @@ internal sealed partial class OwnReplicas
     {
         foreach (Replica replica in TakeAwake(all: isTroubled || _wasTroubled)) replica.Tick();
         foreach (Replica replica in _alarms.Due(now)) replica.Tick();
-        if (!AreManyOpening(now)) Elections.Tick(now);
+        int own, open;
+        lock (nodeLock) (own, open) = (_own.Count, _open.Count);
+        Elections.Tick(now, open, unopened: own - open);
         _wasTroubled = isTroubled;
         _damageReports.Tick(now);
     }
@@ -75,20 +64,6 @@ internal sealed partial class OwnReplicas
         {
             if (replica.Silence.SetTicking is { } setTicking) setTicking(!replica.IsAsleep);
             else _open.UpdateAwake(replica);
-        }
-    }
-
-    /// <summary>
-    /// A group that is elected before all its replicas are open cannot fall silent. The heartbeats of thousands of such
-    /// groups would leave no processor time for opening the rest.
-    /// </summary>
-    private bool AreManyOpening(TimeSpan now)
-    {
-        lock (nodeLock)
-        {
-            _lastStep.Open = Math.Min(_lastStep.Open, _open.Count);
-            if (_open.Count >= _lastStep.Open + OpeningStep) _lastStep = (_open.Count, now);
-            return _own.Count - _open.Count > MostUnopened && now - _lastStep.At < OpeningStepLimit;
         }
     }
 

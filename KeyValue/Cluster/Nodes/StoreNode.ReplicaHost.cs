@@ -78,8 +78,6 @@ public sealed partial class StoreNode : IReplicaHost
 
     void IReplicaHost.NoteAsleep(Replica replica) => _replicas.NoteAsleep(replica);
 
-    WorkMeters IReplicaHost.Work => _replicas.Work;
-
     int IReplicaHost.AwakeLeaders => _replicas.AwakeLeaders;
 
     void IReplicaHost.NoteAwakeLeaders(int change) => _replicas.NoteAwakeLeaders(change);

@@ -280,7 +280,7 @@ public sealed partial class StoreNode : IAsyncDisposable
                 Notice = Space.Warning,
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
-                Work = (WorkProgress[])[.. Control?.Controller.Work ?? [], .. _replicas.Work.All ?? []] is [_, ..] work ? work : null,
+                Work = (WorkProgress[])[.. Control?.Controller.Work ?? [], .. Counters.Work.All ?? []] is [_, ..] work ? work : null,
             },
             Events = Control?.Story?.Events,
         };

@@ -115,9 +115,6 @@ internal interface IReplicaHost
     /// <summary>Called when a replica opens, stops needing ticks, or needs them again.</summary>
     void NoteAsleep(Replica replica);
 
-    /// <summary>The long work of this node's replicas, for its status.</summary>
-    WorkMeters Work { get; }
-
     /// <summary>How many replicas on this node lead and are not silent.</summary>
     int AwakeLeaders { get; }
 

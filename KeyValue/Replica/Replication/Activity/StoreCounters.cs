@@ -8,6 +8,9 @@ internal sealed class StoreCounters
 {
     private readonly long[] _values = new long[Enum.GetValues<StoreCount>().Length];
 
+    /// <summary>How far the replicas' long work has come.</summary>
+    public WorkMeters Work { get; } = new();
+
     public long this[StoreCount count] => Interlocked.Read(ref _values[(int)count]);
 
     public void Add(StoreCount count, long number)

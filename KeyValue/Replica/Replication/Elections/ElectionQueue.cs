@@ -15,6 +15,14 @@ internal sealed class ElectionQueue
     /// </summary>
     private const int MostOnTheirWay = 5;
 
+    /// <summary>The queue waits while more replicas than this are still to be opened.</summary>
+    private const int MostUnopened = 400;
+
+    /// <summary>The queue waits only while this many replicas open within each <see cref="OpeningStepLimit"/>.</summary>
+    private const int OpeningStep = 50;
+
+    private static readonly TimeSpan OpeningStepLimit = TimeSpan.FromSeconds(2);
+
     private readonly Lock _lock = new();
 
     // One for each rank.
@@ -22,6 +30,9 @@ internal sealed class ElectionQueue
     private readonly HashSet<(ElectionTicket, ElectionRank)> _queued = [];
     private TimeSpan _spentUntil;
     private int _onTheirWay;
+
+    // How many replicas were open when their number last rose by a step, and when that was. Only ticks use this.
+    private (int Open, TimeSpan At) _lastStep;
 
     /// <summary>Whether replicas wait to be admitted.</summary>
     public bool IsCrowded
@@ -43,8 +54,15 @@ internal sealed class ElectionQueue
         }
     }
 
-    public void Tick(TimeSpan now)
+    /// <summary>
+    /// Admits replicas, unless many are still being opened. A group that is elected before all its replicas are open cannot
+    /// fall silent, and the heartbeats of thousands would leave no processor time for opening the rest. One caller at a time.
+    /// </summary>
+    public void Tick(TimeSpan now, int open, int unopened)
     {
+        _lastStep.Open = Math.Min(_lastStep.Open, open);
+        if (open >= _lastStep.Open + OpeningStep) _lastStep = (open, now);
+        if (unopened > MostUnopened && now - _lastStep.At < OpeningStepLimit) return;
         while (TakeNext(now) is { } ticket) ticket.AdmitLater();
     }
 

@@ -180,7 +180,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         }
         receiving.NextOffsetBytes += chunk.Data.Length;
         replica.Host.Counters.Add(StoreCount.SnapshotReceivedBytes, chunk.Data.Length);
-        replica.Host.Work.Note(WorkName, receiving.NextOffsetBytes, receiving.TotalBytes, replica.Now);
+        replica.Host.Counters.Work.Note(WorkName, receiving.NextOffsetBytes, receiving.TotalBytes, replica.Now);
         Acknowledge(receiving.From, chunk, receiving.NextOffsetBytes);
         if (receiving.State is null)
         {
@@ -229,7 +229,7 @@ internal sealed class SnapshotReceiver(Replica replica)
         {
             _receiving = null;
             _memory!.Dispose();
-            replica.Host.Work.End(WorkName);
+            replica.Host.Counters.Work.End(WorkName);
         }
         if (!receiving.IsWorking) _ = receiving.Installation.DisposeAsync().AsTask();
     }
