@@ -172,11 +172,14 @@ public sealed class Simulation
         _shipping?.HealAll();
         _faults.HealAll();
         RunUntil(() => running.All(client => client.HasEnded) || running.Exists(client => client.Failure is not null),
-            TimeSpan.FromSeconds(60), () => $"all clients ended{(_shipping is null ? "" : $"; {_shipping.DescribeOpen()}")}");
+            TimeSpan.FromSeconds(60), () => $"all clients ended ({DescribeRunning()}){(_shipping is null ? "" : $"; {_shipping.DescribeOpen()}")}");
         foreach (Running<bool> client in running.Concat(_processes.Deaths).Where(client => client.Failure is not null))
             NoteViolation($"a client failed: {client.Failure}");
         if (_violations.Count == 0) CheckEnd();
         if (_violations.Count == 0) CheckHistory();
+
+        string DescribeRunning() => $"still running, of {running.Count}: "
+            + string.Join(", ", running.Index().Where(client => !client.Item.HasEnded).Select(client => client.Index + 1));
     }
 
     private void Step(TimeSpan end) => Step(_cluster, _invariants, _faults, end);
