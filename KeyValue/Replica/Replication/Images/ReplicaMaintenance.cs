@@ -142,7 +142,7 @@ internal sealed class ReplicaMaintenance(Replica replica)
         MaintenanceStep.DescribeMark when Images.Contains(request.Id) => Answer(Images.DescribeMark(request).Encode()),
         MaintenanceStep.Seal when replica.State.IsSealed => Answer(default),
         _ when Images.CanRead(request) => Answer(Images.Read(request)),
-        MaintenanceStep.Report when Digests.Index?.Value >= request.Id => Answer(Digests.Report()),
+        MaintenanceStep.Report when Digests.Index?.Value >= request.Id && Digests.TakesPart => Answer(Digests.Report()),
         _ => null,
     };
 
