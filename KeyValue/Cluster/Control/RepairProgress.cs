@@ -7,7 +7,10 @@ internal sealed class RepairProgress
 {
     private const string What = "repair";
 
-    /// <summary>Tiny groups end first, and say nothing about the rate. So nothing counts before this, or a twentieth of all.</summary>
+    /// <summary>
+    /// Progress stays at zero until this much has been copied, or a twentieth of the total. The copies of tiny groups end
+    /// first, and would suggest a far too low rate.
+    /// </summary>
     private const long TellingBytes = 64 << 20;
 
     private readonly WorkMeters _meters = new();

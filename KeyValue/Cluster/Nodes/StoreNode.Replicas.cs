@@ -50,7 +50,7 @@ public sealed partial class StoreNode
                 throw new ReplicaRefusedException(refusal);
             }
             if (!isAdopted) continue;
-            // Callers wait for the election of a split-off group, so it does not wait for the host's timer.
+            // Callers wait for a split-off group's election, so begin it now instead of at the host's first tick.
             if (own.IsBesideLeader) replica.Tick();
             return replica;
         }

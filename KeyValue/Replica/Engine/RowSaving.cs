@@ -151,7 +151,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         {
             _gaps.Add((EngineFormat.RowKey(Space, family, gap.Start.Span),
                 gap.End.IsEmpty ? EngineFormat.RowsEnd(Space, family) : EngineFormat.RowKey(Space, family, gap.End.Span)));
-            // A split may have cut the gap off since, which the deletions above cover.
+            // Delete only the part of the gap inside the clip. The two deletions above cover the rest.
             (byte[] from, byte[] until) = _gaps[^1];
             DeleteIfAny(IsBelow(from, first) ? first : from, IsBelow(last, until) ? last : until);
         }

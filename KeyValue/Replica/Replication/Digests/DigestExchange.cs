@@ -34,7 +34,9 @@ internal sealed class DigestExchange(Replica replica) : IDisposable
     /// <summary>The entry of the latest comparison; null if there was none.</summary>
     public LogIndex? Index => _comparison?.Index;
 
-    /// <summary>A replica that joined after the latest comparison's entry may apply it too, but never gets any digest.</summary>
+    /// <summary>
+    /// Whether this replica was a member at the latest comparison's entry. One that joined later never gets any digest.
+    /// </summary>
     public bool TakesPart => _comparison?.Descriptor.Replicas.Any(member => member.Id == replica.Id) == true;
 
     /// <inheritdoc cref="ReplicaDigest.Source"/>
