@@ -67,21 +67,44 @@ internal sealed partial class ClusterController
     }
 
     /// <summary>Makes an outlook for each node that sends notices.</summary>
-    private List<(NodeName To, Outlook Outlook)> MakeOutlooks(MetaRegistry registry, TimeSpan now)
+    private List<(NodeName To, Outlook Outlook)> MakeOutlooks(
+        MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Decision>> orders)
     {
         if (Notices is not { } notices) return [];
         ClusterModel model = registry.Model(now);
         ModelNode[] asking = [.. model.Nodes.Where(known => !known.IsUnheard && notices.HasNoticeOf(known.Name))];
         bool isInformed = registry.CoversAllKeys() && (now >= _decidesFrom || HasHeardAll(registry));
         var outlook = new ClusterOutlook(model, options.Placement);
-        return [.. asking.Select(known => (known.Name, isInformed && registry.Reports(known.Name, now)
-            ? Answer(known, outlook, model)
-            : new Outlook(null, null, null, null)))];
+        List<(NodeName, Outlook)> outlooks = [];
+        foreach (ModelNode known in asking)
+        {
+            bool reports = registry.Reports(known.Name, now);
+            NodeName[] awaited = reports ? CallRoll(registry, model, known, now) : [];
+            // Orders carry the roll call's revision, even empty ones.
+            foreach (NodeName other in awaited) orders.TryAdd(other, []);
+            if (awaited.Length > 0) _runs.NoteNews();
+            outlooks.Add((known.Name, isInformed && reports && awaited.Length == 0
+                ? Answer(known, outlook, model)
+                : new Outlook(null, null, null, null)));
+        }
+        return outlooks;
     }
+
+    /// <summary>The nodes that the answer to a new or stopping node would count on, and that may be dead.</summary>
+    private NodeName[] CallRoll(MetaRegistry registry, ClusterModel model, ModelNode asking, TimeSpan now)
+    {
+        NodeNotice notice = NoticeOf(asking);
+        if (notice is { IsNew: false, IsStopping: false } || node.Faults.Has(FaultPoint.RollCallSkipped)) return [];
+        RollCall call = registry.RollCallFor(asking.Name, notice, now);
+        return [.. model.Nodes.Where(other => other.Name != asking.Name && other is { IsUnheard: false, StoppingFor: null }
+            && registry.Reports(other.Name, now) && !call.IsAnsweredBy(registry.Nodes[other.Name])).Select(other => other.Name)];
+    }
+
+    private static NodeNotice NoticeOf(ModelNode known) => new(known.StoppingFor is not null, known.IsNew);
 
     private Outlook Answer(ModelNode asking, ClusterOutlook outlook, ClusterModel model)
     {
-        var seen = new NodeNotice(asking.StoppingFor is not null, asking.IsNew);
+        NodeNotice seen = NoticeOf(asking);
         if (!seen.IsStopping)
         {
             bool isHasty = node.Faults.Has(FaultPoint.ReadyBeforeFilled);

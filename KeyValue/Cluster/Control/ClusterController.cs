@@ -224,7 +224,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             controller = registry.Controller;
             TimeSpan now = node.Now;
             if (now >= _decidesFrom || MustHurry(registry)) Decide(registry, now, orders);
-            outlooks = MakeOutlooks(registry, now);
+            outlooks = MakeOutlooks(registry, now, orders);
         }
         // Write first, so that a later controller knows of every order.
         if (!await WriteAsync(controller)) return;

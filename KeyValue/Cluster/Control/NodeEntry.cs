@@ -34,6 +34,9 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 
     public MapRevision Map { get; set; }
 
+    /// <summary>The roll call that began when the node last said that it is new or stopping.</summary>
+    public RollCall? RollCall { get; set; }
+
     /// <summary>The highest <see cref="FeatureLevel"/> that the node supports.</summary>
     public int Level { get; set; }
 }

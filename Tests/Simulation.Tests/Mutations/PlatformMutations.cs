@@ -33,6 +33,32 @@ public sealed class PlatformMutations
         });
 
     [Fact]
+    public void Detects_a_new_node_that_is_ready_because_a_killed_one_is_not_suspected_yet() => Mutation.IsFound(
+        FaultPoint.RollCallSkipped, "has lost its majority", faults =>
+        {
+            var stage = new PlatformStage(nodes: 3, faults: faults);
+            NodeName[] others = [.. stage.Cluster.Names.Where(name => name != stage.Cluster.Leader(GroupId.Meta))];
+            stage.Cluster.StartJoiningNode(Node(4));
+            stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(4)), Seconds(30), "node-4 has joined");
+            stage.Cluster.CrashNode(others[0]);
+            stage.Cluster.RunUntil(() => stage.Cluster.IsReady(Node(4)), Seconds(30), "node-4 is ready");
+            stage.Cluster.CrashNode(others[1]);
+            stage.RequireMajorities();
+            stage.RequireData();
+        });
+
+    [Fact]
+    public void Detects_a_stop_that_is_agreed_because_a_killed_node_is_not_suspected_yet() => Mutation.IsFound(
+        FaultPoint.RollCallSkipped, "has lost its majority", faults =>
+        {
+            var stage = new PlatformStage(nodes: 5, faults: faults);
+            stage.Cluster.CrashNode(Node(5));
+            stage.Stop(Node(4));
+            stage.RequireMajorities();
+            stage.RequireData();
+        });
+
+    [Fact]
     public void Detects_a_second_cluster_formed_by_a_founder_that_lost_its_disk() => Mutation.IsFound(
         FaultPoint.EmptyNodeFormsAnew, "belongs to a second cluster", faults =>
         {
