@@ -9,7 +9,7 @@ public sealed class ComparisonTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
     {
-        Controller = new ControllerOptions(),
+        Controller = new ControllerOptions { IsBalanceOn = false },
         Engine = StoreClusterOptions.InMemory,
         Replica = new ReplicaOptions { CheckInterval = Seconds(30) },
     });
@@ -43,6 +43,33 @@ public sealed class ComparisonTests
         Replica damaged = Damage(node);
         Assert.True(damaged.IsAsleep);
         RequireReplaced(damaged, node);
+    }
+
+    [Fact]
+    public void A_leader_that_joined_after_a_comparison_starts_a_new_one()
+    {
+        NodeName node = _cluster.Followers()[0];
+        // The leader takes a snapshot now. The next replica gets that file, and replays the comparison.
+        Replace();
+        LogIndex compared = Check().Index;
+        Replace();
+        Replica joined = _cluster.ReplicaOn(node);
+        _cluster.Run(() => _cluster.TransferLeadershipAsync(First, node));
+        _cluster.RunUntil(() => joined.Maintenance.CanPropose && joined.State.LastApplied == joined.Core.LastEntry,
+            Seconds(5), "the new replica serves");
+        Assert.Equal(compared, joined.Maintenance.Digests.Index);
+
+        GroupReply reply = _cluster.Execute(joined, new MaintenanceRequest(MaintenanceStep.Report, compared.Value).Encode());
+
+        Assert.Equal(GroupReplyStatus.Answered, reply.Status);
+        Assert.True(GroupComparison.Decode(First, reply.Answers.Span).Index > compared);
+
+        void Replace()
+        {
+            ReplicaId old = _cluster.ReplicaOn(node).Id;
+            _cluster.ChangeMembers(First, new MembershipChange { Remove = [old] });
+            WaitForSuccessor(old, node);
+        }
     }
 
     [Fact]

@@ -15,6 +15,23 @@ public sealed class RangeCountTests
     public Task Totals_equal_those_of_rows_in_memory_whatever_changes_during_a_count(int seed) => RunAsync(seed);
 
     [Fact]
+    public async Task A_checkpoint_does_not_delete_a_gap_again_that_a_split_has_cut_off()
+    {
+        await using RowsUnderTest store = await RowsUnderTest.OpenAsync(RowsKind.Model, cacheBytes: 4096);
+        using var rows = (DiskRows)store.Create();
+        // The model engine fails when the same range is deleted without effect for the second time.
+        for (int round = 0; round < 2; round++)
+        {
+            for (byte key = 1; key <= 30; key++) rows.Set(ColumnFamily.Default, [key], [1], new RowHeader(1, 0));
+            await SaveAsync(store, rows);
+            rows.RemoveRange(ColumnFamily.Default, new KeyRange(new byte[] { 20 }, new byte[] { 28 }), MostListed, []);
+            rows.CutFrom([10]).Dispose();
+            await SaveAsync(store, rows);
+            Assert.Equal(9, rows.Count);
+        }
+    }
+
+    [Fact]
     public async Task Old_counts_give_way_to_new_ones_and_end_after_many_changes()
     {
         await using RowsUnderTest store = await RowsUnderTest.OpenAsync(RowsKind.Model, cacheBytes: 4096);
