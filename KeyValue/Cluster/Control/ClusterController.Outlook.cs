@@ -11,8 +11,12 @@ internal sealed partial class ClusterController
 
     public void Receive(NodeName from, NodeNotice notice)
     {
-        if (Notices?.Note(from, notice, node.Now) != true) return;
-        lock (_lock) _runs.NoteNews();
+        lock (_lock)
+        {
+            if (Notices?.Note(from, notice, node.Now) != true) return;
+            _registry?.Nodes.GetValueOrDefault(from)?.RollCall = null;
+            _runs.NoteNews();
+        }
     }
 
     /// <summary>Why a node that asks to join is not admitted now; null if that is not known here.</summary>
@@ -83,28 +87,26 @@ internal sealed partial class ClusterController
             // Orders carry the roll call's revision, even empty ones.
             foreach (NodeName other in awaited) orders.TryAdd(other, []);
             if (awaited.Length > 0) _runs.NoteNews();
-            outlooks.Add((known.Name, isInformed && reports && awaited.Length == 0
-                ? Answer(known, outlook, model)
-                : new Outlook(null, null, null, null)));
+            Outlook? answer = isInformed && reports ? Answer(known, outlook, model) : null;
+            // A reason to wait needs no roll call, and a node that runs out of time logs it.
+            if (answer is null || (answer.WhyWait is null && awaited.Length > 0)) answer = new Outlook(null, null, null, null);
+            outlooks.Add((known.Name, answer));
         }
         return outlooks;
     }
 
-    /// <summary>The nodes that the answer to a new or stopping node would count on, and that may be dead.</summary>
+    /// <summary>Calls the roll for a new or stopping node. Returns the nodes that seem to stay, but have not answered.</summary>
     private NodeName[] CallRoll(MetaRegistry registry, ClusterModel model, ModelNode asking, TimeSpan now)
     {
-        NodeNotice notice = NoticeOf(asking);
-        if (notice is { IsNew: false, IsStopping: false } || node.Faults.Has(FaultPoint.RollCallSkipped)) return [];
-        RollCall call = registry.RollCallFor(asking.Name, notice, now);
+        if (asking is { IsNew: false, StoppingFor: null } || node.Faults.Has(FaultPoint.RollCallSkipped)) return [];
+        RollCall call = registry.FindOrBeginRollCall(asking.Name, now);
         return [.. model.Nodes.Where(other => other.Name != asking.Name && other is { IsUnheard: false, StoppingFor: null }
             && registry.Reports(other.Name, now) && !call.IsAnsweredBy(registry.Nodes[other.Name])).Select(other => other.Name)];
     }
 
-    private static NodeNotice NoticeOf(ModelNode known) => new(known.StoppingFor is not null, known.IsNew);
-
     private Outlook Answer(ModelNode asking, ClusterOutlook outlook, ClusterModel model)
     {
-        NodeNotice seen = NoticeOf(asking);
+        var seen = new NodeNotice(asking.StoppingFor is not null, asking.IsNew);
         if (!seen.IsStopping)
         {
             bool isHasty = node.Faults.Has(FaultPoint.ReadyBeforeFilled);

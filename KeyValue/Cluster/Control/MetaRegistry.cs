@@ -85,12 +85,11 @@ internal sealed partial class MetaRegistry
         _unwritten.Add(MetaRows.Put(row));
     }
 
-    /// <summary>The roll call for a node's notice. The first request for it begins it.</summary>
-    public RollCall RollCallFor(NodeName node, NodeNotice notice, TimeSpan now)
+    public RollCall FindOrBeginRollCall(NodeName node, TimeSpan now)
     {
         NodeEntry entry = _nodes[node];
-        if (entry.RollCall is { } begun && begun.Boot == entry.Boot && begun.Notice == notice) return begun;
-        return entry.RollCall = new RollCall(entry.Boot, notice, new MapRevision(Controller, ++Revision), now + _options.SuspectAfter);
+        if (entry.RollCall is { } begun && begun.Boot == entry.Boot) return begun;
+        return entry.RollCall = new RollCall(entry.Boot, new MapRevision(Controller, ++Revision), now + _options.SuspectAfter);
     }
 
     public void SetBalance(bool isOn)

@@ -145,8 +145,8 @@ internal sealed class NodeAgent
                 foreach (NodeRow node in orders.Nodes) _known[node.Name] = node;
                 _node.Learn(orders, isWhole);
                 _map = new MapRevision(orders.Controller, orders.Revision);
-                // A revision without a change is a roll call, and a stopping node waits for the answer.
-                _hasNews |= _options.SelfRepair is not null && orders is { Nodes.Count: 0, Groups.Count: 0 };
+                // The revision may be that of a roll call, and a stopping node then waits for this node's report.
+                _hasNews |= _options.SelfRepair is not null;
             }
         }
         if (orders.ToDo.Count > 0) _node.Start(() => ObeyAsync(orders.ToDo));

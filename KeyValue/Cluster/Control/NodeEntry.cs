@@ -34,7 +34,7 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 
     public MapRevision Map { get; set; }
 
-    /// <summary>The roll call that began when the node last said that it is new or stopping.</summary>
+    /// <summary>The roll call for the node's present notice; null if none has begun.</summary>
     public RollCall? RollCall { get; set; }
 
     /// <summary>The highest <see cref="FeatureLevel"/> that the node supports.</summary>

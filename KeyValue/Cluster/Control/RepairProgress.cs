@@ -11,7 +11,7 @@ internal sealed class RepairProgress
     /// Progress stays at zero until this much has been copied, or a twentieth of the total. The copies of tiny groups end
     /// first, and would suggest a far too low rate.
     /// </summary>
-    private const long TellingBytes = 64 << 20;
+    private const long LeastBytesForEstimate = 64 << 20;
 
     private readonly WorkMeters _meters = new();
     private long _leftBytes;
@@ -31,6 +31,6 @@ internal sealed class RepairProgress
         (_doneBytes, _leftBytes) = (left == 0 ? 0 : _doneBytes + Math.Max(0, _leftBytes - left), left);
         long total = _doneBytes + left;
         if (left == 0) _meters.End(What);
-        else _meters.Note(What, _doneBytes < Math.Min(TellingBytes, total / 20) ? 0 : _doneBytes, total, now);
+        else _meters.Note(What, _doneBytes < Math.Min(LeastBytesForEstimate, total / 20) ? 0 : _doneBytes, total, now);
     }
 }

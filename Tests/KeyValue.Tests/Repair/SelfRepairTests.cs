@@ -96,6 +96,25 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public void A_stop_does_not_use_the_roll_call_of_an_earlier_notice()
+    {
+        var stage = new PlatformStage(nodes: 5);
+        ClusterController controller = stage.Cluster.Nodes[stage.Cluster.Leader(GroupId.Meta)].Control!.Controller;
+        // The notice of a node's last stop can outlast its first report after the restart.
+        stage.Cluster.RunUntil(() =>
+        {
+            controller.Receive(Node(4), new NodeNotice(IsStopping: true, IsNew: false));
+            return controller.Registry!.Nodes[Node(4)].RollCall is not null;
+        }, Seconds(5), "a roll call has begun");
+        stage.Cluster.RunFor(Seconds(10));
+
+        stage.Cluster.CrashNode(Node(5));
+        stage.Stop(Node(4));
+
+        stage.RequireMajorities();
+    }
+
+    [Fact]
     public void Two_of_three_nodes_stop_at_once_and_no_group_shrinks()
     {
         var stage = new PlatformStage(nodes: 3);
