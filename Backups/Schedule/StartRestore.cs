@@ -17,9 +17,6 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     /// </summary>
     public PlacementOptions? FillsBy { get; init; }
 
-    /// <summary>Names a silo that serves the new store as it is. Its callers would take the missing rows for absent.</summary>
-    public Func<Task<string?>>? FindServingSilo { get; init; }
-
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
     /// </summary>
@@ -32,17 +29,15 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
 
     /// <summary>For a silo with a source: whether the store still waits for its restore.</summary>
     /// <param name="noteServed">Is called if this silo finds, as the first, that the store has served.</param>
-    public async Task<bool> IsDueAsync(Action noteServed, CancellationToken token)
+    public async Task<bool> IsDueAsync(RestoreAgreement agreement, Action noteServed, CancellationToken token)
     {
         while (true)
         {
             if ((await BackupRecords.Restore.ReadAsync(client, token)).Record is { } known)
                 return known.Follows ? throw new BackupException("Refused", IsStandby) : !known.HasEnded;
             // If the write that is seen is that of another silo's record, this silo's record is refused.
-            var first = new RestoreRecord(Backup: null, BaseVersion: 0, HasEnded: await HasBeenWrittenAsync(token));
-            if (!first.HasEnded && FindServingSilo is not null && await FindServingSilo() is { } silo)
-                throw new BackupException("Refused", $"{silo} has no RestoreFrom, and already serves the empty store; "
-                    + "stop all silos, and start them with that setting");
+            var first = new RestoreRecord(Backup: null, BaseVersion: 0,
+                HasEnded: !await agreement.MayFillAsync("RestoreFrom", () => HasBeenWrittenAsync(token)));
             if (await BackupRecords.Restore.TryWriteAsync(client, null, first, token) && first.HasEnded) noteServed();
         }
     }

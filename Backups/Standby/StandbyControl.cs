@@ -12,13 +12,13 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(2);
 
     /// <summary>Makes a new store a standby, unless it is or was one.</summary>
-    /// <exception cref="BackupException">The store has other data.</exception>
-    public static async Task<StandbyRecord> EnlistAsync(KvClient client, CancellationToken token)
+    /// <exception cref="BackupException">The store has other data, or a silo serves it.</exception>
+    public static async Task<StandbyRecord> EnlistAsync(KvClient client, RestoreAgreement agreement, CancellationToken token)
     {
         while (true)
         {
             if ((await BackupRecords.Standby.ReadAsync(client, token)).Record is { } known) return known;
-            bool isWritten = await new StartRestore(client, client.Time).HasBeenWrittenAsync(token);
+            bool isWritten = !await agreement.MayFillAsync("Follow", () => new StartRestore(client, client.Time).HasBeenWrittenAsync(token));
             // The write that was seen may be that of another silo's record.
             if (isWritten && (await BackupRecords.Standby.ReadAsync(client, token)).Record is null)
             {

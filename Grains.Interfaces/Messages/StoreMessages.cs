@@ -82,13 +82,9 @@ public sealed record SiloViewMessage(
     [Id(5)]
     internal string[]? Events { get; init; }
 
-    /// <summary>Whether the node's silo has <c>RestoreFrom</c>. False before version 0.4.0.</summary>
-    [Id(6)]
-    internal bool HasRestoreSource { get; init; }
-
-    /// <summary>Whether the silo serves because it has found no sign of a restore. False before version 0.4.0.</summary>
-    [Id(7)]
-    internal bool ServesUnrestored { get; init; }
+    /// <summary>What the silo does about the restore of a new store. 0 before version 0.4.0.</summary>
+    [Id(8)]
+    internal byte RestoreStance { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

@@ -135,14 +135,8 @@ public sealed class SiloNode : IAsyncDisposable
         {
             Events = status.Events
                 ?.Select(one => $"{one.Time.UtcTicks}\n{one.Node}\n{(one.IsDown ? "down" : "back")}\n{one.Text}").ToArray(),
-            HasRestoreSource = Options.HasRestoreSource,
-            ServesUnrestored = Options.ServesUnrestored,
         }
-        : new SiloViewMessage(Name.Value, null, [])
-        {
-            HasStore = _store?.Storage.Formation is not null,
-            HasRestoreSource = Options.HasRestoreSource,
-        };
+        : new SiloViewMessage(Name.Value, null, []) { HasStore = _store?.Storage.Formation is not null };
 
     /// <summary>
     /// Whether a replica has failed for the lifetime of this process and is still this node's current replica of its

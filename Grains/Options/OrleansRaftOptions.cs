@@ -117,11 +117,8 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
-    /// <inheritdoc cref="Interfaces.SiloViewMessage.HasRestoreSource"/>
-    internal bool HasRestoreSource { get; set; }
-
-    /// <inheritdoc cref="Interfaces.SiloViewMessage.ServesUnrestored"/>
-    internal bool ServesUnrestored { get; set; }
+    /// <summary>Gives this silo's answer to the silos that want to restore a new store.</summary>
+    internal Func<byte> GetRestoreStance { get; set; } = () => 0;
 
     /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
     internal string? WhyClosed { get; set; }

@@ -56,7 +56,8 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
         Task.FromResult(nodes.Options.OutlivesGrains && !departures.GrainsGone.IsCompleted);
 
     public Task<SiloViewMessage> GetView(string node) => Task.FromResult(
-        nodes.Find(new NodeName(node))?.View() ?? new SiloViewMessage(node, null, []));
+        nodes.Find(new NodeName(node))?.View()
+            ?? new SiloViewMessage(node, null, []) { RestoreStance = nodes.Options.GetRestoreStance() });
 
     public Task<JobMessage[]> GetJobs() => Task.FromResult(Array.ConvertAll(nodes.Options.Jobs(nodes.SiloName), job =>
         new JobMessage(job.Name, job.Silo, job.LastSuccess, job.LastError, job.LastErrorAt, job.IsFailing)));

@@ -24,7 +24,7 @@ internal interface ISiloTransport : IGrainService
     [Alias("NoteLeaving"), OneWay]
     Task NoteLeaving(SiloAddress silo);
 
-    /// <summary>The status of a node and of its replicas.</summary>
+    /// <summary>The status of a node and of its replicas. For a node that is not here, it holds only the silo's restore stance.</summary>
     [Alias("GetView"), ResponseTimeout("00:00:01")]
     Task<SiloViewMessage> GetView(string node);
 

@@ -810,4 +810,9 @@ internal enum FaultPoint
     /// that ran after the notice.
     /// </summary>
     RollCallSkipped,
+
+    /// <summary>
+    /// A starting silo ignores the silos that do not answer. Breaks: no silo serves a new store while another begins its restore.
+    /// </summary>
+    RestoreIgnoresMissingAnswers,
 }

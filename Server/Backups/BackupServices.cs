@@ -19,9 +19,12 @@ internal static class BackupServices
         services.AddSingleton<IConfigureGrainTypeComponents>(provider => provider.GetRequiredService<ClosedActivations>());
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
-        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings>((store, backups) =>
+        services.AddSingleton(provider => new RestoreAgreement(
+            hasSource: provider.GetRequiredService<BackupSettings>() is not { RestoreFrom: null, Follow: null },
+            () => AskOtherSilosAsync(provider)));
+        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
         {
-            (store.WhyHeldBack, store.HasRestoreSource) = (SiloRestore.Reason, backups.RestoreFrom is not null);
+            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => (byte)agreement.Stance);
             if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
             if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
@@ -29,6 +32,18 @@ internal static class BackupServices
 
     public static HealthCheckRegistration Check() => new("orleans-raft-backup",
         services => new BackupCheck(services.GetRequiredService<BackupHealth>()), HealthStatus.Degraded, ["backup"]);
+
+    /// <summary>These services are looked up late, because they need the options, which need the agreement.</summary>
+    private static Task<(string Silo, RestoreStance Stance)[]> AskOtherSilosAsync(IServiceProvider services)
+    {
+        (SiloNodes nodes, SiloAddresses silos) = (services.GetRequiredService<SiloNodes>(), services.GetRequiredService<SiloAddresses>());
+        return Task.WhenAll(silos.Active.Concat(silos.Leaving).Where(silo => silo.Key != nodes.SiloName).Select(async silo =>
+        {
+            (byte? stance, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
+            // A silo without the store never serves it.
+            return (silo.Key, runsNoStore ? RestoreStance.Waits : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
+        }));
+    }
 
     private sealed class BackupCheck(BackupHealth health) : IHealthCheck
     {

@@ -10,8 +10,8 @@ namespace Orleans.Raft.Server;
 /// This silo's part in the restore of a new store. Until that has ended, the silo passes on no request for data. One
 /// silo at a time does the work, and the others wait. A silo without a source only checks that none is unfinished.
 /// </summary>
-internal sealed partial class SiloRestore(
-    BackupSettings settings, SiloNodes nodes, SiloStore store, SiloRole role, StoreProgress progress, ILogger<SiloRestore> logger)
+internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nodes, SiloStore store, SiloRole role,
+    StoreProgress progress, RestoreAgreement agreement, ILogger<SiloRestore> logger)
 {
     public const string Reason = "the store may have to be restored first";
 
@@ -28,8 +28,8 @@ internal sealed partial class SiloRestore(
     private Task? _run;
     private volatile bool _isConfirmed;
 
-    // Whether the last check has found a silo with a source, which has not recorded its decision yet.
-    private bool _awaitsDecision;
+    // Whether a check has found that another silo may be about to restore the store. This silo then needs an answer.
+    private volatile bool _awaitsDecision;
     private long _noticedAt = TimeProvider.System.GetTimestamp();
 
     public bool HasSource => settings.RestoreFrom is not null;
@@ -69,7 +69,6 @@ internal sealed partial class SiloRestore(
         FillsBy = nodes.Serving.IsCompleted && nodes.FormedStore?.GetStatus().Health?.Engine is not null
             ? nodes.Options.Controller.Placement
             : null,
-        FindServingSilo = () => progress.FindOtherAsync(silo => silo.ServesUnrestored),
     };
 
     private static IOException Refuse(string why, Exception? cause = null) => new(
@@ -115,7 +114,7 @@ internal sealed partial class SiloRestore(
         {
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
-            bool holds = !areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold;
+            bool holds = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold);
             nodes.WhyHeldBack = holds ? Reason : null;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
@@ -131,9 +130,10 @@ internal sealed partial class SiloRestore(
             bool isLast = nodes.Serving.IsCompleted;
             if (isLast) await nodes.Serving;
             _isConfirmed = await TryCheckAsync(token);
-            if (_isConfirmed || (isLast && !_awaitsDecision)) return;
+            if (_isConfirmed || (isLast && !_awaitsDecision)) break;
             await Task.Delay(_awaitsDecision ? RetryPause : HoldPeriod, token);
         }
+        agreement.NoteServing();
     }
 
     /// <summary>For a silo without a source. A group without a majority must not keep it from starting.</summary>
@@ -141,15 +141,14 @@ internal sealed partial class SiloRestore(
     private async Task<bool> TryCheckAsync(CancellationToken token)
     {
         await using KvClient client = store.CreateRestoreClient();
-        _awaitsDecision = false;
         try
         {
             var restore = new StartRestore(client, TimeProvider.System);
-            if (!await restore.IsDecidedAsync(token))
+            if (!await restore.IsDecidedAsync(token) && await agreement.WhyWaitAsync(() => restore.HasBeenWrittenAsync(token)) is { } wait)
             {
-                _awaitsDecision = await progress.FindOtherAsync(silo => silo.HasRestoreSource) is not null;
-                if (_awaitsDecision) return false;
-                nodes.Options.ServesUnrestored = true;
+                _awaitsDecision = true;
+                Notice(wait);
+                return false;
             }
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
@@ -179,7 +178,7 @@ internal sealed partial class SiloRestore(
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);
             await nodes.Serving;
             if (await restore.IsKnownToHaveEndedAsync(token)
-                || !await restore.IsDueAsync(() => LogServed(logger), token))
+                || !await restore.IsDueAsync(agreement, () => LogServed(logger), token))
                 return true;
             // The lock only saves work, so a restore that loses it continues.
             bool isRestored = false;

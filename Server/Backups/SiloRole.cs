@@ -11,7 +11,8 @@ namespace Orleans.Raft.Server;
 /// that a standby replaces.
 /// </summary>
 internal sealed partial class SiloRole(BackupSettings settings, BackupHealth health, ApplicationGate gate, SiloNodes nodes,
-    SiloStore store, ClosedActivations activations, SiloLogEvents events, ILogger<SiloRole> logger) : IAsyncDisposable
+    SiloStore store, ClosedActivations activations, SiloLogEvents events, RestoreAgreement agreement, ILogger<SiloRole> logger)
+    : IAsyncDisposable
 {
     public const string IsStandby = "this cluster is a standby, and serves nothing until it is promoted";
 
@@ -59,7 +60,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             {
                 // A promotion is final, so knowing of it needs no majority.
                 StandbyRecord? known = (await BackupRecords.Standby.ReadAsync(Client, Consistency.Stale, token)).Record;
-                known = known is { IsPromoted: true } ? known : await StandbyControl.EnlistAsync(Client, token);
+                known = known is { IsPromoted: true } ? known : await StandbyControl.EnlistAsync(Client, agreement, token);
                 NoteClosed(IsStandby);
                 return health.Note(known);
             }

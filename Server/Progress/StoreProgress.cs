@@ -55,15 +55,6 @@ internal sealed class StoreProgress(SiloNodes nodes, SiloRoutes routes, SiloAddr
         string? FindProblem() => stores.SelectMany(store => Problems(store, leaders)).FirstOrDefault();
     }
 
-    /// <summary>Names a node on another silo whose view meets a condition; null if none that answers does.</summary>
-    public async Task<string?> FindOtherAsync(Func<SiloViewMessage, bool> condition)
-    {
-        if ((nodes.FormedStore?.Formation ?? routes.Known?.Formation) is not { } formation) return null;
-        SiloViewMessage?[] views = await Task.WhenAll(formation.Members
-            .Where(member => nodes.Find(member.Name) is null).Select(member => network.GetViewAsync(member.Name, nodes.Slowness)));
-        return views.OfType<SiloViewMessage>().FirstOrDefault(condition)?.Silo;
-    }
-
     private static IEnumerable<string> Problems(StoreNode store, Dictionary<GroupId, PeerInfo> leaders)
     {
         foreach (GroupId group in store.OwnGroups.Except(leaders.Keys))

@@ -115,6 +115,26 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("RestoreFrom")]
+    [InlineData("Follow")]
+    public async Task A_store_is_not_filled_while_a_silo_without_data_serves_it(string setting)
+    {
+        string seeds = ReservedPorts.AsSeeds(_seeds[..1]);
+        IHost storing = await _silos.StartAsync("s0", options => (options.Name, options.SeedPort, options.Seeds) = ("s0", _seeds[0], seeds));
+        await _silos.StartAsync("guest", options => (options.Name, options.Seeds, options.StoresData) = ("guest", seeds, false));
+        await _silos.StopAsync(storing);
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("s0", options =>
+        {
+            (options.Name, options.SeedPort, options.Seeds) = ("s0", _seeds[0], seeds);
+            if (setting == "Follow") options.Follow = Place;
+            else options.RestoreFrom = Place;
+        }));
+
+        Assert.Contains($"guest has no {setting}, and already serves", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("Backup:Evry=1m", "OrleansRaft:Backup:Evry is not a setting")]
     [InlineData("Backup=/backups", "OrleansRaft:Backup is not a setting")]
     [InlineData("Backup:Every=soon", "OrleansRaft:Backup:Every is 'soon'; it must be a time")]
