@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Backups;
 
 /// <summary>
-/// One silo's part in deciding whether a new store is filled from a backup, or serves as it is. Both must never happen:
+/// One silo's part in deciding whether a new store is filled from a backup, or serves as it is. If both happened,
 /// callers would take the missing rows for absent, and their writes would compete with the backup. Of any two silos, the
 /// one that joined later knows of the other, and does not continue without its answer.
 /// </summary>
@@ -27,35 +27,41 @@ internal sealed class RestoreAgreement(
         if (Find(others, RestoreStance.Serves) is { } serving)
             throw new BackupException("Refused",
                 $"{serving} has no {setting}, and already serves the empty store; stop all silos, and start them with that setting");
-        if (Find(others, RestoreStance.Older) is { } older)
-            throw new UnavailableException($"{older} runs an older version, and may serve the empty store; stop or upgrade it");
+        if (Find(others, RestoreStance.NotSaid) is { } other)
+            throw new UnavailableException($"{other} may serve the empty store, and is too old to say so or is set up by "
+                + $"AddOrleansRaft alone; stop it, or start it with this version and {setting}");
         if ((Find(others, RestoreStance.Undecided) ?? Find(others, RestoreStance.NoAnswer)) is { } unknown)
             throw new UnavailableException($"{unknown} has not said yet whether it serves the empty store");
         return true;
     }
 
-    /// <summary>For a silo without a source, in a store without a record: why it must not serve yet; null if it may.</summary>
-    /// <remarks>After null, read the record again. Its own write makes the store count as written.</remarks>
-    public async Task<string?> WhyWaitAsync(Func<Task<bool>> hasBeenWritten)
+    /// <summary>For a silo without a source: why it must wait. After null, the store's record decides, if it has one.</summary>
+    public async Task<string?> WhyWaitAsync(Func<Task<bool>> hasRecord, Func<Task<bool>> hasBeenWritten)
     {
-        if (_stance == RestoreStance.Serves) return null;
+        // Ask first, so that this silo learns of a source even if the store does not answer.
         (string Silo, RestoreStance Stance)[] others = await AskAsync();
-        if (Find(others, RestoreStance.HasSource) is { } source)
-        {
-            _stance = RestoreStance.Waits;
-            return $"{source} has RestoreFrom or Follow, and has not decided yet whether it fills the store";
-        }
-        string? why = _stance == RestoreStance.Waits
-            ? "a silo with RestoreFrom or Follow has stopped before it filled the store; start it again, or restart this silo to begin empty"
+        string? source = Find(others, RestoreStance.HasSource);
+        if (source is not null) TryTake(RestoreStance.Waits);
+        string? why = source is not null ? $"{source} has RestoreFrom or Follow, and has not decided yet whether it fills the store"
             : Find(others, RestoreStance.NoAnswer) is { } absent ? $"the store is empty, and {absent}, which may restore it, does not answer"
-            : null;
-        if (why is not null && !await hasBeenWritten()) return why;
-        NoteServing();
-        return null;
+            : TryServe() ? null
+            : "a silo with RestoreFrom or Follow has stopped before it filled the store; start it again, or restart this silo to begin empty";
+        // A silo with a source looks for writes itself, and records the result.
+        return why is null || await hasRecord() || (source is null && await hasBeenWritten()) ? null : why;
     }
 
-    /// <summary>Call this before a silo without a source serves.</summary>
-    public void NoteServing() => _stance = RestoreStance.Serves;
+    /// <summary>Call this before the silo serves without an answer from the store. False if it has promised to wait.</summary>
+    public bool TryServe() => TryTake(RestoreStance.Serves);
+
+    /// <summary>For a silo with a source: the store needs no restore any more, so other silos need not wait for this one.</summary>
+    public void NoteEnded() => _stance = RestoreStance.Serves;
+
+    /// <summary>The first stance that a silo without a source takes is final.</summary>
+    private bool TryTake(RestoreStance stance)
+    {
+        Interlocked.CompareExchange(ref _stance, stance, RestoreStance.Undecided);
+        return _stance == stance;
+    }
 
     private static string? Find((string Silo, RestoreStance Stance)[] silos, RestoreStance stance) =>
         Array.Find(silos, other => other.Stance == stance).Silo;

@@ -3,9 +3,10 @@ namespace Orleans.Raft.Backups;
 /// <summary>What a silo does while no record says whether its store will be restored. Sent as one byte.</summary>
 internal enum RestoreStance : byte
 {
-    /// <summary>The silo runs a version before 0.4.0, which does not say.</summary>
-    Older = 0,
+    /// <summary>The silo runs a version before 0.4.0, or has no services for backups.</summary>
+    NotSaid = 0,
 
+    /// <summary>The silo holds requests back, and will soon wait or serve.</summary>
     Undecided = 1,
 
     /// <summary>The silo has <c>RestoreFrom</c> or <c>Follow</c>.</summary>
@@ -14,7 +15,9 @@ internal enum RestoreStance : byte
     /// <summary>The silo promises not to serve before the store has a record or data.</summary>
     Waits = 3,
 
+    /// <summary>The silo may have passed requests on.</summary>
     Serves = 4,
 
+    /// <summary>The question has failed. No silo sends this.</summary>
     NoAnswer = 5,
 }

@@ -83,7 +83,7 @@ public sealed record SiloViewMessage(
     internal string[]? Events { get; init; }
 
     /// <summary>What the silo does about the restore of a new store. 0 before version 0.4.0.</summary>
-    [Id(8)]
+    [Id(8)] // Ids 6 and 7 are retired.
     internal byte RestoreStance { get; init; }
 }
 

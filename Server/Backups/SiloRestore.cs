@@ -8,10 +8,12 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// This silo's part in the restore of a new store. Until that has ended, the silo passes on no request for data. One
-/// silo at a time does the work, and the others wait. A silo without a source only checks that none is unfinished.
+/// silo at a time does the work, and the others wait. A silo without a source checks that no restore is unfinished
+/// or about to begin.
 /// </summary>
 internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nodes, SiloStore store, SiloRole role,
-    StoreProgress progress, RestoreAgreement agreement, ILogger<SiloRestore> logger)
+    StoreProgress progress, RestoreAgreement agreement, IClusterMembershipService membership, ILocalSiloDetails self,
+    ILogger<SiloRestore> logger)
 {
     public const string Reason = "the store may have to be restored first";
 
@@ -28,11 +30,11 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     private Task? _run;
     private volatile bool _isConfirmed;
 
-    // Whether a check has found that another silo may be about to restore the store. This silo then needs an answer.
+    // Whether the last check has found that another silo may be about to restore the store.
     private volatile bool _awaitsDecision;
     private long _noticedAt = TimeProvider.System.GetTimestamp();
 
-    public bool HasSource => settings.RestoreFrom is not null;
+    private bool HasStore => nodes.FormedStore is not null || nodes.Serving.IsCompleted;
 
     /// <summary>Completes when the store may serve. The first call begins the work.</summary>
     /// <exception cref="IOException">The restore has failed.</exception>
@@ -48,7 +50,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     public Task BeginAsync(CancellationToken token)
     {
         Task run = EnsureAsync(token);
-        return HasSource ? run : Task.CompletedTask;
+        return settings.RestoreFrom is null ? Task.CompletedTask : run;
     }
 
     /// <summary>Like <see cref="EnsureAsync"/>, but repeats a check that got no answer at the start until it has one.
@@ -60,6 +62,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             await Task.Delay(RetryPause, token);
             _isConfirmed = await TryCheckAsync(token);
+            if (!_awaitsDecision) nodes.WhyHeldBack = null;
         }
     }
 
@@ -75,6 +78,8 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         $"{OrleansRaftSiloOptions.Section}:{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo "
         + $"does not start: {why.TrimEnd('.')}.", cause);
 
+    private static string Describe(KeyValueException obstacle) => $"{Reason}, but that cannot be decided yet ({obstacle.Message.TrimEnd('.')})";
+
     private async Task RunAsync(CancellationToken token)
     {
         if (settings.Follow is not null)
@@ -84,6 +89,9 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
             return;
         }
+        // The agreement holds only among active silos.
+        while (membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress) < SiloStatus.Active && !nodes.Serving.IsFaulted)
+            await Task.Delay(HoldPeriod / 5, token);
         if (settings.RestoreFrom is not { } place)
         {
             await HoldDuringAsync(CheckAsync(token));
@@ -94,6 +102,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         try
         {
             while (!await TryFollowAsync(client, place, token)) await Task.Delay(RetryPause, token);
+            agreement.NoteEnded();
             if (nodes.Serving.IsCompleted || settings.Continuous is not null) await role.LookForRetirementAsync(token);
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
         }
@@ -105,7 +114,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
 
     /// <summary>
     /// Holds requests back during the first check, but not while silos are missing: one group without a majority must
-    /// not keep this silo from serving the others.
+    /// not keep this silo from serving the others. A silo that waits for a restore always holds them back.
     /// </summary>
     private async Task HoldDuringAsync(Task check)
     {
@@ -114,8 +123,9 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
-            bool holds = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold);
-            nodes.WhyHeldBack = holds ? Reason : null;
+            bool holds = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold)
+                || (HasStore && !agreement.TryServe());
+            nodes.WhyHeldBack = holds ? nodes.WhyHeldBack ?? Reason : null;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
         await check;
@@ -124,32 +134,28 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     /// <summary>Checks until the store answers, or has not answered although all groups here have leaders.</summary>
     private async Task CheckAsync(CancellationToken token)
     {
-        while (nodes.FormedStore is null && !nodes.Serving.IsCompleted) await Task.Delay(HoldPeriod / 5, token);
+        while (!HasStore) await Task.Delay(HoldPeriod / 5, token);
         while (true)
         {
             bool isLast = nodes.Serving.IsCompleted;
             if (isLast) await nodes.Serving;
             _isConfirmed = await TryCheckAsync(token);
-            if (_isConfirmed || (isLast && !_awaitsDecision)) break;
+            if (_isConfirmed || (isLast && !_awaitsDecision && agreement.TryServe())) return;
             await Task.Delay(_awaitsDecision ? RetryPause : HoldPeriod, token);
         }
-        agreement.NoteServing();
     }
 
     /// <summary>For a silo without a source. A group without a majority must not keep it from starting.</summary>
-    /// <returns>Whether the store has answered.</returns>
+    /// <returns>Whether it is certain that this silo may serve.</returns>
     private async Task<bool> TryCheckAsync(CancellationToken token)
     {
         await using KvClient client = store.CreateRestoreClient();
+        string? wait = null;
         try
         {
             var restore = new StartRestore(client, TimeProvider.System);
-            if (!await restore.IsDecidedAsync(token) && await agreement.WhyWaitAsync(() => restore.HasBeenWrittenAsync(token)) is { } wait)
-            {
-                _awaitsDecision = true;
-                Notice(wait);
-                return false;
-            }
+            if (!nodes.HasRows) wait = await agreement.WhyWaitAsync(() => restore.IsDecidedAsync(token), () => restore.HasBeenWrittenAsync(token));
+            if (wait is not null) return false;
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
                 await role.LookForRetirementAsync(token);
@@ -158,14 +164,20 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             nodes.WhyHeldBack = why;
             throw Refuse(why);
         }
-        catch (KeyValueException)
+        catch (KeyValueException outage)
         {
+            if (agreement.Stance == RestoreStance.Waits) wait = Describe(outage);
             return false;
         }
         catch (BackupException unreadable)
         {
             LogNotChecked(logger, unreadable.Message);
             return true;
+        }
+        finally
+        {
+            _awaitsDecision = wait is not null;
+            if (wait is not null) Notice(wait);
         }
     }
 
@@ -190,7 +202,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         catch (KeyValueException failure)
             when (failure is OutcomeUnknownException or (UnavailableException and not StoreFullException))
         {
-            if (nodes.Serving.IsCompleted) Notice($"{Reason}, but it does not answer ({failure.Message.TrimEnd('.')})");
+            if (nodes.Serving.IsCompleted) Notice(Describe(failure));
         }
         return false;
     }

@@ -17,6 +17,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     public const string IsStandby = "this cluster is a standby, and serves nothing until it is promoted";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>A cluster that is cut off from its destination keeps serving, so its start does not wait for that either.</summary>
     private static readonly TimeSpan LongestLook = TimeSpan.FromSeconds(30);
@@ -54,7 +55,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     /// <exception cref="IOException">The store cannot be a standby.</exception>
     public async Task<StandbyRecord> EnlistAsync(CancellationToken token)
     {
-        for (; ; await Task.Delay(RetryPause, token))
+        for (long loggedAt = TimeProvider.System.GetTimestamp(); ; await Task.Delay(RetryPause, token))
         {
             try
             {
@@ -70,7 +71,11 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
             }
             catch (KeyValueException outage) when (outage is UnavailableException or OutcomeUnknownException)
             {
-                NoteClosed($"this cluster may be a standby, but its store does not answer ({outage.Message.TrimEnd('.')})");
+                string why = $"this cluster may be a standby, but that cannot be decided yet ({outage.Message.TrimEnd('.')})";
+                NoteClosed(why);
+                if (TimeProvider.System.GetElapsedTime(loggedAt) < NoticePeriod) continue;
+                loggedAt = TimeProvider.System.GetTimestamp();
+                LogClosed(logger, why);
             }
         }
     }

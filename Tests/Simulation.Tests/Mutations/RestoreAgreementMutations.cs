@@ -42,7 +42,7 @@ public sealed class RestoreAgreementMutations
             for (int attempt = _random.Next(Attempts); attempt < Attempts && !IsRestored; attempt++)
             {
                 if (hasSource) await TryRestoreAsync(self);
-                else if (await self.WhyWaitAsync(ReadRecordAsync) is null && !await ReadRecordAsync())
+                else if (await self.WhyWaitAsync(ReadRecordAsync, ReadRecordAsync) is null && !await ReadRecordAsync())
                 {
                     _isServed = true;
                     return;
