@@ -258,8 +258,8 @@ internal sealed class ClusterFormation(
 
     private void HandleDecided(FormationDecided decided)
     {
-        // FirstNewGroup describes the sender's disk and does not apply to this node.
-        FormationRecord record = FormationRecord.Decode(decided.Record) with { FirstNewGroup = null };
+        // These describe the sender's disk and do not apply to this node.
+        FormationRecord record = FormationRecord.Decode(decided.Record) with { FirstNewGroup = null, IsUnfilled = false };
         lock (_lock)
         {
             if (_record is not null || _recording) return;

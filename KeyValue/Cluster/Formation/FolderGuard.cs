@@ -358,7 +358,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     private byte[] Encode()
     {
         var others = _heard.Of(_peers).ToDictionary(other => other.Peer.Node.Store, other => other.Life);
-        bool isNothing = _lives.Count == 0 && others.Count == 0 && _refusal is null;
+        bool isNothing = _lives.Count == 0 && others.Count == 0 && _refusal is null && !_record!.IsUnfilled;
         return isNothing ? _record!.Encode() : new FolderMemory(_lives, _refusal ?? "", others).Encode(_record!);
     }
 

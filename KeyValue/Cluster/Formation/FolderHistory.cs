@@ -47,6 +47,12 @@ internal sealed record FolderMemory(
 {
     public static readonly FolderMemory None = new([], "", new Dictionary<StoreId, FolderLife>());
 
+    /// <summary>An entry for this store, which is no member, marks an unfilled node. Releases before 0.4.0 ignore and drop it.</summary>
+    private static readonly StoreId UnfilledMark = new(Guid.AllBitsSet);
+
+    /// <summary>Whether the decoded record had <see cref="FormationRecord.IsUnfilled"/>.</summary>
+    public bool HasUnfilledMark { get; private init; }
+
     /// <summary>
     /// Encodes the formation record together with these lives; see <see cref="FormationRecord.Decode"/>.
     /// </summary>
@@ -56,8 +62,10 @@ internal sealed record FolderMemory(
         using var writer = new BinaryWriter(bytes);
         WriteLives(writer, Own);
         writer.Write(Refusal);
-        writer.Write(Others.Count);
-        foreach ((StoreId store, FolderLife life) in Others.OrderBy(other => other.Key.Value))
+        var others = Others.ToDictionary();
+        if (record.IsUnfilled) others[UnfilledMark] = default;
+        writer.Write(others.Count);
+        foreach ((StoreId store, FolderLife life) in others.OrderBy(other => other.Key.Value))
         {
             writer.Write(store.Value.ToByteArray());
             Write(writer, life);
@@ -84,7 +92,7 @@ internal sealed record FolderMemory(
             for (int count = FormationCodec.ReadCount(reader); count > 0; count--)
                 others.Add(new StoreId(FormationCodec.ReadGuid(reader)), Read(reader));
             FormationCodec.RequireEnd(reader);
-            return (record, new FolderMemory(own, refusal, others));
+            return (record, new FolderMemory(own, refusal, others) { HasUnfilledMark = others.Remove(UnfilledMark) });
         });
     }
 

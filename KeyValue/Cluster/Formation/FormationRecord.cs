@@ -52,6 +52,12 @@ public sealed record FormationRecord(
     /// </summary>
     public uint? FirstNewGroup { get; init; }
 
+    /// <summary>
+    /// Whether this node joined with an empty disk and has never been ready. <see cref="FolderMemory"/> stores this, so that
+    /// older releases can still open the folder.
+    /// </summary>
+    internal bool IsUnfilled { get; init; }
+
     /// <summary>The nodes that a recovery gave up as lost. Invariant: the list only grows, and none of these stores is
     /// a member.</summary>
     public IReadOnlyList<FormationNode> Expelled { get; init; } = [];
@@ -102,7 +108,8 @@ public sealed record FormationRecord(
     /// <exception cref="FormationException">The bytes are not a formation record this program understands.</exception>
     public static FormationRecord Decode(ReadOnlyMemory<byte> bytes) => FormationCodec.Guard("formation record", () =>
     {
-        using BinaryReader reader = FormationCodec.Open(FolderMemory.Decode(bytes.ToArray()).Record);
+        (byte[] record, FolderMemory memory) = FolderMemory.Decode(bytes.ToArray());
+        using BinaryReader reader = FormationCodec.Open(record);
         byte version = reader.ReadByte();
         FormationNode[] expelled = version == VersionWithExpelled ? [.. ReadNodes(reader)] : [];
         if (expelled.Length > 0) version = reader.ReadByte();
@@ -131,6 +138,7 @@ public sealed record FormationRecord(
             Meta = meta,
             FirstNewGroup = firstNewGroup,
             Expelled = expelled,
+            IsUnfilled = memory.HasUnfilledMark,
         };
     });
 

@@ -81,13 +81,19 @@ internal sealed class ClusterRecord(
     }
 
     /// <summary>Sets <see cref="FormationRecord.FirstNewGroup"/> unless it is already set. Durable on return.</summary>
-    public async Task RecordFirstNewGroupAsync(uint nextGroup)
+    public Task RecordFirstNewGroupAsync(uint nextGroup) => ChangeAsync(record => record.FirstNewGroup is not null ? record
+        : record with { FirstNewGroup = nextGroup, IsUnfilled = options.Controller?.SelfRepair is not null });
+
+    /// <summary>Clears <see cref="FormationRecord.IsUnfilled"/>. Durable on return.</summary>
+    public Task RecordFilledAsync() => ChangeAsync(record => record with { IsUnfilled = false });
+
+    private async Task ChangeAsync(Func<FormationRecord, FormationRecord> change)
     {
         ValueTask writing;
         FormationRecord record;
         lock (nodeLock)
         {
-            record = Current with { FirstNewGroup = Current.FirstNewGroup ?? nextGroup };
+            record = change(Current);
             if (record == Current && !_isRecordInDoubt) return;
             writing = RewriteRecord(record, Directory);
         }

@@ -15,7 +15,7 @@ internal sealed class NodeLifeCycle
     private readonly ControllerOptions _options;
     private readonly Lock _lock = new();
     private NodeNotice _notice;
-    private bool _isFilled;
+    private volatile bool _isFilled;
     private TimeSpan _tellAt;
     private TimeSpan _answeredAt;
 
@@ -29,7 +29,7 @@ internal sealed class NodeLifeCycle
         bool isFounder = node.Formation.Nodes.Contains(new FormationNode(node.Name, node.Storage.StoreId));
         // A founder has its replicas from the start. One that has none may have been removed.
         _isFilled = isFounder && node.OwnGroups.Count > 0;
-        _notice = new NodeNotice(IsStopping: false, IsNew: !isFounder && node.Formation.FirstNewGroup is null);
+        _notice = new NodeNotice(IsStopping: false, IsNew: !isFounder && node.Formation is { FirstNewGroup: null } or { IsUnfilled: true });
         _answeredAt = node.Now;
     }
 
@@ -77,6 +77,7 @@ internal sealed class NodeLifeCycle
             if (IsUnanswered && hasOlderController) NoteFilled();
             notice = _notice;
         }
+        if (_isFilled && _node.Formation.IsUnfilled) _control.Start(_node.RecordFilledAsync);
         foreach (FormationNode other in _node.Directory.Nodes) _control.Send(other.Name, notice);
         Notices.Keep(name => name == _node.Name
             || (_node.Directory.Contains(name) && _node.Liveness.HasThirdRelease(name)));

@@ -61,4 +61,7 @@ public sealed partial class StoreNode : IFormationHost
     {
         if (await _control.Controller.KnowsOtherDiskAsync(node)) action();
     });
+
+    /// <inheritdoc cref="ClusterRecord.RecordFilledAsync"/>
+    internal Task RecordFilledAsync() => _cluster.RecordFilledAsync();
 }

@@ -49,6 +49,46 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public void A_new_node_stays_new_across_restarts_until_it_is_filled()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        cluster.CrashNode(Node(3));
+        cluster.StartJoiningNode(Node(4));
+        cluster.RunUntil(() => cluster.IsFormed(Node(4)) && cluster.Nodes[Node(4)].Formation.FirstNewGroup is not null,
+            Seconds(30), "node-4 has joined");
+        cluster.RunFor(Seconds(0.2));
+
+        RestartUntilReady(Node(1), Node(2), Node(4));
+        Assert.True(stage.IsWhole);
+
+        // A filled node must not hasten the replacement of others at its next start.
+        cluster.RunFor(Seconds(1));
+        cluster.CrashNode(Node(4));
+        cluster.StartNode(Node(4));
+        cluster.RunUntil(() => cluster.IsFormed(Node(4)), Seconds(10), "node-4 is back");
+        Assert.False(cluster.Nodes[Node(4)].Formation.IsUnfilled);
+
+        void RestartUntilReady(params NodeName[] names)
+        {
+            foreach (NodeName name in names) cluster.CrashNode(name);
+            foreach (NodeName name in names) cluster.StartNode(name);
+            cluster.RunUntil(() => cluster.IsReady(Node(4)), Seconds(60), "node-4 is ready");
+        }
+    }
+
+    [Fact]
+    public void A_new_node_without_room_is_not_ready_while_a_group_lacks_a_replica()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        ModelNode full = new(Node(4)) { IsNew = true, Space = SpaceState.Full };
+        var model = new ClusterModel([new(Node(1)), new(Node(2)), new(Node(3), SilentFor: Seconds(60)), full],
+            [.. stage.Groups.Select(group => new ModelGroup(group, Node(1)))]);
+
+        Assert.Contains("must first get a replica on node-4", new ClusterOutlook(model, new()).WhyNotFilled(Node(4)));
+    }
+
+    [Fact]
     public void Every_node_is_replaced_by_one_that_starts_first()
     {
         var stage = new PlatformStage(nodes: 3);
