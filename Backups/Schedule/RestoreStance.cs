@@ -6,7 +6,7 @@ internal enum RestoreStance : byte
     /// <summary>The silo runs a version before 0.4.0, or has no services for backups.</summary>
     NotSaid = 0,
 
-    /// <summary>The silo holds requests back, and will soon wait or serve.</summary>
+    /// <summary>The silo holds requests back, unless it has found that the store is not new.</summary>
     Undecided = 1,
 
     /// <summary>The silo has <c>RestoreFrom</c> or <c>Follow</c>.</summary>

@@ -124,7 +124,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
             bool holds = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold)
-                || (HasStore && !agreement.TryServe());
+                || ((HasStore || progress.Routes.Known is not null) && !agreement.TryServe());
             nodes.WhyHeldBack = holds ? nodes.WhyHeldBack ?? Reason : null;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
@@ -135,6 +135,8 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     private async Task CheckAsync(CancellationToken token)
     {
         while (!HasStore) await Task.Delay(HoldPeriod / 5, token);
+        // The hold may have been lifted while there was no store to serve.
+        if (agreement.Stance == RestoreStance.Undecided) nodes.WhyHeldBack = Reason;
         while (true)
         {
             bool isLast = nodes.Serving.IsCompleted;
@@ -166,7 +168,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         }
         catch (KeyValueException outage)
         {
-            if (agreement.Stance == RestoreStance.Waits) wait = Describe(outage);
+            if (_awaitsDecision || agreement.Stance == RestoreStance.Waits) wait = Describe(outage);
             return false;
         }
         catch (BackupException unreadable)
