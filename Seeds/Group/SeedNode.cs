@@ -41,8 +41,8 @@ internal sealed class SeedNode : IAsyncDisposable
     /// <inheritdoc cref="SeedGroup.ForgetWith"/>
     public Func<string, bool>? IsForgotten { get; set; }
 
-    /// <summary>Whether this node was no member when it was loaded.</summary>
-    public bool IsNew => _stored is null;
+    /// <summary>Whether this node was no member when it was loaded, or may have restarted before it got its replicas.</summary>
+    public bool IsNew => _stored is null || Formed is not { WhyNotFilled: null };
 
     public bool IsOpen => _store is not null;
 

@@ -47,14 +47,14 @@ internal sealed record FolderMemory(
 {
     public static readonly FolderMemory None = new([], "", new Dictionary<StoreId, FolderLife>());
 
-    /// <summary>An entry for this store, which is no member, marks an unfilled node. Releases before 0.4.0 ignore and drop it.</summary>
+    /// <summary>An entry with this reserved store id marks an unfilled node. Releases before 0.4.0 ignore and drop it.</summary>
     private static readonly StoreId UnfilledMark = new(Guid.AllBitsSet);
 
     /// <summary>Whether the decoded record had <see cref="FormationRecord.IsUnfilled"/>.</summary>
     public bool HasUnfilledMark { get; private init; }
 
     /// <summary>
-    /// Encodes the formation record together with these lives; see <see cref="FormationRecord.Decode"/>.
+    /// Encodes the formation record and its unfilled mark together with these lives; see <see cref="FormationRecord.Decode"/>.
     /// </summary>
     public byte[] Encode(FormationRecord record)
     {
@@ -92,7 +92,8 @@ internal sealed record FolderMemory(
             for (int count = FormationCodec.ReadCount(reader); count > 0; count--)
                 others.Add(new StoreId(FormationCodec.ReadGuid(reader)), Read(reader));
             FormationCodec.RequireEnd(reader);
-            return (record, new FolderMemory(own, refusal, others) { HasUnfilledMark = others.Remove(UnfilledMark) });
+            bool hasMark = others.Remove(UnfilledMark);
+            return (record, new FolderMemory(own, refusal, others) { HasUnfilledMark = hasMark });
         });
     }
 

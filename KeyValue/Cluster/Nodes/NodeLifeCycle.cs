@@ -29,7 +29,7 @@ internal sealed class NodeLifeCycle
         bool isFounder = node.Formation.Nodes.Contains(new FormationNode(node.Name, node.Storage.StoreId));
         // A founder has its replicas from the start. One that has none may have been removed.
         _isFilled = isFounder && node.OwnGroups.Count > 0;
-        _notice = new NodeNotice(IsStopping: false, IsNew: !isFounder && node.Formation is { FirstNewGroup: null } or { IsUnfilled: true });
+        _notice = new NodeNotice(IsStopping: false, IsNew: !isFounder && (node.Formation.FirstNewGroup is null || node.Formation.IsUnfilled));
         _answeredAt = node.Now;
     }
 
@@ -38,7 +38,7 @@ internal sealed class NodeLifeCycle
     {
         get
         {
-            // A node that has data must be able to serve while there is no controller.
+            // A node that has been filled once must be able to serve while there is no controller.
             bool mayServe = !HasMetaMajority() && _node.OwnGroups.Count > 0;
             lock (_lock)
             {

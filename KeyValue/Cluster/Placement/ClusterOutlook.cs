@@ -46,11 +46,13 @@ internal sealed class ClusterOutlook
 
     /// <summary>
     /// Names the groups that lack a replica which a node is about to get. A new node also waits for those that other
-    /// nodes are about to get, because its platform stops the next node as soon as it is ready. It waits even if it is full.
+    /// nodes are about to get, because its platform stops the next node as soon as it is ready. So it waits even if
+    /// it is drained, or its disk is full.
     /// </summary>
     public string? WhyNotFilled(NodeName node)
     {
-        if (_round.Node(node) is not { } target || !(target.Model.IsNew || target is { IsTarget: true, IsFull: false })) return null;
+        RoundNode target = _round.Node(node);
+        if (!target.Model.IsNew && target is not { IsTarget: true, IsFull: false }) return null;
         ModelGroup[] lacking = [.. _round.Groups.Where(group => IsShort(group) || group.Descriptor.Replicas.Any(
             replica => replica.Role != ReplicaRole.Learner && WillBeReplaced(replica, target)))];
         return Describe(lacking.Where(group => !VotesIn(group, node)), $"must first get a replica on {node}")
