@@ -50,8 +50,8 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             { HasEnded: false, Backup: { } id } =>
                 $"the store holds only a part of the backup id={id:N}; set RestoreFrom "
                 + "on this silo to finish the restore, or begin with empty data directories",
-            { HasEnded: false } => "the store waits for its restore; set RestoreFrom on this silo too, or set it to an "
-                + "empty folder on all silos to begin empty",
+            { HasEnded: false } => "the store waits for its restore; set RestoreFrom on this silo too, or start it again after "
+                + "the restore. To give the restore up and begin empty, set it to an empty folder on all silos",
             _ => null,
         };
 

@@ -57,7 +57,7 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
 
-    /// <summary>Whether this silo is a seed that was no member of the group when it started.</summary>
+    /// <summary>Whether this silo is a seed that may not have got its replicas since it joined the group.</summary>
     public bool IsNew => _node is { IsNew: true };
 
     /// <summary>How many seeds have a replica of the table, whether they answer or not.</summary>
