@@ -34,6 +34,9 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Heard> _heard = [];
 
+    /// <summary>The nodes that were members when this one started.</summary>
+    public required IReadOnlyList<FormationNode> FirstMembers { private get; init; }
+
     /// <returns>Whether the notice differs from the node's last one.</returns>
     public bool Note(NodeName node, NodeNotice notice, TimeSpan now)
     {
@@ -92,8 +95,8 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
             IsUnheard = IsUnheard(node.Name),
         };
         if (node.SilentFor < options.Placement.SuspectAfter) return node;
-        // A node that was never heard here stopped sending before this one started.
-        TimeSpan unheardSince = liveness.HasEverHeard(node.Name)
+        // A node that was never heard here stopped sending before this one started, unless it was admitted since.
+        TimeSpan unheardSince = liveness.HasEverHeard(node.Name) || FirstMembers.All(first => first.Name != node.Name)
             ? now - liveness.UnheardFor(node.Name)
             : -options.Placement.SuspectAfter;
         return WithWaits(node, lastArrival - unheardSince, signs?.Invoke(node.Name) ?? NodeSigns.None);

@@ -58,7 +58,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
                 ReadsLevel = node => node == host.Name || host.Liveness.HasThirdRelease(node),
             },
             Notices = controller.SelfRepair is { } repair
-                ? new NoticeBoard(host.Name, controller, repair, host.Liveness, options.Signs, options.Faults)
+                ? new NoticeBoard(host.Name, controller, repair, host.Liveness, options.Signs, options.Faults) { FirstMembers = host.Formation.Members }
                 : null,
         };
         LifeCycle = controller.SelfRepair is null ? null : new NodeLifeCycle(host, this, controller);

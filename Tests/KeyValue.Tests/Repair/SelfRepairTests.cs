@@ -232,6 +232,23 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public void A_node_that_dies_at_its_admission_does_not_count_as_replaced_by_an_earlier_one()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        stage.StartEmpty(Node(4));
+        cluster.RunFor(Seconds(20));
+        MetaRegistry registry = cluster.Nodes[cluster.Leader(GroupId.Meta)].Control!.Controller.Registry!;
+        cluster.StartJoiningNode(Node(5));
+        cluster.RunUntil(() => registry.Nodes.ContainsKey(Node(5)), Seconds(10), "node-5 is admitted");
+
+        cluster.CrashNode(Node(5));
+        cluster.RunFor(Seconds(60));
+
+        Assert.Equal(NodeState.Suspect, stage.StateOf(Node(5)));
+    }
+
+    [Fact]
     public void A_node_is_not_forgotten_while_a_group_has_a_replica_on_it()
     {
         var stage = new PlatformStage(nodes: 3, new SelfRepairOptions { ForgetAfter = Seconds(50) });

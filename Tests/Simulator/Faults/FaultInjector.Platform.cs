@@ -160,10 +160,13 @@ internal sealed partial class FaultInjector
         ClusterId? cluster = null;
         foreach ((NodeName name, StoreNode node) in _cluster.Nodes)
         {
-            if (!node.Formed.IsCompletedSuccessfully) continue;
-            if ((cluster ??= node.Formation.Cluster) != node.Formation.Cluster)
+            bool isFormed = node.Formed.IsCompletedSuccessfully;
+            if (isFormed && (cluster ??= node.Formation.Cluster) != node.Formation.Cluster)
                 _violated($"{name} belongs to a second cluster");
-            if (!node.IsDismissed || _leaving.Contains(name) || name == Lost) continue;
+            // A node can also be forgotten before it has learned of its admission.
+            bool isForgotten = isFormed ? node.IsDismissed
+                : node.WhyNotAdmitted?.StartsWith($"{name} was removed", StringComparison.Ordinal) == true;
+            if (!isForgotten || _leaving.Contains(name) || name == Lost) continue;
             DiscardUnused(name);
             _trace.Note($"{StartNewNode()} starts in its place");
             return;
