@@ -27,7 +27,8 @@ public sealed partial class KvClient
     /// Whether one transaction can add rows to all these queues, as far as this client knows. Asking does not make an
     /// upgraded cluster leave its old formats.
     /// </summary>
+    /// <remarks>Two pieces of a group's outdated range count as two groups, as in <see cref="TransactionPart.Divide"/>.</remarks>
     internal bool CanEnqueueTogether(IEnumerable<byte[]> prefixes) =>
         Routes?.Ranges is { Level: >= FeatureLevel.EnqueueInTransaction } ranges
-        && prefixes.Select(prefix => ranges.Find(QueueKeys.Last(prefix)).Group).Distinct().Count() == 1;
+        && prefixes.Select(prefix => ranges.Find(QueueKeys.Last(prefix))).Distinct(ReferenceEqualityComparer.Instance).Count() == 1;
 }

@@ -15,6 +15,21 @@ public sealed class QueueTests
     private readonly StoreCluster _cluster = StoreCluster.Start(RangeStage.Mixed);
 
     [Fact]
+    public void Queues_in_two_pieces_of_an_outdated_range_count_as_apart()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = new ControllerOptions() });
+        KvClient client = cluster.CreateClient();
+        cluster.RunFor(Seconds(5));
+        cluster.Put(client, "a", "1");
+        byte[][] queues = ["a/"u8.ToArray(), "z/"u8.ToArray()];
+        Assert.True(client.CanEnqueueTogether(queues));
+
+        client.Learn(client.Ranges!.Groups[0] with { Group = new(9), Start = [(byte)'m'], End = [(byte)'n'], RangeVersion = 3 });
+
+        Assert.False(client.CanEnqueueTogether(queues));
+    }
+
+    [Fact]
     public void A_reader_misses_no_row_of_many_writers_whose_replies_are_lost_while_the_queue_is_split_and_merged()
     {
         StoreQueue reader = new(_cluster.CreateClient(), "q/");
