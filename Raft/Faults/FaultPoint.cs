@@ -815,4 +815,14 @@ internal enum FaultPoint
     /// A starting silo ignores the silos that do not answer. Breaks: no silo serves a new store while another begins its restore.
     /// </summary>
     RestoreIgnoresMissingAnswers,
+
+    /// <summary>
+    /// A new node does not record that it is unfilled. Breaks: a node stays new until it has been filled, also across restarts.
+    /// </summary>
+    RestartCountsAsFilled,
+
+    /// <summary>
+    /// Only the controller tells of new nodes. Breaks: a majority of the meta group elects a controller, also after a missed join.
+    /// </summary>
+    NewcomerStaysUnknown,
 }

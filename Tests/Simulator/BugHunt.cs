@@ -34,9 +34,10 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         return found == bugs.Count;
     }
 
-    /// <summary>Adds the application that reaches a bug. Those of streams, states and shipping end their list.</summary>
+    /// <summary>Adds the application that reaches a bug. Those of streams, states and shipping each lie together in their list.</summary>
     public static SimulationOptions WithWorkFor(FaultPoint bug, SimulationOptions options) => bug switch
     {
+        >= FaultPoint.FirstRankingKept => options,
         >= FaultPoint.QuietByOneReplica => options with { Shipping = true },
         >= FaultPoint.WriteIgnoresGuard => options with { States = true, Streams = false },
         >= FaultPoint.EventOutlivesItsChange => options with { Streams = true, States = false },

@@ -34,6 +34,7 @@ internal static partial class ControlFrame
         Recovery = 11,
         NodeNotice = 12,
         Outlook = 13,
+        Newcomer = 14,
     }
 
     private enum OrderKind : byte
@@ -77,6 +78,7 @@ internal static partial class ControlFrame
             case RecoveryMessage recovery: Write(buffer, recovery); break;
             case NodeNotice notice: Write(buffer, notice); break;
             case Outlook outlook: Write(buffer, outlook); break;
+            case Newcomer newcomer: Write(buffer, newcomer); break;
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
@@ -118,6 +120,7 @@ internal static partial class ControlFrame
             Kind.Recovery => ReadRecovery(ref reader),
             Kind.NodeNotice => ReadNodeNotice(ref reader),
             Kind.Outlook => ReadOutlook(ref reader),
+            Kind.Newcomer => ReadNewcomer(ref reader),
             _ => null,
         };
         if (message is null)

@@ -15,6 +15,9 @@ internal static partial class ControlLog
     [LoggerMessage(92, LogLevel.Debug, "{Node}: {Joined} joins with store {Store}")]
     public static partial void Joined(ILogger logger, NodeName node, NodeName joined, StoreId store);
 
+    [LoggerMessage(646, LogLevel.Debug, "{Node}: {Joined} says that it joined with store {Store} while this node was away")]
+    public static partial void JoinMissed(ILogger logger, NodeName node, NodeName joined, StoreId store);
+
     [LoggerMessage(93, LogLevel.Debug, "{Node}: {Order}: {Result}")]
     public static partial void Obeyed(ILogger logger, NodeName node, string order, string result);
 

@@ -100,8 +100,9 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// Whether the folder was created when it was opened this time. A missing formation record does not prove this,
     /// because a copy made before the cluster formed also has no record.
     /// </param>
+    /// <returns>The record, with the members that have become known meanwhile.</returns>
     /// <exception cref="FormationException">The folder is an older copy.</exception>
-    public async Task BeginAsync(FormationRecord record, bool isNew)
+    public async Task<FormationRecord> BeginAsync(FormationRecord record, bool isNew)
     {
         ValueTask writing;
         lock (_lock)
@@ -112,7 +113,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             if (storage.Written is not { } written)
             {
                 _peers.SpeakWithAll();
-                return;
+                return record;
             }
             _lives.Add(new FolderLife(newId(), written));
             if (_lives.Count > FolderHistory.MostLives) _lives.RemoveAt(0);
@@ -129,6 +130,23 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
         Tick(now());
         await _accepted.Task;
+        lock (_lock)
+        {
+            if (_record!.Members.SequenceEqual(record.Members)) return record;
+            record = _record;
+            writing = storage.RewriteFormationAsync(Encode());
+        }
+        await writing;
+        return record;
+    }
+
+    /// <summary>Changes which members are asked to check this folder. Does nothing unless <see cref="BeginAsync"/> waits for them.</summary>
+    public void ChangeMembersWhileWaiting(Func<FormationRecord, IReadOnlyList<FormationNode>> change)
+    {
+        lock (_lock)
+        {
+            if (_isTelling && !_accepted.Task.IsCompleted) Take(_record! with { Members = change(_record) });
+        }
     }
 
     /// <summary>Rewrites the formation record, together with the known lives of folders.</summary>
@@ -243,8 +261,8 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// <summary>Answers a node that is not a known member.</summary>
     private void AnswerStranger(FolderTold told)
     {
-        // Accept the folder: a removed node has to start before it can learn of its removal. This node ignores its Raft
-        // messages anyway.
+        // Accept the folder: a removed node has to start before it can learn of its removal, and a node whose join this
+        // one has missed, before it can announce itself. This node knows no life of either to compare with.
         Answer(told.From, told.Folder.Present, written: 0, isOlder: false);
         byte[] frame;
         lock (_lock)

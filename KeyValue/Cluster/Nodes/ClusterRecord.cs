@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -82,7 +84,11 @@ internal sealed class ClusterRecord(
 
     /// <summary>Sets <see cref="FormationRecord.FirstNewGroup"/> unless it is already set. Durable on return.</summary>
     public Task RecordFirstNewGroupAsync(uint nextGroup) => ChangeAsync(record => record.FirstNewGroup is not null ? record
-        : record with { FirstNewGroup = nextGroup, IsUnfilled = options.Controller?.SelfRepair is not null });
+        : record with
+        {
+            FirstNewGroup = nextGroup,
+            IsUnfilled = options.Controller?.SelfRepair is not null && !options.Faults.Has(FaultPoint.RestartCountsAsFilled),
+        });
 
     /// <summary>Clears <see cref="FormationRecord.IsUnfilled"/>. Durable on return.</summary>
     public Task RecordFilledAsync() => ChangeAsync(record => record with { IsUnfilled = false });

@@ -69,8 +69,21 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         else if (node.Folders.TurnAwayIfExpelled(header.From)) return;
         else if (IsForThis(header, record) && control.FindRemoved(header.From) is { } removed)
             control.TakeFromRemoved(removed, message);
+        else if (message is Newcomer newcomer && control.TryTakeNewcomer(header, newcomer)) return;
         else if (!IsForThis(header, record) || !control.TryTakeFromIntroduced(header.From, message))
             RefuseStranger("control frame", header);
+    }
+
+    /// <summary>Takes a frame while this node waits for a member to check its folder. If all known members are gone, a newcomer must.</summary>
+    public void ReceiveWhileWaiting(ReadOnlySpan<byte> frame)
+    {
+        node.Folders.HearWhileWaiting(frame);
+        if (ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message) != FrameStatus.Ok
+            || message is not Newcomer newcomer) return;
+        node.Folders.ChangeMembersWhileWaiting(record =>
+            node.MissedJoins.TryAccept(header, newcomer, record, record.Meta ?? MetaGroup.FormedBy(record))
+                ? newcomer.AddTo(record.Members, header.From)
+                : record.Members);
     }
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>
 /// Lets this node reach a controller that runs on a node which joined while this node was away. A known member
 /// introduces the new node. Being introduced does not make it a member: this node only sends it reports and accepts its
-/// answers.
+/// answers. If there is no controller, or no known member runs, <see cref="MissedJoins"/> helps instead.
 /// </content>
 internal sealed partial class NodeControl
 {
@@ -24,6 +24,21 @@ internal sealed partial class NodeControl
             return true;
         }
         return false;
+    }
+
+    /// <summary>Makes the sender a member if <see cref="MissedJoins"/> accepts it.</summary>
+    public bool TryTakeNewcomer(in FrameHeader header, Newcomer newcomer)
+    {
+        GroupDescriptor meta = KnownMeta;
+        lock (_lock)
+        {
+            // A map may have arrived since the line above.
+            if (_groups.GetValueOrDefault(GroupId.Meta) is { } mapped && mapped.ConfigVersion > meta.ConfigVersion) meta = mapped;
+            if (!_host.MissedJoins.TryAccept(header, newcomer, Formation, meta)) return false;
+            _members = newcomer.AddTo(_members ?? _host.Directory.Nodes, header.From);
+        }
+        RecordIfNews();
+        return true;
     }
 
     private void ReportToIntroduced(NodeName to, NodeReport report)

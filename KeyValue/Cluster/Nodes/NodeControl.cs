@@ -33,8 +33,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     // Groups that were merged away.
     private readonly HashSet<GroupId> _merged = [];
 
-    // The cluster's nodes; null until the controller has sent them. One task at a time records them, and retries after
-    // a failure.
+    // The cluster's nodes; null until the controller or a newcomer has told of them. One task at a time records them, and
+    // retries after a failure.
     private FormationNode[]? _members;
     private bool _isRecording;
     private bool _isInDoubt;
@@ -111,6 +111,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         _courier.Tick(now);
         LifeCycle?.Tick(now);
         Story?.Tick(now);
+        _host.MissedJoins.Tick(this, now);
         RecordIfNews();
     }
 
@@ -203,7 +204,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         byte[] frame =
             ControlFrame.Encode(new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store), message);
         bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage
-            or NodeNotice or Outlook;
+            or NodeNotice or Outlook or Newcomer;
         (isSideTraffic ? _stepSender : _sender).TrySend(to, frame);
     }
 

@@ -42,6 +42,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
+        MissedJoins = new MissedJoins(this);
         Space = new SpaceGuard(this, options);
         Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
@@ -102,6 +103,8 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     /// <summary>Which other nodes are alive.</summary>
     internal NodeLiveness Liveness { get; }
+
+    internal MissedJoins MissedJoins { get; }
 
     internal SpaceGuard Space { get; }
 
@@ -215,7 +218,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     public void Receive(ReadOnlySpan<byte> frame)
     {
         if (FormationMessage.IsFormationFrame(frame)) _formation.Receive(frame);
-        else if (_cluster.IfFormed is not { } record) Folders.HearWhileWaiting(frame);
+        else if (_cluster.IfFormed is not { } record) _intake.ReceiveWhileWaiting(frame);
         else if (LivenessFrame.IsLivenessFrame(frame)) _intake.ReceiveLiveness(frame, record);
         else if (ControlFrame.IsControlFrame(frame)) _intake.ReceiveControl(frame, record);
         else _intake.Receive(frame, record);
@@ -341,8 +344,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     private async Task WatchFormationAsync(bool isNewFolder)
     {
         bool wasMember = Storage.Formation is not null;
-        FormationRecord record = await _formation.Formed;
-        await Folders.BeginAsync(record, isNewFolder);
+        FormationRecord record = await Folders.BeginAsync(await _formation.Formed, isNewFolder);
         lock (_lock)
         {
             // Only a controller collects the nodes' feature levels. Without a controller, the same program has set up

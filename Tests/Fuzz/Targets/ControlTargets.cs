@@ -18,7 +18,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
     {
         var address = new FrameHeader(
             new ClusterId(random.Guid()), new StoreId(random.Guid()), new StoreId(random.Guid()));
-        return ControlFrame.Encode(address, random.Below(11) switch
+        return ControlFrame.Encode(address, random.Below(13) switch
         {
             0 or 1 => Report(random),
             2 => AnyOrders(random),
@@ -32,6 +32,8 @@ internal sealed class ControlFrameTarget : FuzzTarget
             8 => new NodeNotice(random.OneIn(2), random.OneIn(2)),
             9 => new Outlook(random.OneIn(4) ? null : new NodeNotice(random.OneIn(2), random.OneIn(2)),
                 random.Text(9), random.Text(9), random.Text(9)),
+            10 => new Newcomer(AnyNode(random), new ReplicaId(random.Number()), random.Number()),
+            11 => new Introduction([.. Enumerable.Range(0, random.Below(4)).Select(_ => new FormationNode(AnyNode(random), new StoreId(random.Guid())))]),
             _ => new Redirect(random.OneIn(2) ? AnyNode(random) : null, FuzzFormation.Descriptor(random)),
         });
     }

@@ -67,6 +67,20 @@ internal sealed class PlatformStage
         Cluster.RunUntil(() => Cluster.IsReady(name), Seconds(30), $"{name} is ready");
     }
 
+    /// <summary>Replaces the third of three nodes by node-4, restarts all just after it has joined, and waits until it is ready.</summary>
+    public void RestartAllDuringRefill()
+    {
+        Cluster.CrashNode(Node(3));
+        Cluster.StartJoiningNode(Node(4));
+        Cluster.RunUntil(() => Cluster.IsFormed(Node(4)) && Cluster.Nodes[Node(4)].Formation.FirstNewGroup is not null,
+            Seconds(30), "node-4 has joined");
+        Cluster.RunFor(Seconds(0.2));
+        NodeName[] running = [Node(1), Node(2), Node(4)];
+        foreach (NodeName name in running) Cluster.CrashNode(name);
+        foreach (NodeName name in running) Cluster.StartNode(name);
+        Cluster.RunUntil(() => Cluster.IsReady(Node(4)), Seconds(60), "node-4 is ready");
+    }
+
     public void RequireMajorities() => Assert.All(Groups, group => Assert.True(
         2 * group.Replicas.Count(replica => replica.Role != ReplicaRole.Learner && Cluster.IsFormed(replica.Node))
             > group.Replicas.Count(replica => replica.Role != ReplicaRole.Learner), $"{group} has lost its majority"));

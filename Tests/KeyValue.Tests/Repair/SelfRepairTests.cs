@@ -53,13 +53,7 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        cluster.CrashNode(Node(3));
-        cluster.StartJoiningNode(Node(4));
-        cluster.RunUntil(() => cluster.IsFormed(Node(4)) && cluster.Nodes[Node(4)].Formation.FirstNewGroup is not null,
-            Seconds(30), "node-4 has joined");
-        cluster.RunFor(Seconds(0.2));
-
-        RestartUntilReady(Node(1), Node(2), Node(4));
+        stage.RestartAllDuringRefill();
         Assert.True(stage.IsWhole);
 
         // A filled node must not hasten the replacement of others at its next start.
@@ -68,13 +62,6 @@ public sealed class SelfRepairTests
         cluster.StartNode(Node(4));
         cluster.RunUntil(() => cluster.IsFormed(Node(4)), Seconds(10), "node-4 is back");
         Assert.False(cluster.Nodes[Node(4)].Formation.IsUnfilled);
-
-        void RestartUntilReady(params NodeName[] names)
-        {
-            foreach (NodeName name in names) cluster.CrashNode(name);
-            foreach (NodeName name in names) cluster.StartNode(name);
-            cluster.RunUntil(() => cluster.IsReady(Node(4)), Seconds(60), "node-4 is ready");
-        }
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class TeamLifeTests(ITestOutputHelper output)
         await life.CompareFeedAsync();
     }
 
-    /// <summary>To repeat a run, set <c>ORLEANS_RAFT_SEED</c>.</summary>
+    /// <summary>Set <c>ORLEANS_RAFT_SEED</c> to repeat a run. Placement and the timing of jobs can still differ, so each step is printed.</summary>
     [Fact]
     public async Task No_deployment_or_rollback_loses_a_state_or_spoils_an_index()
     {

@@ -17,7 +17,7 @@ internal sealed class TeamRecords
     {
         // While a history is made longer, the catalog shows no beginning, but writes are still kept.
         if (isKept || _kept.Count > 0) _kept.Add((grain, facts));
-        if (isPublished || _published.Count > 0) _published.Add((grain, facts));
+        if (isPublished) _published.Add((grain, facts));
     }
 
     public void NoteEvent<T>(StateChanged<T> change) where T : ICustomerState => _events.Enqueue((change.Id, change.Version, change.State?.Get()));

@@ -99,6 +99,11 @@ public sealed class ControllerMutations
     });
 
     [Fact]
+    public void Detects_two_voters_that_never_learn_of_each_other() => Mutation.IsFound(
+        FaultPoint.NewcomerStaysUnknown, "the two have elected a controller",
+        faults => MissedJoinTests.ElectAfterMissedJoin(wasDown: false, newNodeRestarts: false, faults));
+
+    [Fact]
     public void Detects_a_merge_source_that_resumes_before_the_target_abandons_the_merge() => Mutation.IsFound(
         FaultPoint.ThawWithoutAbandon, "the target took what the source goes on with", faults =>
     {

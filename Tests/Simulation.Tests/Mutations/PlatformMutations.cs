@@ -48,6 +48,15 @@ public sealed class PlatformMutations
         });
 
     [Fact]
+    public void Detects_a_new_node_that_is_ready_because_it_has_restarted() => Mutation.IsFound(
+        FaultPoint.RestartCountsAsFilled, "is ready before it is filled", faults =>
+        {
+            var stage = new PlatformStage(nodes: 3, faults: faults);
+            stage.RestartAllDuringRefill();
+            Assert.True(stage.IsWhole, "node-4 is ready before it is filled");
+        });
+
+    [Fact]
     public void Detects_a_stop_that_is_agreed_because_a_killed_node_is_not_suspected_yet() => Mutation.IsFound(
         FaultPoint.RollCallSkipped, "has lost its majority", faults =>
         {
