@@ -34,6 +34,9 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Heard> _heard = [];
 
+    // When this node learned of each disk that was admitted after it had started.
+    private readonly Dictionary<NodeName, (StoreId Store, TimeSpan At)> _admitted = [];
+
     /// <summary>The nodes that were members when this one started.</summary>
     public required IReadOnlyList<FormationNode> FirstMembers { private get; init; }
 
@@ -55,6 +58,15 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
         lock (_lock)
         {
             foreach (NodeName node in _heard.Keys.Where(node => !isCurrent(node)).ToArray()) _heard.Remove(node);
+        }
+    }
+
+    public void NoteMembers(NodeDirectory members, TimeSpan now)
+    {
+        lock (_lock)
+        {
+            foreach (NodeName gone in _admitted.Keys.Where(name => members.StoreOf(name) != _admitted[name].Store).ToArray()) _admitted.Remove(gone);
+            foreach (FormationNode node in members.Nodes.Except(FirstMembers)) _admitted.TryAdd(node.Name, (node.Store, now));
         }
     }
 
@@ -81,10 +93,11 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
     public ModelNode Complete(ModelNode node, TimeSpan now)
     {
         Heard? heard;
-        TimeSpan? lastArrival;
+        TimeSpan? lastArrival, admittedAt;
         lock (_lock)
         {
             heard = _heard.GetValueOrDefault(node.Name);
+            admittedAt = _admitted.TryGetValue(node.Name, out var admitted) ? admitted.At : null;
             lastArrival = node.SilentFor < options.Placement.SuspectAfter ? null
                 : _heard.Where(other => other.Key != node.Name).Max(other => other.Value.WasNewAt);
         }
@@ -95,10 +108,10 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
             IsUnheard = IsUnheard(node.Name),
         };
         if (node.SilentFor < options.Placement.SuspectAfter) return node;
-        // A node that was never heard here stopped sending before this one started, unless it was admitted since.
-        TimeSpan unheardSince = liveness.HasEverHeard(node.Name) || FirstMembers.All(first => first.Name != node.Name)
-            ? now - liveness.UnheardFor(node.Name)
-            : -options.Placement.SuspectAfter;
+        // A node that was never heard here stopped sending before this one started.
+        TimeSpan unheardSince = liveness.HasEverHeard(node.Name) ? now - liveness.UnheardFor(node.Name) : -options.Placement.SuspectAfter;
+        // Nodes that arrived before a disk was admitted have not come to replace it.
+        if (admittedAt > unheardSince) unheardSince = admittedAt.Value;
         return WithWaits(node, lastArrival - unheardSince, signs?.Invoke(node.Name) ?? NodeSigns.None);
     }
 

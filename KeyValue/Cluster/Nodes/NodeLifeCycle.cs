@@ -79,6 +79,7 @@ internal sealed class NodeLifeCycle
         }
         if (_isFilled && _node.Formation.IsUnfilled) _control.Start(_node.RecordFilledAsync);
         foreach (FormationNode other in _node.Directory.Nodes) _control.Send(other.Name, notice);
+        Notices.NoteMembers(_node.Directory, now);
         Notices.Keep(name => name == _node.Name
             || (_node.Directory.Contains(name) && _node.Liveness.HasThirdRelease(name)));
     }

@@ -236,6 +236,27 @@ public sealed class SelfRepairTests
     }
 
     [Fact]
+    public void A_new_disk_that_dies_at_its_admission_does_not_count_as_replaced_by_the_successor_of_the_old_one()
+    {
+        var stage = new PlatformStage(nodes: 3);
+        StoreCluster cluster = stage.Cluster;
+        NodeName controller = cluster.Leader(GroupId.Meta), lost = cluster.Names.First(name => name != controller);
+        StoreId old = cluster.Nodes[lost].Storage.StoreId;
+        cluster.CrashNode(lost);
+        cluster.LoseDisk(lost);
+        stage.StartEmpty(Node(4));
+        cluster.RunFor(Seconds(10));
+        MetaRegistry registry = cluster.Nodes[cluster.Leader(GroupId.Meta)].Control!.Controller.Registry!;
+        cluster.StartNode(lost);
+        cluster.RunUntil(() => registry.Nodes[lost].Row.Store != old, Seconds(20), "the new disk is admitted");
+
+        cluster.CrashNode(lost);
+        cluster.RunFor(Seconds(60));
+
+        Assert.Equal(NodeState.Suspect, stage.StateOf(lost));
+    }
+
+    [Fact]
     public void A_node_is_not_forgotten_while_a_group_has_a_replica_on_it()
     {
         var stage = new PlatformStage(nodes: 3, new SelfRepairOptions { ForgetAfter = Seconds(50) });
