@@ -147,6 +147,40 @@ internal sealed class FormationRecordTarget : FuzzTarget
     public override long AllocationBound(int inputLength) => 8_000 + (64L * inputLength);
 }
 
+/// <summary>The note beside that record: the lives of folders, a refusal, and the mark of an unfilled node.</summary>
+internal sealed class FolderMemoryTarget : FuzzTarget
+{
+    public override string Name => "folder-memory";
+
+    public override byte[] Generate(FuzzRandom random)
+    {
+        FolderLife[] lives = [.. Enumerable.Range(0, random.Below(4)).Select(_ => new FolderLife(random.Number(), random.Number()))];
+        var others = FuzzFormation.Nodes.Zip(lives).ToDictionary(one => FuzzFormation.StoreOf(one.First), one => one.Second);
+        return new FolderMemory(lives, random.OneIn(4) ? random.Text(20) : "", others).Encode(FuzzFormation.Record with { IsUnfilled = random.OneIn(2) });
+    }
+
+    public override Reading Read(byte[] input)
+    {
+        try
+        {
+            return new Reading(true, FormationRecord.Decode(input));
+        }
+        catch (FormationException)
+        {
+            return Reading.Refused;
+        }
+    }
+
+    public override void Check(byte[] input, Reading reading)
+    {
+        if (reading.IsAccepted) RequireSame(Rewrite(input), Rewrite(Rewrite(input)), oneForm: true);
+
+        static byte[] Rewrite(byte[] bytes) => FolderMemory.Decode(bytes).Memory.Encode(FormationRecord.Decode(bytes));
+    }
+
+    public override long AllocationBound(int inputLength) => 8_000 + (64L * inputLength);
+}
+
 /// <summary>The plan that a node is configured with and sends to other nodes.</summary>
 internal sealed class FormationPlanTarget : FuzzTarget
 {

@@ -6,7 +6,7 @@ internal static class Targets
     public static IReadOnlyList<FuzzTarget> All { get; } =
     [
         new FrameTarget(), new FrameIntakeTarget(),
-        new FormationMessageTarget(), new FormationRecordTarget(), new FormationPlanTarget(),
+        new FormationMessageTarget(), new FormationRecordTarget(), new FolderMemoryTarget(), new FormationPlanTarget(),
         new FormationIntakeTarget(), new DescriptorTarget(), new ConfigurationTarget(),
         new LimitsTarget(), new ControlFrameTarget(), new AdministrationRequestTarget(),
         new OperationTarget(), new CommandBatchTarget(), new ReadBatchTarget(), new AnswerBatchTarget(),
