@@ -12,6 +12,10 @@ internal sealed partial class InvariantChecker
     private readonly HashSet<(GroupId, ReplicaId, NodeName)> _compared = [];
     private readonly Dictionary<GroupId, (MetaRegistry Registry, GroupDescriptor Group)> _map = [];
     private readonly List<byte[]> _boundaries = [];
+
+    // Groups whose range has changed only on a replica that was added later, each with its descriptor before the change. Such a
+    // replica takes no part in a split-off group, so that group appears only when an earlier member applies the split too.
+    private readonly Dictionary<GroupId, GroupDescriptor> _changedOnLaterReplica = [];
     private bool _rangesChanged;
 
     /// <summary>Every key at which a group ever began.</summary>
@@ -72,6 +76,10 @@ internal sealed partial class InvariantChecker
         if (newer == 0 && !descriptor.Equals(known))
             violated($"{node} {group.Group} has descriptor {descriptor}, but another replica has {known} at the "
                 + "same versions");
+        if (known is not null && descriptor.RangeVersion > known.RangeVersion) _changedOnLaterReplica.TryAdd(group.Group, known);
+        if (_changedOnLaterReplica.TryGetValue(group.Group, out GroupDescriptor? before) && descriptor.RangeVersion >= known!.RangeVersion
+            && before.Replicas.Any(member => member.Node == node))
+            _rangesChanged |= _changedOnLaterReplica.Remove(group.Group);
         if (newer <= 0) return;
         _rangesChanged |= group.Group != GroupId.Meta && known?.RangeVersion != descriptor.RangeVersion;
         group.Descriptor = descriptor;
@@ -128,13 +136,16 @@ internal sealed partial class InvariantChecker
         if (_groups.Keys.Count(group => group != GroupId.Meta) < groups) return;
         _rangesChanged = false;
         byte[] end = [];
+        bool mayHaveGap = false;
         foreach (GroupDescriptor range in Ranges)
         {
-            if (!range.Start.AsSpan().SequenceEqual(end))
+            int order = range.Start.AsSpan().SequenceCompareTo(end);
+            if (order < 0 || (order > 0 && !mayHaveGap))
                 violated($"before {range} the keys from {Convert.ToHexStringLower(end)} on are in no group or in two");
             end = range.End;
+            mayHaveGap = end.Length > 0 && _changedOnLaterReplica.ContainsKey(range.Group);
         }
-        if (end.Length > 0) violated($"the keys from {Convert.ToHexStringLower(end)} on are in no group");
+        if (end.Length > 0 && !mayHaveGap) violated($"the keys from {Convert.ToHexStringLower(end)} on are in no group");
     }
 
     /// <summary>
