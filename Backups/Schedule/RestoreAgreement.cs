@@ -44,19 +44,23 @@ internal sealed class RestoreAgreement(
         if (source is not null) TryTake(RestoreStance.Waits);
         string? why = source is not null ? $"{source} has RestoreFrom or Follow, and has not decided yet whether it fills the store"
             : Find(others, RestoreStance.NoAnswer) is { } absent ? $"the store is empty, and {absent}, which may restore it, does not answer"
-            : TryServe() ? null
+            : TryTake(RestoreStance.Serves) ? null
             : "a silo with RestoreFrom or Follow has stopped before it filled the store; start it again, or restart this silo to begin empty";
         // A silo with a source looks for writes itself, and records the result.
         return why is null || await hasRecord() || (source is null && await hasBeenWritten()) ? null : why;
     }
 
-    /// <summary>Call this before the silo serves without an answer from the store. False if it has promised to wait.</summary>
-    public bool TryServe() => TryTake(RestoreStance.Serves);
+    /// <summary>
+    /// Call this before the silo serves without an answer from the store. False if it has promised to wait, or if another silo
+    /// may be filling the store. A silo with rows must ask too, because they may be a part of the backup.
+    /// </summary>
+    public async Task<bool> TryServeAsync() =>
+        (_stance != RestoreStance.Undecided || Find(await AskAsync(), RestoreStance.HasSource) is null) && TryTake(RestoreStance.Serves);
 
-    /// <summary>For a silo with a source: the store needs no restore any more, so other silos need not wait for this one.</summary>
+    /// <summary>The store needs no restore any more, so other silos need not wait for this one.</summary>
     public void NoteEnded() => _stance = RestoreStance.Serves;
 
-    /// <summary>The first stance that a silo without a source takes is final.</summary>
+    /// <summary>The first stance that a silo without a source takes holds until <see cref="NoteEnded"/>.</summary>
     private bool TryTake(RestoreStance stance)
     {
         Interlocked.CompareExchange(ref _stance, stance, RestoreStance.Undecided);

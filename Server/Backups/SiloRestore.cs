@@ -17,6 +17,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
 {
     public const string Reason = "the store may have to be restored first";
 
+    private const string NoStore = "this silo waits for the other silos of its store";
     private const string Work = "restore";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
@@ -123,9 +124,11 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
-            bool holds = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold)
-                || ((HasStore || progress.Routes.Known is not null) && !agreement.TryServe());
-            nodes.WhyHeldBack = holds ? nodes.WhyHeldBack ?? Reason : null;
+            bool isPatient = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold);
+            // The store can form at any moment, and no request may pass before this silo has taken its stance.
+            if (!isPatient && !HasStore && progress.Routes.Known is null) nodes.WhyHeldBack = NoStore;
+            else if (!isPatient && await agreement.TryServeAsync() && !check.IsCompleted) nodes.WhyHeldBack = null;
+            else if (nodes.WhyHeldBack is null or NoStore) nodes.WhyHeldBack = Reason;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
         await check;
@@ -135,14 +138,12 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     private async Task CheckAsync(CancellationToken token)
     {
         while (!HasStore) await Task.Delay(HoldPeriod / 5, token);
-        // The hold may have been lifted while there was no store to serve.
-        if (agreement.Stance == RestoreStance.Undecided) nodes.WhyHeldBack = Reason;
         while (true)
         {
             bool isLast = nodes.Serving.IsCompleted;
             if (isLast) await nodes.Serving;
             _isConfirmed = await TryCheckAsync(token);
-            if (_isConfirmed || (isLast && !_awaitsDecision && agreement.TryServe())) return;
+            if (_isConfirmed || (isLast && !_awaitsDecision && await agreement.TryServeAsync())) return;
             await Task.Delay(_awaitsDecision ? RetryPause : HoldPeriod, token);
         }
     }

@@ -17,6 +17,20 @@ public sealed class RestoreAgreementMutations
             Assert.InRange(stores.Count(store => store.IsRestored), 500, 1500);
         });
 
+    [Fact]
+    public async Task A_silo_that_cannot_read_the_record_serves_only_when_no_other_silo_fills_the_store()
+    {
+        var filling = new RestoreAgreement(hasSource: true, () => Task.FromResult<(string, RestoreStance)[]>([]));
+        var restarted = new RestoreAgreement(hasSource: false,
+            () => Task.FromResult<(string, RestoreStance)[]>([("down", RestoreStance.NoAnswer), ("filling", filling.Stance)]));
+
+        Assert.False(await restarted.TryServeAsync());
+        filling.NoteEnded();
+
+        Assert.True(await restarted.TryServeAsync());
+        Assert.Equal(RestoreStance.Serves, restarted.Stance);
+    }
+
     /// <summary>A silo knows the silos that joined before it, and only some of the later ones. Answers are late or lost.</summary>
     private sealed class NewStore(int seed, FaultPoints faults)
     {
