@@ -130,14 +130,10 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
         }
         Tick(now());
         await _accepted.Task;
-        lock (_lock)
-        {
-            if (_record!.Members.SequenceEqual(record.Members)) return record;
-            record = _record;
-            writing = storage.RewriteFormationAsync(Encode());
-        }
-        await writing;
-        return record;
+        FormationRecord latest;
+        lock (_lock) latest = _record!;
+        if (!latest.Members.SequenceEqual(record.Members)) await RewriteAsync(latest);
+        return latest;
     }
 
     /// <summary>Changes which members are asked to check this folder. Does nothing unless <see cref="BeginAsync"/> waits for them.</summary>
