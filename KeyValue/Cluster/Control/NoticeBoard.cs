@@ -110,7 +110,7 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
         if (node.SilentFor < options.Placement.SuspectAfter) return node;
         // A node that was never heard here stopped sending before this one started.
         TimeSpan unheardSince = liveness.HasEverHeard(node.Name) ? now - liveness.UnheardFor(node.Name) : -options.Placement.SuspectAfter;
-        // Nodes that arrived before a disk was admitted have not come to replace it.
+        // Nodes that were ready before a disk was admitted have not come to replace it.
         if (admittedAt > unheardSince) unheardSince = admittedAt.Value;
         return WithWaits(node, lastArrival - unheardSince, signs?.Invoke(node.Name) ?? NodeSigns.None);
     }

@@ -154,7 +154,8 @@ internal sealed partial class InvariantChecker
             .FirstOrDefault(record => record.Role == Role.Leader && record.Term == entry.CommittedIn) ?? by;
         if (joint is null ? IsDecidedBy(leader, IsHeldBy) : IsQuorum(joint, IsHeldBy)) return;
         // The leader may have gone on to a later configuration in an earlier process, which its record does not follow.
-        if (joint is null && leader.Life is { } life && _earlier.ContainsKey(life) && IsQuorum(life.Core.Configuration, IsHeldBy)) return;
+        if (joint is null && _earlier.Keys.Any(earlier => earlier.Group == group.Group && earlier.Core.Role == Role.Leader
+            && earlier.Core.Term == entry.CommittedIn && IsQuorum(earlier.Core.Configuration, IsHeldBy))) return;
         violated($"{group.Group} committed {new EntryId(entry.Term, new LogIndex(index))}, but only "
             + $"{Describe(group.Replicas.Values.Where(HasOnDisk))} had it on disk, which is not a quorum of "
             + $"{joint ?? leader.Configurations.Now}");

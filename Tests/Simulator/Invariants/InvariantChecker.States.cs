@@ -18,6 +18,9 @@ internal sealed partial class InvariantChecker
     private readonly Dictionary<GroupId, GroupDescriptor> _changedOnLaterReplica = [];
     private bool _rangesChanged;
 
+    /// <summary>Whether some keys are in no group, because their split-off group has not appeared yet.</summary>
+    public bool AwaitsSplitOff { get; private set; }
+
     /// <summary>Every key at which a group ever began.</summary>
     public IReadOnlyList<byte[]> Boundaries => _boundaries;
 
@@ -76,6 +79,7 @@ internal sealed partial class InvariantChecker
         if (newer == 0 && !descriptor.Equals(known))
             violated($"{node} {group.Group} has descriptor {descriptor}, but another replica has {known} at the "
                 + "same versions");
+        // Usually an earlier member is the first, so the entry is removed again at once.
         if (known is not null && descriptor.RangeVersion > known.RangeVersion) _changedOnLaterReplica.TryAdd(group.Group, known);
         if (_changedOnLaterReplica.TryGetValue(group.Group, out GroupDescriptor? before) && descriptor.RangeVersion >= known!.RangeVersion
             && before.Replicas.Any(member => member.Node == node))
@@ -128,24 +132,26 @@ internal sealed partial class InvariantChecker
                 + $"{known.Checksum:x8} at the same index");
     }
 
-    /// <summary>Ranges of groups never overlap and leave no gap.</summary>
+    /// <summary>Ranges of groups never overlap, and leave a gap only for a split that no earlier member has applied yet.</summary>
     private void CheckRanges()
     {
         NoteUnopened();
         if (_groups.Values.Any(group => group.Group.Value <= groups && group.Descriptor is null)) return; // Not seen yet.
         if (_groups.Keys.Count(group => group != GroupId.Meta) < groups) return;
-        _rangesChanged = false;
+        _rangesChanged = AwaitsSplitOff = false;
         byte[] end = [];
-        bool mayHaveGap = false;
+        GroupDescriptor? unsplit = null;
         foreach (GroupDescriptor range in Ranges)
         {
             int order = range.Start.AsSpan().SequenceCompareTo(end);
-            if (order < 0 || (order > 0 && !mayHaveGap))
+            if (order < 0 || (order > 0 && !AllowGap(range.Start)))
                 violated($"before {range} the keys from {Convert.ToHexStringLower(end)} on are in no group or in two");
             end = range.End;
-            mayHaveGap = end.Length > 0 && _changedOnLaterReplica.ContainsKey(range.Group);
+            unsplit = end.Length > 0 ? _changedOnLaterReplica.GetValueOrDefault(range.Group) : null;
         }
-        if (end.Length > 0 && !mayHaveGap) violated($"the keys from {Convert.ToHexStringLower(end)} on are in no group");
+        if (end.Length > 0 && !AllowGap([])) violated($"the keys from {Convert.ToHexStringLower(end)} on are in no group");
+
+        bool AllowGap(byte[] until) => AwaitsSplitOff = unsplit?.ContainsRange(end, until) == true;
     }
 
     /// <summary>

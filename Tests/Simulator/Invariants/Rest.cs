@@ -14,6 +14,7 @@ internal static class Rest
     /// </summary>
     public static string? WhatIsMissing(StoreCluster cluster, InvariantChecker invariants)
     {
+        if (invariants.AwaitsSplitOff) return "a group that was split off has not appeared on any node";
         foreach (GroupDescriptor group in invariants.Groups)
             if (ProblemOf(cluster, group) is { } problem) return problem;
         foreach ((NodeName name, StoreNode node) in cluster.Nodes)

@@ -32,7 +32,7 @@ internal sealed class SplitOffReplicas(Replica replica)
         while (_toStart.TryDequeue(out GroupStateSnapshot? start))
         {
             // The new group gets no replica here if this replica is not a member of the parent group. That happens if
-            // this replica was created by mistake or is about to leave.
+            // this replica was added after the split, was created by mistake, or is about to leave.
             if (ReplicaHere(start.Descriptor) is not { } id)
             {
                 start.Dispose();
