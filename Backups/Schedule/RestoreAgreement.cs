@@ -51,16 +51,19 @@ internal sealed class RestoreAgreement(
     }
 
     /// <summary>
-    /// Call this before the silo serves without an answer from the store. False if it has promised to wait, or if another silo
+    /// Call this before the silo serves without an answer from the store. False if it has ever heard of another silo that
     /// may be filling the store. A silo with rows must ask too, because they may be a part of the backup.
     /// </summary>
-    public async Task<bool> TryServeAsync() =>
-        (_stance != RestoreStance.Undecided || Find(await AskAsync(), RestoreStance.HasSource) is null) && TryTake(RestoreStance.Serves);
+    public async Task<bool> TryServeAsync()
+    {
+        if (_stance == RestoreStance.Undecided && Find(await AskAsync(), RestoreStance.HasSource) is not null) TryTake(RestoreStance.Waits);
+        return TryTake(RestoreStance.Serves);
+    }
 
-    /// <summary>The store needs no restore any more, so other silos need not wait for this one.</summary>
+    /// <summary>For a silo with a source: the store needs no restore any more, so other silos need not wait for this one.</summary>
     public void NoteEnded() => _stance = RestoreStance.Serves;
 
-    /// <summary>The first stance that a silo without a source takes holds until <see cref="NoteEnded"/>.</summary>
+    /// <summary>The first stance that a silo without a source takes is final.</summary>
     private bool TryTake(RestoreStance stance)
     {
         Interlocked.CompareExchange(ref _stance, stance, RestoreStance.Undecided);

@@ -17,7 +17,6 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
 {
     public const string Reason = "the store may have to be restored first";
 
-    private const string NoStore = "this silo waits for the other silos of its store";
     private const string Work = "restore";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
@@ -115,7 +114,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
 
     /// <summary>
     /// Holds requests back during the first check, but not while silos are missing: one group without a majority must
-    /// not keep this silo from serving the others. A silo that waits for a restore always holds them back.
+    /// not keep this silo from serving the others. A silo that has heard of a source always holds them back.
     /// </summary>
     private async Task HoldDuringAsync(Task check)
     {
@@ -124,17 +123,17 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
-            bool isPatient = _awaitsDecision || (!areSilosMissing && TimeProvider.System.GetElapsedTime(since) < LongestHold);
-            // The store can form at any moment, and no request may pass before this silo has taken its stance.
-            if (!isPatient && !HasStore && progress.Routes.Known is null) nodes.WhyHeldBack = NoStore;
-            else if (!isPatient && await agreement.TryServeAsync() && !check.IsCompleted) nodes.WhyHeldBack = null;
-            else if (nodes.WhyHeldBack is null or NoStore) nodes.WhyHeldBack = Reason;
+            bool isOutage = areSilosMissing || TimeProvider.System.GetElapsedTime(since) >= LongestHold;
+            // Without a store there is nothing to serve, and it is too early to take a stance.
+            bool mayServe = isOutage && !_awaitsDecision && (HasStore || progress.Routes.Known is not null) && await agreement.TryServeAsync();
+            // The check goes on while the other silos are asked, and its findings come first.
+            nodes.WhyHeldBack = mayServe && !_awaitsDecision && !check.IsCompleted ? null : nodes.WhyHeldBack ?? Reason;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
         await check;
     }
 
-    /// <summary>Checks until the store answers, or has not answered although all groups here have leaders.</summary>
+    /// <summary>Checks until the store answers, or has not answered although all groups here have leaders and no silo has a source.</summary>
     private async Task CheckAsync(CancellationToken token)
     {
         while (!HasStore) await Task.Delay(HoldPeriod / 5, token);
@@ -148,7 +147,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         }
     }
 
-    /// <summary>For a silo without a source. A group without a majority must not keep it from starting.</summary>
+    /// <summary>For a silo without a source. An outage is no failure here.</summary>
     /// <returns>Whether it is certain that this silo may serve.</returns>
     private async Task<bool> TryCheckAsync(CancellationToken token)
     {

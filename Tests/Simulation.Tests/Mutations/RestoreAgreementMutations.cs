@@ -18,17 +18,18 @@ public sealed class RestoreAgreementMutations
         });
 
     [Fact]
-    public async Task A_silo_that_cannot_read_the_record_serves_only_when_no_other_silo_fills_the_store()
+    public async Task A_silo_that_cannot_read_the_record_serves_only_if_it_has_never_heard_of_a_source()
     {
-        var filling = new RestoreAgreement(hasSource: true, () => Task.FromResult<(string, RestoreStance)[]>([]));
-        var restarted = new RestoreAgreement(hasSource: false,
-            () => Task.FromResult<(string, RestoreStance)[]>([("down", RestoreStance.NoAnswer), ("filling", filling.Stance)]));
+        RestoreStance answer = RestoreStance.HasSource;
+        RestoreAgreement restarted = WithoutSource();
+        Assert.False(await restarted.TryServeAsync());
+
+        answer = RestoreStance.NoAnswer;
 
         Assert.False(await restarted.TryServeAsync());
-        filling.NoteEnded();
+        Assert.True(await WithoutSource().TryServeAsync());
 
-        Assert.True(await restarted.TryServeAsync());
-        Assert.Equal(RestoreStance.Serves, restarted.Stance);
+        RestoreAgreement WithoutSource() => new(hasSource: false, () => Task.FromResult<(string, RestoreStance)[]>([("another silo", answer)]));
     }
 
     /// <summary>A silo knows the silos that joined before it, and only some of the later ones. Answers are late or lost.</summary>
