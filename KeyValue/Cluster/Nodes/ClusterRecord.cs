@@ -30,6 +30,8 @@ internal sealed class ClusterRecord(
     /// <summary>Null until the cluster has formed.</summary>
     public LivenessSender? LivenessSender { get; private set; }
 
+    public MissedJoins MissedJoins { get; } = new(node);
+
     public INetwork Network => network;
 
     public KnownRanges Ranges => _ranges ?? throw NotFormed();

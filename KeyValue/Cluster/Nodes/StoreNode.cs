@@ -42,7 +42,6 @@ public sealed partial class StoreNode : IAsyncDisposable
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
         Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
-        MissedJoins = new MissedJoins(this);
         Space = new SpaceGuard(this, options);
         Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
@@ -104,7 +103,7 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>Which other nodes are alive.</summary>
     internal NodeLiveness Liveness { get; }
 
-    internal MissedJoins MissedJoins { get; }
+    internal MissedJoins MissedJoins => _cluster.MissedJoins;
 
     internal SpaceGuard Space { get; }
 
