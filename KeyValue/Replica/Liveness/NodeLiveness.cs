@@ -189,8 +189,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 
     private sealed class Peer
     {
+        private const int FramesThatProveLife = 10;
+
         private ulong? _life;
-        private ulong _earlierLife;
+
+        // The life before the present one, its highest sequence, and how often that rose since the present one's last frame.
+        private (ulong Nonce, ulong Sequence, int Rises) _earlier;
         private ulong _sequence;
 
         /// <summary>Measured in this node's running time.</summary>
@@ -215,12 +219,24 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public bool IsNews(ulong bootNonce, ulong sequence, out bool isNewLife)
         {
             isNewLife = _life != bootNonce;
-            if (isNewLife ? bootNonce == _earlierLife : sequence <= _sequence) return false;
-            if (isNewLife) _earlierLife = _life ?? bootNonce;
+            if (isNewLife ? bootNonce == _earlier.Nonce && !NoteEarlierGoesOn(sequence) : sequence <= _sequence) return false;
+            if (isNewLife) (_earlier.Nonce, _earlier.Sequence) = (_life ?? bootNonce, _sequence);
+            _earlier.Rises = 0;
             isNewLife &= _life is not null;
             _life = bootNonce;
             _sequence = sequence;
             return true;
+        }
+
+        /// <summary>
+        /// Nonces have no order, so a late frame of a life that was never heard here looks like a restart. The life that then
+        /// keeps sending alone is the present one.
+        /// </summary>
+        private bool NoteEarlierGoesOn(ulong sequence)
+        {
+            if (sequence <= _earlier.Sequence) return false;
+            _earlier.Sequence = sequence;
+            return ++_earlier.Rises >= FramesThatProveLife;
         }
     }
 }

@@ -29,6 +29,23 @@ public class NodeLivenessTests
     }
 
     [Fact]
+    public void A_late_frame_from_before_a_restart_does_not_hide_the_running_node_for_good()
+    {
+        const ulong Running = 2, Dead = 1;
+        _liveness.Heard(s_peer, Running, sequence: 1);
+        _liveness.Heard(s_peer, Dead, sequence: 900);
+
+        for (ulong sequence = 2; sequence < 20; sequence++)
+        {
+            Run(100);
+            _liveness.Heard(s_peer, Running, sequence);
+        }
+
+        Assert.True(_liveness.Hears(s_peer));
+        Assert.Equal(Running, _liveness.LifeOf(s_peer));
+    }
+
+    [Fact]
     public void Only_the_watchers_of_a_node_are_notified()
     {
         var another = new Watcher(2);
