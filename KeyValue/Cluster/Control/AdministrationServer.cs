@@ -45,7 +45,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     {
         ReadOnlySpan<byte> key = request.Key.Span;
         if (key.IsEmpty) return Refused("The key is empty; give one of at least one byte.");
-        if (registry.Find(key) is not { } group) return UnderWay("waiting for the key's group to report");
+        if (registry.Find(key) is not { } group) return UnderWay("no group that owns the key is known yet");
         GroupId id = group.Descriptor.Group;
         if (group.Descriptor.Start.AsSpan().SequenceEqual(key))
         {
