@@ -257,8 +257,8 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
     /// <summary>Answers a node that is not a known member.</summary>
     private void AnswerStranger(FolderTold told)
     {
-        // Accept the folder: a removed node has to start before it can learn of its removal, and a node whose join this
-        // one has missed, before it can announce itself. This node knows no life of either to compare with.
+        // Accept the folder, because this node knows no life to compare it with. The sender has to start before it can
+        // learn that it was removed, or announce a join that this node has missed.
         Answer(told.From, told.Folder.Present, written: 0, isOlder: false);
         byte[] frame;
         lock (_lock)

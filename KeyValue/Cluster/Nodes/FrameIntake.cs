@@ -74,7 +74,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
             RefuseStranger("control frame", header);
     }
 
-    /// <summary>Takes a frame while this node waits for a member to check its folder. If all known members are gone, a newcomer must.</summary>
+    /// <summary>Takes a frame while this node waits for a member to check its folder. That member may be a newcomer.</summary>
     public void ReceiveWhileWaiting(ReadOnlySpan<byte> frame)
     {
         node.Folders.HearWhileWaiting(frame);

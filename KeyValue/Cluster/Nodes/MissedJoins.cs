@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Makes a node of the meta group known to the members that were away when it joined. Members learn of new nodes from the
-/// controller, but electing one can need the votes of both. Thread-safe.
+/// controller, but its election can need the votes of the new node and of such a member. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The controller's next map replaces what a node has learned here. Until then, it may list a disk that has been
