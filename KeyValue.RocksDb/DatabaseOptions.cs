@@ -38,7 +38,8 @@ internal static class DatabaseOptions
             $"write_buffer_size={buffer};max_write_buffer_number={WriteBuffers}",
             // Most reads are of rows that have not changed lately.
             $"memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02",
-            $"compression=kLZ4Compression",
+            // While blocks do not shrink, as with encrypted values, only a sample of them is tried.
+            $"compression=kLZ4Compression;compression_opts={{auto_skip=true}}",
             // A checkpoint makes a small file of one group, so few of these overlap. Each merge rewrites their ranges.
             $"level0_file_num_compaction_trigger=10",
             $"target_file_size_base={FileBytes};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
