@@ -144,12 +144,15 @@ internal static unsafe partial class Native
     public static partial void rocksdb_iter_prev(nint iterator);
 
     [LibraryImport(Library)]
+    [SuppressGCTransition] // It only reads a field.
     public static partial byte rocksdb_iter_valid(nint iterator);
 
     [LibraryImport(Library)]
+    [SuppressGCTransition] // It only reads a field.
     public static partial byte* rocksdb_iter_key(nint iterator, out nuint length);
 
     [LibraryImport(Library)]
+    [SuppressGCTransition] // It only reads a field.
     public static partial byte* rocksdb_iter_value(nint iterator, out nuint length);
 
     [LibraryImport(Library)]

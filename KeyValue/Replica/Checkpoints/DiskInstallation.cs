@@ -9,8 +9,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class DiskInstallation : IStateInstallation
 {
-    /// <summary>About the most memory that an installation takes.</summary>
-    public const int MemoryBytes = 3 * SpaceFiller.BatchBytes;
+    /// <summary>About the most memory that an installation takes, with the chunks that wait for it.</summary>
+    public const int MemoryBytes = 5 * SpaceFiller.BatchBytes;
 
     private readonly EngineAccess _access;
     private readonly IReplicaStorage _storage;

@@ -40,7 +40,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst) =>
         state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint, checksumFirst)
         : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits, checksumFirst)
-        : state.LastApplied.Index > LogIndex.Zero ? new ViewTransfer(state, disk, checksumFirst)
+        : state.LastApplied.Index > LogIndex.Zero ? new ReadAheadTransfer(new ViewTransfer(state, disk, checksumFirst))
         : null;
 
     public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => KeepsInMemory(storage.Group)
@@ -50,7 +50,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>
         KeepsInMemory(storage.Group)
             ? files.BeginInstallation(storage, first, limits)
-            : new DiskInstallation(_access, storage, first.Snapshot, first.TotalBytes, limits);
+            : new WriteBehindInstallation(new DiskInstallation(_access, storage, first.Snapshot, first.TotalBytes, limits), first.TotalBytes);
 
     public void Delete(GroupId group, ReplicaId replica) => _ = _access.Spaces.RetireAsync(group, replica);
 
