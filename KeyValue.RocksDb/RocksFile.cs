@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
@@ -37,6 +38,7 @@ internal sealed class RocksFile : IEngineFile
         foreach (string path in Directory.GetFiles(directory, $"*{Extension}")) File.Delete(path);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         ObjectDisposedException.ThrowIf(_writer == 0, this);

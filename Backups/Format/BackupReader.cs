@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
@@ -60,6 +61,7 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
 
     public void Dispose() => _decompressor.Dispose();
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     private ArraySegment<BackupRow> ReadRows(ReadOnlyMemory<byte> block, BackupHead head)
     {
         int count = 0;

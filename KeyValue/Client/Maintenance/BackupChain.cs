@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -60,8 +61,9 @@ public static class BackupChain
                 // Of rows with the same key, that of the latest backup comes first.
                 if (row.CompareKeys(last) != 0 && (keepsDeletions || !row.IsDeletion) && place.PassedMilliseconds is { } passed)
                 {
-                    page[count++] = BackupRows.Age(row, passed);
-                    bytes += row.MostBytes;
+                    // Most rows come from one backup, and need no turn in the queue.
+                    ReadOnlyMemory<byte>? until = next.Count == 0 ? border : Lower(next.Peek().Row.Key, border);
+                    count += place.CopyRun(page.AsSpan(count), until, passed, ref bytes);
                 }
                 last = row;
                 place = await place.MoveAsync() ? next.EnqueueDequeue(place, place) : Take(next);
@@ -78,6 +80,9 @@ public static class BackupChain
     }
 
     private static Place? Take(PriorityQueue<Place, Place> places) => places.Count > 0 ? places.Dequeue() : null;
+
+    private static ReadOnlyMemory<byte> Lower(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? other) =>
+        other?.Span.SequenceCompareTo(key.Span) < 0 ? other.Value : key;
 
     /// <summary>Works out what the later backups say of each backup's rows at a key.</summary>
     /// <returns>The key from which that may be different; null if there is none.</returns>
@@ -112,6 +117,25 @@ public static class BackupChain
 
         public static int Compare(Place one, Place other) =>
             one.Row.CompareKeys(other.Row) is var order and not 0 ? order : other._number - one._number;
+
+        /// <summary>Copies this row and those of its page that follow, up to a key or a deletion. It stays on the last one.</summary>
+        /// <returns>How many rows it has copied.</returns>
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
+        public int CopyRun(Span<BackupRow> target, ReadOnlyMemory<byte>? until, long passedMilliseconds, ref int bytes)
+        {
+            ReadOnlySpan<BackupRow> rows = _page.AsSpan(_row, Math.Min(_page.Count - _row, target.Length));
+            ReadOnlySpan<byte> end = until.GetValueOrDefault().Span;
+            int count = 0;
+            do
+            {
+                target[count] = BackupRows.Age(rows[count], passedMilliseconds);
+                bytes += rows[count++].MostBytes;
+            }
+            while (count < rows.Length && bytes < PageBytes && !rows[count].IsDeletion
+                && (until is null || rows[count].Key.Span.SequenceCompareTo(end) < 0));
+            _row += count - 1;
+            return count;
+        }
 
         public ValueTask<bool> MoveAsync() => ++_row < _page.Count ? new(true) : TurnPageAsync();
 

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Orleans.Raft.KeyValue;
@@ -143,16 +144,22 @@ public sealed class ClusterRestore(KvClient client, IBackup backup)
         _plan = Filler is null ? null : new FillPlan(client.Ranges!, Filler.PartBytes);
         await foreach (ArraySegment<BackupRow> page in ReadDataAsync(backup, token))
         {
-            foreach (ref readonly BackupRow row in page.AsSpan())
-            {
-                limits.Check(row.Key, row.Value);
-                _splits.Add(row);
-                _plan?.Add(row);
-            }
+            CheckPage(page, limits);
             rows += page.Count;
         }
         _rows = rows;
         return rows;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
+    private void CheckPage(ReadOnlySpan<BackupRow> page, StoreLimits limits)
+    {
+        foreach (ref readonly BackupRow row in page)
+        {
+            limits.Check(row.Key, row.Value);
+            _splits.Add(row);
+            _plan?.Add(row);
+        }
     }
 
     /// <summary>Raises every group's version counter to a common base version, and writes the restore marker.</summary>

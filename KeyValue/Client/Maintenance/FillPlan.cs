@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Divides a backup's rows into parts, each of which one group gets as a <see cref="RowFill"/>.</summary>
@@ -17,6 +19,7 @@ internal sealed class FillPlan(RangeMap groups, long partBytes)
     }
 
     /// <summary>Counts the backup's next row.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public void Add(in BackupRow row)
     {
         ReadOnlySpan<byte> key = row.Key.Span;

@@ -7,7 +7,11 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="noteStored">Is told, after each part, below which key all rows are durable.</param>
 internal sealed class GroupFiller(KvClient client, Func<byte[], Task> noteStored)
 {
+    /// <summary>A fill with more rows left is asked less often, because each question costs all replicas of its group some work.</summary>
+    private const int ManyRows = 100_000;
+
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan SlowFollowInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The size that groups have after a split.</summary>
     public required long PartBytes { get; init; }
@@ -66,7 +70,7 @@ internal sealed class GroupFiller(KvClient client, Func<byte[], Task> noteStored
                     await client.LookForRoutesAsync();
                     break;
             }
-            await Task.Delay(FollowInterval, client.Time, token);
+            await Task.Delay(fill.Sum.Rows - answer.Rows > ManyRows ? SlowFollowInterval : FollowInterval, client.Time, token);
         }
     }
 }

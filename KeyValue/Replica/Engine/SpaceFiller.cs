@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -28,6 +29,7 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     private ulong Space => lease.Space.Id;
 
     /// <summary>Adds a row whose key is above the earlier ones of its family. Call it within <see cref="RunAsync"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
         Totals[(int)family] += RowTotals.OfRow(key.Length + value.Length, header);

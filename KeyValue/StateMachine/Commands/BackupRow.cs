@@ -24,6 +24,7 @@ public readonly record struct BackupRow(
     /// Reads the first row and advances the buffer past it. The row's key and value point into the buffer.
     /// </summary>
     /// <exception cref="InvalidDataException">The bytes do not begin with a row.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public static BackupRow Take(ref ReadOnlyMemory<byte> rows)
     {
         var reader = new ByteReader(rows.Span);

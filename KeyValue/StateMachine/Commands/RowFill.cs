@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Orleans.Raft.Core;
@@ -62,6 +63,7 @@ internal readonly record struct RowSum(long Rows, long Bytes, ulong Checksum)
     public static RowSum operator +(RowSum one, RowSum other) =>
         new(one.Rows + other.Rows, one.Bytes + other.Bytes, unchecked(one.Checksum + other.Checksum));
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public static RowSum Of(in BackupRow row)
     {
         const ulong Odd = 0x9E3779B97F4A7C15;

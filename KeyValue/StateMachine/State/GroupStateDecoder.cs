@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -66,6 +67,7 @@ public sealed partial class GroupStateDecoder
 
     /// <summary>Takes the next bytes.</summary>
     /// <exception cref="InvalidDataException">The content is malformed; the message says where.</exception>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     public void Add(ReadOnlySpan<byte> bytes)
     {
         Reserve(_length + bytes.Length);
@@ -256,6 +258,7 @@ public sealed partial class GroupStateDecoder
         return true;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     private bool TryReadRow(ReadOnlySpan<byte> bytes, out int count)
     {
         count = 0;

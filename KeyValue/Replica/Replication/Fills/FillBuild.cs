@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
 
@@ -73,6 +74,7 @@ internal sealed class FillBuild
 
     /// <summary>Adds rows of the backup, and the present rows before them. Without any, it adds further present rows.</summary>
     /// <returns>How many of the backup's rows it has dealt with.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A new silo runs this for every row, before tiered JIT would optimise it.
     private int Merge(ArraySegment<BackupRow> rows)
     {
         ReadOnlySpan<BackupRow> restored = rows;
