@@ -59,13 +59,13 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public Task CloseAsync() => keeper.CloseAsync();
 
     /// <remarks>Reads the checkpoint's header within the turn, which is rare enough.</remarks>
-    private ViewTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits, bool checksumFirst)
+    private ReadAheadTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits, bool checksumFirst)
     {
         if (storage.Snapshot is not { } file || rows.PinCheckpoint() is not { } source) return null;
         try
         {
             using GroupState saved = Read(source, file, limits);
-            return new ViewTransfer(saved, rows, checksumFirst);
+            return new ReadAheadTransfer(new ViewTransfer(saved, rows, checksumFirst));
         }
         finally
         {

@@ -43,8 +43,8 @@ internal sealed class ReadAheadTransfer(IStateTransfer content) : IStateTransfer
 
     public async ValueTask DisposeAsync()
     {
-        // Nobody needs the outcome of this read, but its rows must stay until it has ended.
-        if (_following is not null) await Task.WhenAny(_following);
+        // The rows must stay until this read has ended. If it has met damage, the next transfer or check does too.
+        if (_following is Task read) await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await content.DisposeAsync();
     }
 

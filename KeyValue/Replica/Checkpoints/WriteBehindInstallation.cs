@@ -34,8 +34,8 @@ internal sealed class WriteBehindInstallation(IStateInstallation target, long le
 
     public async ValueTask DisposeAsync()
     {
-        // These rows are discarded, so it does not matter whether they could be stored.
-        await Task.WhenAny(_storing);
+        // These rows are discarded. If the disk has failed, the next attempt reports that.
+        await _storing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         await target.DisposeAsync();
     }
 }
