@@ -89,6 +89,9 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
             + $"{whole - joined:0.0} s more, {megabytes / (whole - joined):0.0} MB/s; {Describe(load)}; "
             + await meter.DescribeAsync(cancellationToken));
         await cluster.Silos.ReadyAsync(cancellationToken);
+        List<Measurement> after = await _rows.RunDuringAsync(Task.Delay(TimeSpan.FromSeconds(5), cancellationToken), plan.Bystanders, cancellationToken);
+        Console.WriteLine($"p99 of the callers, median of the seconds: {P99([.. load.TakeLast(1 + (int)(whole - joined))]):0.0} ms during the "
+            + $"refill, {P99(after):0.0} ms after it");
         await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: true), cancellationToken);
 
         async Task WaitAsync()
@@ -104,6 +107,9 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
     /// <summary>Counts the failed calls, and quotes one.</summary>
     public static string Errors(IReadOnlyList<Measurement> loads) => $"{loads.Sum(load => load.Errors)} errors"
         + (loads.FirstOrDefault(load => load.Errors > 0) is { } failed ? $" ({failed.FirstError})" : "");
+
+    public static double P99(List<Measurement> seconds) =>
+        seconds.Select(second => second.P99Milliseconds).Order().ElementAt(seconds.Count / 2);
 
     private string Describe(List<Measurement> seconds) =>
         $"{plan.Bystanders} callers meanwhile: {seconds.Average(second => second.PerSecond):N0}/s, slowest "

@@ -31,8 +31,8 @@ internal static class ScheduledBackups
         await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken);
         for (int second = 0; second < 8; second++) without.Add(await PutAsync());
         Console.WriteLine(
-            $"p99 of {Callers} callers' puts, median of the seconds: {P99(during):0.0} ms during the full "
-            + $"backup, {P99(without):0.0} ms after it; {LargeStore.Errors([.. during, .. without])}");
+            $"p99 of {Callers} callers' puts, median of the seconds: {LargeStore.P99(during):0.0} ms during the full "
+            + $"backup, {LargeStore.P99(without):0.0} ms after it; {LargeStore.Errors([.. during, .. without])}");
 
         await NextAsync(cluster, DateTimeOffset.UtcNow, cancellationToken);
         await Parallel.ForAsync(0, ChangedRows, new ParallelOptions { MaxDegreeOfParallelism = plan.Clients },
@@ -58,9 +58,6 @@ internal static class ScheduledBackups
     }
 
     private static string PlaceOf(ScalePlan plan) => Path.Combine(plan.Directory, $"backups-{plan.Keys}");
-
-    private static double P99(List<Measurement> seconds) =>
-        seconds.Select(second => second.P99Milliseconds).Order().ElementAt(seconds.Count / 2);
 
     private static string Describe(GoodBackup backup) =>
         $"{backup.Rows:N0} rows, {backup.Bytes / 1e6:N1} MB, written and verified in {backup.Took.TotalSeconds:0.0} s";
