@@ -219,7 +219,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public bool IsNews(ulong bootNonce, ulong sequence, out bool isNewLife)
         {
             isNewLife = _life != bootNonce;
-            if (isNewLife ? bootNonce == _earlier.Nonce && !NoteEarlierGoesOn(sequence) : sequence <= _sequence) return false;
+            if (!isNewLife && sequence <= _sequence) return false;
+            if (isNewLife && bootNonce == _earlier.Nonce && !TryReviveEarlier(sequence)) return false;
             if (isNewLife) (_earlier.Nonce, _earlier.Sequence) = (_life ?? bootNonce, _sequence);
             _earlier.Rises = 0;
             isNewLife &= _life is not null;
@@ -232,7 +233,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         /// Nonces have no order, so a late frame of a life that was never heard here looks like a restart. The life that then
         /// keeps sending alone is the present one.
         /// </summary>
-        private bool NoteEarlierGoesOn(ulong sequence)
+        private bool TryReviveEarlier(ulong sequence)
         {
             if (sequence <= _earlier.Sequence) return false;
             _earlier.Sequence = sequence;
