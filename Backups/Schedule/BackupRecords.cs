@@ -193,6 +193,8 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 
     private readonly byte[] _key = [.. StoreRecords.Prefix, .. System.Text.Encoding.ASCII.GetBytes(name)];
 
+    public ReadOnlySpan<byte> Key => _key;
+
     /// <summary>Returns the record, and the bytes with which <see cref="TryWriteAsync"/> can replace it.</summary>
     /// <exception cref="BackupException">The row cannot be understood.</exception>
     public async Task<(T? Record, ReadOnlyMemory<byte>? Stored)> ReadAsync(

@@ -24,7 +24,7 @@ internal sealed class RestoreAgreement(
         // Ask first, so that the check sees the writes of a silo that has just left.
         (string Silo, RestoreStance Stance)[] others = await AskAsync();
         if (await hasBeenWritten()) return false;
-        if (Find(others, RestoreStance.Serves) is { } serving)
+        if ((Find(others, RestoreStance.Serves) ?? Find(others, RestoreStance.Vouches)) is { } serving)
             throw new BackupException("Refused",
                 $"{serving} has no {setting}, and already serves the empty store; stop all silos, and start them with that setting");
         if (Find(others, RestoreStance.NotSaid) is { } other)
@@ -38,6 +38,7 @@ internal sealed class RestoreAgreement(
     /// <summary>For a silo without a source: why it must wait. After null, the store's record decides, if it has one.</summary>
     public async Task<string?> WhyWaitAsync(Func<Task<bool>> hasRecord, Func<Task<bool>> hasBeenWritten)
     {
+        if (_stance == RestoreStance.Vouches) return null;
         // Ask first, so that this silo learns of a source even if the store does not answer.
         (string Silo, RestoreStance Stance)[] others = await AskAsync();
         string? source = Find(others, RestoreStance.HasSource);
@@ -51,19 +52,26 @@ internal sealed class RestoreAgreement(
     }
 
     /// <summary>
-    /// Call this before the silo serves without an answer from the store. False if it has ever heard of another silo that
-    /// may be filling the store. A silo with rows must ask too, because they may be a part of the backup.
+    /// For a silo without a source that gets no answer from a majority. It may serve only with proof, or on the word of a silo
+    /// that is certain: silence looks the same in an ordinary outage and in an interrupted restore.
     /// </summary>
-    public async Task<bool> TryServeAsync()
+    public async Task<bool> TryServeAsync(ServedProof proof)
     {
-        if (_stance == RestoreStance.Undecided && Find(await AskAsync(), RestoreStance.HasSource) is not null) TryTake(RestoreStance.Waits);
-        return TryTake(RestoreStance.Serves);
+        if (_stance != RestoreStance.Vouches && !proof.IsInRows && !await TryTakeWordAsync() && !await proof.IsInRecordAsync()) return false;
+        Vouch();
+        return true;
     }
 
-    /// <summary>For a silo with a source: the store needs no restore any more, so other silos need not wait for this one.</summary>
-    public void NoteEnded() => _stance = RestoreStance.Serves;
+    /// <summary>The store needs no restore any more. Other silos need not wait for this one, and may rely on it.</summary>
+    public void Vouch() => _stance = RestoreStance.Vouches;
 
-    /// <summary>The first stance that a silo without a source takes is final.</summary>
+    /// <summary>
+    /// Relies on a silo that vouches, unless this one has promised to wait: the other may serve an empty store, which can be restored
+    /// once it has left.
+    /// </summary>
+    private async Task<bool> TryTakeWordAsync() => Find(await AskAsync(), RestoreStance.Vouches) is not null && TryTake(RestoreStance.Serves);
+
+    /// <summary>The first stance that a silo without a source takes holds until it vouches.</summary>
     private bool TryTake(RestoreStance stance)
     {
         Interlocked.CompareExchange(ref _stance, stance, RestoreStance.Undecided);

@@ -20,4 +20,7 @@ internal enum RestoreStance : byte
 
     /// <summary>The question has failed. No silo sends this.</summary>
     NoAnswer = 5,
+
+    /// <summary>Like <see cref="Serves"/>, and the silo is certain that no restore is unfinished.</summary>
+    Vouches = 6,
 }

@@ -8,6 +8,8 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Creates locks and leader elections that all users of one store share.</summary>
 public sealed class RaftLockProvider : IDistributedLockProvider
 {
+    private const string Locks = "locks";
+
     private readonly LockContext _context;
     private readonly string _instance;
 
@@ -28,7 +30,7 @@ public sealed class RaftLockProvider : IDistributedLockProvider
     /// Returns the lock with the given name, without acquiring it. Any string is a valid name; names are
     /// case-sensitive.
     /// </summary>
-    public RaftLock CreateLock(string name) => Create("locks", name);
+    public RaftLock CreateLock(string name) => Create(Locks, name);
 
     /// <summary>
     /// Returns the election with the given name, without campaigning. It is independent of any lock with the same name.
@@ -36,6 +38,9 @@ public sealed class RaftLockProvider : IDistributedLockProvider
     public LeaderElection CreateElection(string name) => new(Create("leaders", name));
 
     IDistributedLock IDistributedLockProvider.CreateLock(string name) => CreateLock(name);
+
+    /// <summary>The keys of an instance's locks.</summary>
+    internal static KeyRange KeysOf(string instance) => KeyRange.Prefix(ProviderKeys.Encode(ProviderKeys.Prefix(Locks, instance)));
 
     private RaftLock Create(string kind, string name)
     {

@@ -85,9 +85,12 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// <summary>Why no other silo should stop yet: this one is about to get replicas that are missing.</summary>
     internal string? WhyNotFilled => FormedStore?.WhyNotFilled ?? _surroundings.WhyNotSeated;
 
+    /// <summary>The replicas on this silo, except those of the meta group.</summary>
+    internal IEnumerable<Replica> DataReplicas =>
+        Hosted.SelectMany(node => node.FormedStore?.Replicas ?? []).Where(replica => replica.Group != GroupId.Meta);
+
     /// <summary>Whether a replica on this silo shows that the store has been written to.</summary>
-    internal bool HasRows => Hosted.SelectMany(node => node.FormedStore?.Replicas ?? [])
-        .Any(replica => replica.Group != GroupId.Meta && replica.KeyValueBytes > 0);
+    internal bool HasRows => DataReplicas.Any(replica => replica.KeyValueBytes > 0);
 
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
     internal string? WhyShortOfSpace => Hosted

@@ -825,4 +825,7 @@ internal enum FaultPoint
     /// Only the controller tells of new nodes. Breaks: a majority of the meta group elects a controller, also after a missed join.
     /// </summary>
     NewcomerStaysUnknown,
+
+    /// <summary>Any rows prove that a store has served. Breaks: no silo serves a half-restored store, also during an outage.</summary>
+    RestoredRowsCountAsServed,
 }

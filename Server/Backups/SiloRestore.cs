@@ -29,9 +29,6 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     private readonly Lock _lock = new();
     private Task? _run;
     private volatile bool _isConfirmed;
-
-    // Whether the last check has found that another silo may be about to restore the store.
-    private volatile bool _awaitsDecision;
     private long _noticedAt = TimeProvider.System.GetTimestamp();
 
     private bool HasStore => nodes.FormedStore is not null || nodes.Serving.IsCompleted;
@@ -62,7 +59,6 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             await Task.Delay(RetryPause, token);
             _isConfirmed = await TryCheckAsync(token);
-            if (!_awaitsDecision) nodes.WhyHeldBack = null;
         }
     }
 
@@ -73,6 +69,18 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             ? nodes.Options.Controller.Placement
             : null,
     };
+
+    /// <summary>Whether this silo may serve without an answer to its check. It pauses before it says no.</summary>
+    public async Task<bool> TryServeAsync(CancellationToken token)
+    {
+        await using KvClient client = store.CreateRestoreClient();
+        var proof = new ServedProof(() => nodes.DataReplicas.Select(ServedProof.Describe),
+            async () => (await BackupRecords.Restore.ReadAsync(client, Consistency.Stale, token)).Record,
+            RaftLockProvider.KeysOf(BackupSettings.LockInstance));
+        if (await agreement.TryServeAsync(proof)) return true;
+        await Task.Delay(RetryPause, token);
+        return false;
+    }
 
     private static IOException Refuse(string why, Exception? cause = null) => new(
         $"{OrleansRaftSiloOptions.Section}:{BackupOptionsReader.RestoreFrom}: the store is not restored, so this silo "
@@ -94,7 +102,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             await Task.Delay(HoldPeriod / 5, token);
         if (settings.RestoreFrom is not { } place)
         {
-            await HoldDuringAsync(CheckAsync(token));
+            await HoldDuringAsync(CheckAsync(token), token);
             await nodes.Serving.WaitAsync(token);
             return;
         }
@@ -102,7 +110,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         try
         {
             while (!await TryFollowAsync(client, place, token)) await Task.Delay(RetryPause, token);
-            agreement.NoteEnded();
+            agreement.Vouch();
             if (nodes.Serving.IsCompleted || settings.Continuous is not null) await role.LookForRetirementAsync(token);
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
         }
@@ -113,27 +121,32 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     }
 
     /// <summary>
-    /// Holds requests back during the first check, but not while silos are missing: one group without a majority must
-    /// not keep this silo from serving the others. A silo that has heard of a source always holds them back.
+    /// Holds requests back during the first check. One group without a majority must not keep this silo from serving the others,
+    /// so in an outage it lets them pass if the store is known to have served.
     /// </summary>
-    private async Task HoldDuringAsync(Task check)
+    private async Task HoldDuringAsync(Task check, CancellationToken token)
     {
         long since = TimeProvider.System.GetTimestamp();
+        Task search = Task.CompletedTask;
         while (await Task.WhenAny(check, Task.Delay(HoldPeriod, CancellationToken.None)) != check)
         {
             bool areSilosMissing = progress.NeedsAbsentSilos;
             if (areSilosMissing) since = TimeProvider.System.GetTimestamp();
             bool isOutage = areSilosMissing || TimeProvider.System.GetElapsedTime(since) >= LongestHold;
-            // Without a store there is nothing to serve, and it is too early to take a stance.
-            bool mayServe = isOutage && !_awaitsDecision && (HasStore || progress.Routes.Known is not null) && await agreement.TryServeAsync();
-            // The check goes on while the other silos are asked, and its findings come first.
-            nodes.WhyHeldBack = mayServe && !_awaitsDecision && !check.IsCompleted ? null : nodes.WhyHeldBack ?? Reason;
+            bool isCertain = agreement.Stance == RestoreStance.Vouches;
+            // Without a store there is nothing to serve. A search can take long, and must not delay the end of the check.
+            if (isOutage && !isCertain && search.IsCompleted && (HasStore || progress.Routes.Known is not null))
+            {
+                await search;
+                search = TryServeAsync(token);
+            }
+            nodes.WhyHeldBack = isOutage && isCertain && !check.IsCompleted ? null : nodes.WhyHeldBack ?? Reason;
         }
         nodes.WhyHeldBack = check.IsCompletedSuccessfully ? null : Reason;
         await check;
     }
 
-    /// <summary>Checks until the store answers, or has not answered although all groups here have leaders and no silo has a source.</summary>
+    /// <summary>Checks until the store answers, or until all groups here have leaders and the store is known to have served.</summary>
     private async Task CheckAsync(CancellationToken token)
     {
         while (!HasStore) await Task.Delay(HoldPeriod / 5, token);
@@ -142,8 +155,8 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             bool isLast = nodes.Serving.IsCompleted;
             if (isLast) await nodes.Serving;
             _isConfirmed = await TryCheckAsync(token);
-            if (_isConfirmed || (isLast && !_awaitsDecision && await agreement.TryServeAsync())) return;
-            await Task.Delay(_awaitsDecision ? RetryPause : HoldPeriod, token);
+            if (_isConfirmed || (isLast && await TryServeAsync(token))) return;
+            await Task.Delay(RetryPause, token);
         }
     }
 
@@ -160,6 +173,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             if (wait is not null) return false;
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
+                agreement.Vouch();
                 await role.LookForRetirementAsync(token);
                 return true;
             }
@@ -168,7 +182,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         }
         catch (KeyValueException outage)
         {
-            if (_awaitsDecision || agreement.Stance == RestoreStance.Waits) wait = Describe(outage);
+            wait = Describe(outage);
             return false;
         }
         catch (BackupException unreadable)
@@ -178,8 +192,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         }
         finally
         {
-            _awaitsDecision = wait is not null;
-            if (wait is not null) Notice(wait);
+            if (wait is not null && agreement.Stance != RestoreStance.Vouches) Notice(wait);
         }
     }
 

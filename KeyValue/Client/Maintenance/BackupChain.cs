@@ -61,7 +61,7 @@ public static class BackupChain
                 // Of rows with the same key, that of the latest backup comes first.
                 if (row.CompareKeys(last) != 0 && (keepsDeletions || !row.IsDeletion) && place.PassedMilliseconds is { } passed)
                 {
-                    // Most rows come from one backup, and need no turn in the queue.
+                    // Most rows come from one backup, and need no turn in the queue. Only a run's first row can be in others too.
                     ReadOnlyMemory<byte>? until = next.Count == 0 ? border : Lower(next.Peek().Row.Key, border);
                     count += place.CopyRun(page.AsSpan(count), until, passed, ref bytes);
                 }

@@ -108,6 +108,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <summary>The exact size of the replica's keys and values, in bytes.</summary>
     public long KeyValueBytes => _summary.KeyValueBytes;
 
+    /// <summary>For figures that must be of the same moment.</summary>
+    internal ReplicaSummary Summary => _summary;
+
     /// <summary>The estimated size of a snapshot of its state.</summary>
     internal long SnapshotBytes => _summary.SnapshotBytes;
 
@@ -348,12 +351,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
         Core.RefusedMessages + _members.Misplaced, State.Merges, State.LastApplied, State.SnapshotBytes, Core.Leader,
-        State.Rows.OnDisk?.UnsavedBytes);
+        State.Rows.OnDisk?.UnsavedBytes, State.LastVersion);
 
     /// <summary>The replica's state at the end of its last turn, for other threads to read.</summary>
     internal sealed record ReplicaSummary(Role Role, Term Term, LogIndex Commit, LogIndex Applied, NodeName? Leader,
         GroupDescriptor Descriptor, long MemoryBytes, long KeyValueBytes, long LogBytes, long RefusedMessages,
-        MergeState Merges, EntryId StateAt, long SnapshotBytes, ReplicaId LeaderId, long? UnsavedBytes)
+        MergeState Merges, EntryId StateAt, long SnapshotBytes, ReplicaId LeaderId, long? UnsavedBytes, long LastVersion)
     {
         public long LastingBytes => MemoryBytes - (UnsavedBytes ?? 0);
     }

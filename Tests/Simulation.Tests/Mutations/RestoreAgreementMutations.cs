@@ -17,21 +17,6 @@ public sealed class RestoreAgreementMutations
             Assert.InRange(stores.Count(store => store.IsRestored), 500, 1500);
         });
 
-    [Fact]
-    public async Task A_silo_that_cannot_read_the_record_serves_only_if_it_has_never_heard_of_a_source()
-    {
-        RestoreStance answer = RestoreStance.HasSource;
-        RestoreAgreement restarted = WithoutSource();
-        Assert.False(await restarted.TryServeAsync());
-
-        answer = RestoreStance.NoAnswer;
-
-        Assert.False(await restarted.TryServeAsync());
-        Assert.True(await WithoutSource().TryServeAsync());
-
-        RestoreAgreement WithoutSource() => new(hasSource: false, () => Task.FromResult<(string, RestoreStance)[]>([("another silo", answer)]));
-    }
-
     /// <summary>A silo knows the silos that joined before it, and only some of the later ones. Answers are late or lost.</summary>
     private sealed class NewStore(int seed, FaultPoints faults)
     {
@@ -57,14 +42,20 @@ public sealed class RestoreAgreementMutations
             for (int attempt = _random.Next(Attempts); attempt < Attempts && !IsRestored; attempt++)
             {
                 if (hasSource) await TryRestoreAsync(self);
-                else if (await self.WhyWaitAsync(ReadRecordAsync, ReadRecordAsync) is null && !await ReadRecordAsync())
+                else if (await TryServeAsync(self))
                 {
+                    self.Vouch();
                     _isServed = true;
                     return;
                 }
             }
             _members.Remove(self);
         }
+
+        /// <summary>In a third of the attempts, the record's group has no majority.</summary>
+        private async Task<bool> TryServeAsync(RestoreAgreement self) => _random.Next(3) == 0
+            ? await self.TryServeAsync(new ServedProof(() => [], () => throw new UnavailableException("no replica answers"), KeyRange.All))
+            : await self.WhyWaitAsync(ReadRecordAsync, ReadRecordAsync) is null && !await ReadRecordAsync();
 
         private async Task TryRestoreAsync(RestoreAgreement self)
         {
