@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Orleans.Raft.Storage;
 
@@ -69,6 +70,7 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
         NativeMemory.Free(_bounds);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     private bool Go(Move move, ReadOnlySpan<byte> key)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -97,6 +99,7 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
         if (returnsToRow && !Make(Move.Seek, _key.Written)) throw EngineDamage.Found("a row has left a snapshot");
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     private bool Make(Move move, ReadOnlySpan<byte> key)
     {
         switch (move)
@@ -109,6 +112,7 @@ internal sealed unsafe class RocksCursor : IEngineCursor, IDatabasePart
         return Land();
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     private bool Land()
     {
         _isOnRow = Native.rocksdb_iter_valid(_iterator) != 0;

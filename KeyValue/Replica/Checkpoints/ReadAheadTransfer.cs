@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="content">Belongs to this transfer.</param>
 internal sealed class ReadAheadTransfer(IStateTransfer content) : IStateTransfer
 {
-    private const int ChunksAtOnce = 4;
+    private const int ChunksAtOnce = 8;
 
     // The bytes from the offset on, and the read of those that follow them.
     private long _offset;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A cursor over layers of rows. A row hides the same key in later layers; a tombstone is skipped.</summary>
@@ -6,6 +8,10 @@ internal sealed class LayeredCursor : IRowCursor
     private readonly IRowCursor[] _layers;
     private readonly bool[] _isOnRow;
     private IRowCursor? _current;
+    private int _currentLayer;
+
+    // The nearest key of the other layers; empty if they have none. Up to it, the current layer can move on alone.
+    private ReadOnlyMemory<byte> _othersKey;
 
     /// <param name="layers">The newest first. They belong to this cursor. Null stands for an empty layer.</param>
     public LayeredCursor(params IRowCursor?[] layers)
@@ -14,11 +20,11 @@ internal sealed class LayeredCursor : IRowCursor
         _isOnRow = new bool[_layers.Length];
     }
 
-    public ReadOnlyMemory<byte> Key => Current.Key;
+    public ReadOnlyMemory<byte> Key { get; private set; }
 
     public ReadOnlyMemory<byte> Value => Current.Value;
 
-    public RowHeader Header => Current.Header;
+    public RowHeader Header { get; private set; }
 
     private IRowCursor Current => _current ?? throw new InvalidOperationException("The cursor is not on a row.");
 
@@ -34,7 +40,7 @@ internal sealed class LayeredCursor : IRowCursor
     public bool Find(ReadOnlySpan<byte> key)
     {
         foreach (IRowCursor layer in _layers)
-            if (layer.Find(key)) return (_current = layer.Header == ChangedRows.Tombstone ? null : layer) is not null;
+            if (layer.Find(key)) return (_current = TryTake(layer) ? layer : null) is not null;
         _current = null;
         return false;
     }
@@ -45,9 +51,12 @@ internal sealed class LayeredCursor : IRowCursor
         return Settle(isForward: false);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     public bool MoveNext()
     {
-        PassKey(isForward: true);
+        IRowCursor current = Current;
+        if (!IsBeforeOthers()) PassKey(isForward: true);
+        else if ((_isOnRow[_currentLayer] = current.MoveNext()) && TryTake(current) && IsBeforeOthers()) return true;
         return Settle(isForward: true);
     }
 
@@ -64,21 +73,36 @@ internal sealed class LayeredCursor : IRowCursor
         foreach (IRowCursor layer in _layers) layer.Dispose();
     }
 
+    /// <param name="other">Empty if there is none. No row has an empty key.</param>
+    private static bool IsNearer(ReadOnlySpan<byte> key, ReadOnlySpan<byte> other, bool isForward) =>
+        other.IsEmpty || (key.SequenceCompareTo(other) is var order && (isForward ? order < 0 : order > 0));
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool IsBeforeOthers() => IsNearer(Key.Span, _othersKey.Span, isForward: true);
+
+    /// <summary>Takes the key and header of a layer's row; false for a tombstone.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TryTake(IRowCursor layer)
+    {
+        (Key, Header) = (layer.Key, layer.Header);
+        return Header != ChangedRows.Tombstone;
+    }
+
     /// <summary>Makes the nearest row current, unless it is a tombstone.</summary>
     private bool Settle(bool isForward)
     {
         while (true)
         {
-            _current = null;
+            (_current, _othersKey) = (null, default);
+            ReadOnlyMemory<byte> nearest = default;
             for (int i = 0; i < _layers.Length; i++)
             {
                 if (!_isOnRow[i]) continue;
-                bool isNearer = _current is null
-                    || (_layers[i].Key.Span.SequenceCompareTo(_current.Key.Span) is var order
-                        && (isForward ? order < 0 : order > 0));
-                if (isNearer) _current = _layers[i];
+                ReadOnlyMemory<byte> key = _layers[i].Key;
+                if (IsNearer(key.Span, nearest.Span, isForward)) (_current, _currentLayer, _othersKey, nearest) = (_layers[i], i, nearest, key);
+                else if (IsNearer(key.Span, _othersKey.Span, isForward)) _othersKey = key;
             }
-            if (_current is null || _current.Header != ChangedRows.Tombstone) return _current is not null;
+            if (_current is null || TryTake(_current)) return _current is not null;
             PassKey(isForward);
         }
     }

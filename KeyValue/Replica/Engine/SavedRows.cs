@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The rows of a state's last checkpoint, below the changes in memory.</summary>
@@ -83,12 +85,14 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
 
         public void Dispose() => cursor.Dispose();
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
         private bool Read(bool found)
         {
             if (!found) return false;
             Key = cursor.Key[EngineFormat.PrefixBytes..];
-            int length = EngineFormat.ReadRowValue(cursor.Value.Span, out RowHeader header).Length;
-            (Value, Header) = (cursor.Value[^length..], header);
+            ReadOnlyMemory<byte> stored = cursor.Value;
+            int length = EngineFormat.ReadRowValue(stored.Span, out RowHeader header).Length;
+            (Value, Header) = (stored[^length..], header);
             return true;
         }
     }

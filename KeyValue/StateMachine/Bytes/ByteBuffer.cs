@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -78,6 +79,7 @@ internal sealed class ByteBuffer(int capacity = 256)
         return length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private Span<byte> Grow(int count)
     {
         Span<byte> space = Space(count);
@@ -85,11 +87,12 @@ internal sealed class ByteBuffer(int capacity = 256)
         return space;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private Span<byte> Space(int count)
     {
-        int needed = checked(Length + count);
-        if (needed > _bytes.Length)
-            Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max(needed, 2L * _bytes.Length)));
+        if (count > _bytes.Length - Length) Enlarge(checked(Length + count));
         return _bytes.AsSpan(Length, count);
     }
+
+    private void Enlarge(int neededBytes) => Array.Resize(ref _bytes, (int)Math.Min(Array.MaxLength, Math.Max(neededBytes, 2L * _bytes.Length)));
 }

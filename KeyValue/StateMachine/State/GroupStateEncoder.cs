@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -37,6 +38,7 @@ public sealed class GroupStateEncoder : IDisposable
 
     /// <summary>Writes the next bytes, filling the whole buffer unless the content ends.</summary>
     /// <returns>The number of bytes written; 0 at the end of the content.</returns>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     public int Fill(Span<byte> buffer)
     {
         int filled = 0;
@@ -63,6 +65,7 @@ public sealed class GroupStateEncoder : IDisposable
     /// <summary>Ends the encoding early. Call it before the snapshot is disposed.</summary>
     public void Dispose() => _items.Dispose();
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int Take(ref ReadOnlyMemory<byte> from, Span<byte> target)
     {
         int count = Math.Min(from.Length, target.Length);
@@ -215,6 +218,7 @@ public sealed class GroupStateEncoder : IDisposable
         _numbers = _scratch.WrittenMemory;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
     private void WriteRow(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, RowHeader header)
     {
         _scratch.Clear();
