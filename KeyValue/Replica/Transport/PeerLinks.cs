@@ -11,7 +11,7 @@ internal sealed class PeerLinks(
     ClusterId cluster, FormationNode self, INetwork network, NodeDirectory directory, ILogger logger)
 {
     private const int MaxPendingBytes = 64 << 20;
-    private const int MaxPendingSnapshotBytes = 4 << 20;
+    private const int MaxPendingSnapshotBytes = 7 << 20;
 
     /// <summary>A frame of this size gains nothing by waiting for more messages.</summary>
     private const int MaxDelayedBytes = 128 << 10;

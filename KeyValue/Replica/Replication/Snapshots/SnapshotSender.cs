@@ -15,7 +15,7 @@ internal sealed class SnapshotSender(Replica replica)
     private const int SlowDiskIntervals = 300;
 
     /// <summary>The chunks in flight to one follower. Four transfers stay within what a link queues for one node.</summary>
-    private const int WindowBytes = 3 << 18;
+    private const int WindowBytes = 6 << 18;
 
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
