@@ -161,6 +161,8 @@ public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, Ta
             // A leader's no-op has no payload to damage.
             if (row.Entry.Payload.IsEmpty) return null;
             RotEntry(group, index.Value);
+            // A late flush of the dead process could cut the log, and the damage with it. This fences it.
+            _tables.Incarnation++;
             return $"{group} {row.Entry.Id}";
         }
     }
