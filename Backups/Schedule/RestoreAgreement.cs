@@ -66,8 +66,8 @@ internal sealed class RestoreAgreement(
     public void Vouch() => _stance = RestoreStance.Vouches;
 
     /// <summary>
-    /// Relies on a silo that vouches, unless this one has promised to wait: the other may serve an empty store, which can be restored
-    /// once it has left.
+    /// Relies on a silo that vouches. A silo that has promised to wait must not: the store may still be empty, and can be restored once
+    /// the vouching silo has left.
     /// </summary>
     private async Task<bool> TryTakeWordAsync() => Find(await AskAsync(), RestoreStance.Vouches) is not null && TryTake(RestoreStance.Serves);
 

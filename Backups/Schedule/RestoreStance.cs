@@ -21,6 +21,6 @@ internal enum RestoreStance : byte
     /// <summary>The question has failed. No silo sends this.</summary>
     NoAnswer = 5,
 
-    /// <summary>Like <see cref="Serves"/>, and the silo is certain that no restore is unfinished.</summary>
+    /// <summary>The silo is certain that no restore is unfinished. Sent as <see cref="Serves"/> and a flag.</summary>
     Vouches = 6,
 }

@@ -17,6 +17,7 @@ internal sealed class ServedProof(
     /// <summary>Before a group gets a backup's first row, its version is raised to the Unix time in microseconds, which exceeds this.</summary>
     private const long LeastRestoredVersion = 1L << 40;
 
+    private static readonly TimeSpan LongestRead = TimeSpan.FromSeconds(30);
     private static readonly KeyRange Records = KeyRange.Prefix(StoreRecords.Prefix.ToArray());
 
     /// <summary>Whether a replica has rows that only an application can have written.</summary>
@@ -51,7 +52,8 @@ internal sealed class ServedProof(
     {
         var read = new ReadBatchWriter();
         read.AddGet(ColumnFamily.Default, BackupRecords.Restore.Key);
-        GroupReply reply = await replica.ExecuteAsync(new GroupRequest(RequestKind.StaleRead, read.ToArray()));
+        GroupReply reply = await Attempt.WithinAsync(
+            replica.ExecuteAsync(new GroupRequest(RequestKind.StaleRead, read.ToArray())), LongestRead, replica.Host.Time);
         if (reply.Status != GroupReplyStatus.Answered) return false;
         var answers = new AnswerBatchReader(reply.Answers.Span);
         return answers.MoveNext() && answers.Status == AnswerStatus.NotFound;

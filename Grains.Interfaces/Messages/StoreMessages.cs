@@ -85,6 +85,10 @@ public sealed record SiloViewMessage(
     /// <summary>What the silo does about the restore of a new store. 0 before version 0.4.0.</summary>
     [Id(8)] // Ids 6 and 7 are retired.
     internal byte RestoreStance { get; init; }
+
+    /// <summary>Whether the silo is certain that no restore is unfinished. A silo that skips this field still sees that it serves.</summary>
+    [Id(9)]
+    internal bool Vouches { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

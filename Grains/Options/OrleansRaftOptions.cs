@@ -118,7 +118,7 @@ public sealed class OrleansRaftOptions
     internal string? WhyHeldBack { get; set; }
 
     /// <summary>Gives this silo's answer to the silos that want to restore a new store.</summary>
-    internal Func<byte> GetRestoreStance { get; set; } = () => 0;
+    internal Func<(byte Stance, bool Vouches)> GetRestoreStance { get; set; } = () => default;
 
     /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
     internal string? WhyClosed { get; set; }

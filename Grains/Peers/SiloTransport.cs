@@ -57,7 +57,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 
     public Task<SiloViewMessage> GetView(string node) => Task.FromResult(
         nodes.Find(new NodeName(node))?.View()
-            ?? new SiloViewMessage(node, null, []) { RestoreStance = nodes.Options.GetRestoreStance() });
+            ?? ViewOfNoNode(node));
 
     public Task<JobMessage[]> GetJobs() => Task.FromResult(Array.ConvertAll(nodes.Options.Jobs(nodes.SiloName), job =>
         new JobMessage(job.Name, job.Silo, job.LastSuccess, job.LastError, job.LastErrorAt, job.IsFailing)));
@@ -82,5 +82,11 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
             NetworkLog.NotTaken(_logger, failure, node);
             throw;
         }
+    }
+
+    private SiloViewMessage ViewOfNoNode(string node)
+    {
+        (byte stance, bool vouches) = nodes.Options.GetRestoreStance();
+        return new SiloViewMessage(node, null, []) { RestoreStance = stance, Vouches = vouches };
     }
 }

@@ -24,7 +24,7 @@ internal static class BackupServices
             () => AskOtherSilosAsync(provider)));
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
         {
-            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => (byte)agreement.Stance);
+            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => Encode(agreement.Stance));
             if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
             if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
@@ -33,15 +33,18 @@ internal static class BackupServices
     public static HealthCheckRegistration Check() => new("orleans-raft-backup",
         services => new BackupCheck(services.GetRequiredService<BackupHealth>()), HealthStatus.Degraded, ["backup"]);
 
+    private static (byte, bool) Encode(RestoreStance stance) =>
+        stance == RestoreStance.Vouches ? ((byte)RestoreStance.Serves, true) : ((byte)stance, false);
+
     /// <summary>These services are looked up late, because they need the options, which need the agreement.</summary>
     private static Task<(string Silo, RestoreStance Stance)[]> AskOtherSilosAsync(IServiceProvider services)
     {
         (SiloNodes nodes, SiloAddresses silos) = (services.GetRequiredService<SiloNodes>(), services.GetRequiredService<SiloAddresses>());
         return Task.WhenAll(silos.Active.Concat(silos.Leaving).Where(silo => silo.Key != nodes.SiloName).Select(async silo =>
         {
-            (byte? stance, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
+            (byte? stance, bool vouches, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
             // A silo without the store never serves it.
-            return (silo.Key, runsNoStore ? RestoreStance.Waits : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
+            return (silo.Key, runsNoStore ? RestoreStance.Waits : vouches ? RestoreStance.Vouches : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
         }));
     }
 

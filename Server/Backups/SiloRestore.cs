@@ -70,16 +70,14 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             : null,
     };
 
-    /// <summary>Whether this silo may serve without an answer to its check. It pauses before it says no.</summary>
+    /// <summary>Whether this silo may serve without an answer to its check.</summary>
     public async Task<bool> TryServeAsync(CancellationToken token)
     {
         await using KvClient client = store.CreateRestoreClient();
         var proof = new ServedProof(() => nodes.DataReplicas.Select(ServedProof.Describe),
             async () => (await BackupRecords.Restore.ReadAsync(client, Consistency.Stale, token)).Record,
             RaftLockProvider.KeysOf(BackupSettings.LockInstance));
-        if (await agreement.TryServeAsync(proof)) return true;
-        await Task.Delay(RetryPause, token);
-        return false;
+        return await agreement.TryServeAsync(proof);
     }
 
     private static IOException Refuse(string why, Exception? cause = null) => new(
@@ -138,7 +136,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             if (isOutage && !isCertain && search.IsCompleted && (HasStore || progress.Routes.Known is not null))
             {
                 await search;
-                search = TryServeAsync(token);
+                search = Task.WhenAll(TryServeAsync(token), Task.Delay(RetryPause, token));
             }
             nodes.WhyHeldBack = isOutage && isCertain && !check.IsCompleted ? null : nodes.WhyHeldBack ?? Reason;
         }

@@ -10,7 +10,7 @@ internal sealed class LayeredCursor : IRowCursor
     private IRowCursor? _current;
     private int _currentLayer;
 
-    // The nearest key of the other layers; empty if they have none. Up to it, the current layer can move on alone.
+    // The nearest key of the other layers; empty if they have none. Before it, the current layer can move on alone.
     private ReadOnlyMemory<byte> _othersKey;
 
     /// <param name="layers">The newest first. They belong to this cursor. Null stands for an empty layer.</param>

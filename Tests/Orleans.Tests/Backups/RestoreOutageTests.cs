@@ -52,7 +52,8 @@ public sealed class RestoreOutageTests : IAsyncLifetime
 
         await RaftTestCluster.WaitAsync("the silo has its part of the backup", () => Task.FromResult(restarted.Get<SiloNodes>().HasRows));
         Assert.False(await restarted.Get<SiloRestore>().TryServeAsync(default));
-        Assert.NotNull(restarted.Get<SiloNodes>().WhyHeldBack);
+        await RaftTestCluster.WaitAsync("the silo says why it holds requests back", () =>
+            Task.FromResult(restarted.Get<SiloNodes>().WhyHeldBack?.Contains("cannot be decided yet", StringComparison.Ordinal) == true));
     }
 
     private static ServedProof.LocalReplica DescribeReplica(IHost host) => ServedProof.Describe(host.Get<SiloNodes>().DataReplicas.Single());
