@@ -44,7 +44,7 @@ internal sealed class FillBuild
         using (_walk)
         using (_builder)
         {
-            BackupFeed feed = _replica.Host.Backups ?? throw new IOException("this silo has no RestoreFrom");
+            BackupFeed feed = _replica.Host.Backups ?? throw new IOException("this silo has no RestoreFrom; set that, or Follow in a standby, and restart it");
             using IDisposable? memory = !_replica.Host.States.KeepsInMemory(_replica.Group) ? null
                 : _replica.Host.Memory.TryHoldForSnapshot(_fill.Sum.Bytes + _present.KeyValueBytes, replacesState: false)
                     ?? throw new InsufficientMemoryException("this node has no memory for them");
