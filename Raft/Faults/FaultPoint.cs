@@ -826,6 +826,6 @@ internal enum FaultPoint
     /// </summary>
     NewcomerStaysUnknown,
 
-    /// <summary>Any rows prove that a store has served. Breaks: no silo serves a half-restored store, also during an outage.</summary>
+    /// <summary>Any rows prove that a store has served. Breaks: no silo serves before the restore has ended, also during an outage.</summary>
     RestoredRowsCountAsServed,
 }
