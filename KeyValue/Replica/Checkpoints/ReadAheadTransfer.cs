@@ -9,6 +9,9 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="content">Belongs to this transfer.</param>
 internal sealed class ReadAheadTransfer(IStateTransfer content) : IStateTransfer
 {
+    /// <summary>No piece of a snapshot may be larger.</summary>
+    public const int MostBytesAtOnce = 1 << 20;
+
     private const int ChunksAtOnce = 8;
 
     // The bytes from the offset on, and the read of those that follow them.
@@ -34,7 +37,7 @@ internal sealed class ReadAheadTransfer(IStateTransfer content) : IStateTransfer
             // The follower may refuse the first chunk, so that is read alone.
             _ready = await (_following ?? content.ReadAsync(offset, mostBytes));
             long end = offset + _ready.Length;
-            _following = offset > 0 && end < LengthBytes ? content.ReadAsync(end, ChunksAtOnce * mostBytes) : null;
+            _following = offset > 0 && end < LengthBytes ? content.ReadAsync(end, Math.Clamp(MostBytesAtOnce / mostBytes, 1, ChunksAtOnce) * mostBytes) : null;
         }
         ReadOnlyMemory<byte> chunk = _ready[..Math.Min(mostBytes, _ready.Length)];
         (_offset, _ready) = (offset + chunk.Length, _ready[chunk.Length..]);

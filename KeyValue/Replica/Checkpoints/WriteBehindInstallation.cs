@@ -18,7 +18,8 @@ internal sealed class WriteBehindInstallation(IStateInstallation target, long le
     {
         _gathered.Bytes(part.Span);
         _missingBytes -= part.Length;
-        if (_missingBytes > 0 && _gathered.Length < ChunksAtOnce * part.Length) return;
+        bool hasRoom = _gathered.Length < ChunksAtOnce * part.Length && _gathered.Length + part.Length <= ReadAheadTransfer.MostBytesAtOnce;
+        if (_missingBytes > 0 && hasRoom) return;
         await _storing;
         (_gathered, _handedOver) = (_handedOver, _gathered);
         _gathered.Clear();
