@@ -160,7 +160,8 @@ internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, i
 
 /// <summary>How far the restore at a new store's start has come.</summary>
 /// <param name="Backup">The backup that is restored; null while none is chosen, or if there was none.</param>
-/// <param name="HasEnded">Whether the store may serve.</param>
+/// <param name="BaseVersion">That of the loads. At the end, the version to which all groups were raised after them.</param>
+/// <param name="HasEnded">Whether the store may serve. A recovery reads this too, as <see cref="RestoreEnd"/>.</param>
 internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded)
 {
     /// <summary>Whether the store is a standby, whose restore ends with its promotion.</summary>

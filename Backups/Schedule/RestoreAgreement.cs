@@ -10,11 +10,15 @@ namespace Orleans.Raft.Backups;
 /// </summary>
 /// <param name="askOthers">Asks all other silos that may serve the store, also those that store no data.</param>
 internal sealed class RestoreAgreement(
-    bool hasSource, Func<Task<(string Silo, RestoreStance Stance)[]>> askOthers, FaultPoints faults = default)
+    bool hasSource, Func<Task<SiloStance[]>> askOthers, FaultPoints faults = default)
 {
     private volatile RestoreStance _stance = hasSource ? RestoreStance.HasSource : RestoreStance.Undecided;
+    private long _baseVersion;
 
     public RestoreStance Stance => _stance;
+
+    /// <summary>Once this silo vouches: the version that every group had reached when the store began to serve; 0 without a restore.</summary>
+    public long BaseVersion => Volatile.Read(ref _baseVersion);
 
     /// <summary>For a silo with a source: true if it may fill the store, and false if the store has been written to.</summary>
     /// <exception cref="BackupException">Another silo serves the empty store.</exception>
@@ -22,7 +26,7 @@ internal sealed class RestoreAgreement(
     public async Task<bool> MayFillAsync(string setting, Func<Task<bool>> hasBeenWritten)
     {
         // Ask first, so that the check sees the writes of a silo that has just left.
-        (string Silo, RestoreStance Stance)[] others = await AskAsync();
+        SiloStance[] others = await AskAsync();
         if (await hasBeenWritten()) return false;
         if ((Find(others, RestoreStance.Serves) ?? Find(others, RestoreStance.Vouches)) is { } serving)
             throw new BackupException("Refused",
@@ -40,7 +44,7 @@ internal sealed class RestoreAgreement(
     {
         if (_stance == RestoreStance.Vouches) return null;
         // Ask first, so that this silo learns of a source even if the store does not answer.
-        (string Silo, RestoreStance Stance)[] others = await AskAsync();
+        SiloStance[] others = await AskAsync();
         string? source = Find(others, RestoreStance.HasSource);
         if (source is not null) TryTake(RestoreStance.Waits);
         string? why = source is not null ? $"{source} has RestoreFrom or Follow, and has not decided yet whether it fills the store"
@@ -57,19 +61,26 @@ internal sealed class RestoreAgreement(
     /// </summary>
     public async Task<bool> TryServeAsync(ServedProof proof)
     {
-        if (_stance != RestoreStance.Vouches && !proof.IsInRows && !await TryTakeWordAsync() && !await proof.IsInRecordAsync()) return false;
-        Vouch();
+        if (_stance == RestoreStance.Vouches) return true;
+        if ((proof.IsInRows ? 0 : await TakeWordAsync() ?? await proof.FindInRecordAsync()) is not { } baseVersion) return false;
+        Vouch(baseVersion);
         return true;
     }
 
     /// <summary>The store needs no restore any more. Other silos need not wait for this one, and may rely on it.</summary>
-    public void Vouch() => _stance = RestoreStance.Vouches;
+    public void Vouch(long baseVersion)
+    {
+        if (baseVersion > 0) Volatile.Write(ref _baseVersion, baseVersion);
+        _stance = RestoreStance.Vouches;
+    }
 
     /// <summary>
     /// Relies on a silo that vouches. A silo that has promised to wait must not: the store may still be empty, and can be restored once
     /// the vouching silo has left.
     /// </summary>
-    private async Task<bool> TryTakeWordAsync() => Find(await AskAsync(), RestoreStance.Vouches) is not null && TryTake(RestoreStance.Serves);
+    /// <returns>The base version; null without such a word.</returns>
+    private async Task<long?> TakeWordAsync() =>
+        Array.Find(await AskAsync(), other => other.Stance == RestoreStance.Vouches) is { } word && TryTake(RestoreStance.Serves) ? word.BaseVersion : null;
 
     /// <summary>The first stance that a silo without a source takes holds until it vouches.</summary>
     private bool TryTake(RestoreStance stance)
@@ -78,9 +89,9 @@ internal sealed class RestoreAgreement(
         return _stance == stance;
     }
 
-    private static string? Find((string Silo, RestoreStance Stance)[] silos, RestoreStance stance) =>
-        Array.Find(silos, other => other.Stance == stance).Silo;
+    private static string? Find(SiloStance[] silos, RestoreStance stance) =>
+        Array.Find(silos, other => other.Stance == stance)?.Silo;
 
-    private async Task<(string Silo, RestoreStance Stance)[]> AskAsync() => Array.FindAll(await askOthers(),
+    private async Task<SiloStance[]> AskAsync() => Array.FindAll(await askOthers(),
         other => other.Stance != RestoreStance.NoAnswer || !faults.Has(FaultPoint.RestoreIgnoresMissingAnswers));
 }

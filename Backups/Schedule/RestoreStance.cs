@@ -24,3 +24,7 @@ internal enum RestoreStance : byte
     /// <summary>The silo is certain that no restore is unfinished. Sent as <see cref="Serves"/> and a flag.</summary>
     Vouches = 6,
 }
+
+/// <summary>Another silo's answer.</summary>
+/// <param name="BaseVersion">Its <see cref="RestoreAgreement.BaseVersion"/>, if it vouches.</param>
+internal sealed record SiloStance(string Silo, RestoreStance Stance, long BaseVersion = 0);

@@ -14,38 +14,35 @@ internal sealed class ServedProof(
     Func<IEnumerable<ServedProof.LocalReplica>> listReplicas, Func<Task<RestoreRecord?>> readRecord, KeyRange locks,
     FaultPoints faults = default)
 {
-    /// <summary>Before a group gets a backup's first row, its version is raised to the Unix time in microseconds, which exceeds this.</summary>
-    private const long LeastRestoredVersion = 1L << 40;
-
     private static readonly TimeSpan LongestRead = TimeSpan.FromSeconds(30);
     private static readonly KeyRange Records = KeyRange.Prefix(StoreRecords.Prefix.ToArray());
 
     /// <summary>Whether a replica has rows that only an application can have written.</summary>
     public bool IsInRows => listReplicas().Any(replica => replica.HasRows && !replica.Overlaps(Records) && !replica.Overlaps(locks)
-        && (replica.LastVersion < LeastRestoredVersion || faults.Has(FaultPoint.RestoredRowsCountAsServed)));
+        && (replica.LastVersion < RestoreKnowledge.LeastRestoredVersion || faults.Has(FaultPoint.RestoredRowsCountAsServed)));
 
-    /// <summary>Whether the restore's record has ended, or is missing beside other rows. It is the first row that a restore writes.</summary>
-    public async Task<bool> IsInRecordAsync()
+    /// <summary>Looks for a restore's record that has ended, or is missing beside other rows. It is the first row that a restore writes.</summary>
+    /// <returns>The base version; null without proof.</returns>
+    public async Task<long?> FindInRecordAsync()
     {
         // The replica with the rows must answer itself, because any other may be further behind.
         if (listReplicas().FirstOrDefault(replica => replica.HasRows && replica.Range.Contains(BackupRecords.Restore.Key)) is { } holder
-            && await holder.LacksRecord()) return true;
+            && await holder.LacksRecord()) return 0;
         try
         {
-            return await readRecord() is { HasEnded: true };
+            return await readRecord() is { HasEnded: true } ended ? ended.BaseVersion : null;
         }
         catch (Exception failure) when (failure is KeyValueException or BackupException)
         {
             // That proves nothing. The silo's own check of the record meets the same failure, and reports it.
-            return false;
+            return null;
         }
     }
 
     public static LocalReplica Describe(Replica replica)
     {
         Replica.ReplicaSummary state = replica.Summary;
-        return new LocalReplica(
-            new KeyRange(state.Descriptor.Start, state.Descriptor.End), state.KeyValueBytes > 0, state.LastVersion, () => LacksRecordAsync(replica));
+        return new LocalReplica(state.Descriptor, state.KeyValueBytes > 0, state.LastVersion, () => LacksRecordAsync(replica));
     }
 
     private static async Task<bool> LacksRecordAsync(Replica replica)
@@ -60,8 +57,8 @@ internal sealed class ServedProof(
     }
 
     /// <summary>A replica's state at one moment, and a way to ask it later.</summary>
-    internal sealed record LocalReplica(KeyRange Range, bool HasRows, long LastVersion, Func<Task<bool>> LacksRecord)
+    internal sealed record LocalReplica(GroupDescriptor Range, bool HasRows, long LastVersion, Func<Task<bool>> LacksRecord)
     {
-        public bool Overlaps(KeyRange other) => Range.Contains(other.Start.Span) || other.Contains(Range.Start.Span);
+        public bool Overlaps(KeyRange other) => Range.Overlaps(other.Start.Span, other.End.Span);
     }
 }

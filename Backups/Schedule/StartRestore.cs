@@ -17,15 +17,18 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     /// </summary>
     public PlacementOptions? FillsBy { get; init; }
 
+    /// <summary>The base version of a restore that was found to have ended; else 0.</summary>
+    public long BaseVersion { get; private set; }
+
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
     /// </summary>
     public async Task<bool> IsKnownToHaveEndedAsync(CancellationToken token) =>
-        (await BackupRecords.Restore.ReadAsync(client, Consistency.Stale, token)).Record is { HasEnded: true };
+        await ReadAsync(Consistency.Stale, token) is { HasEnded: true };
 
     /// <summary>Whether any silo with a source has decided yet if the store needs a restore.</summary>
     public async Task<bool> IsDecidedAsync(CancellationToken token) =>
-        (await BackupRecords.Restore.ReadAsync(client, token)).Record is not null;
+        await ReadAsync(Consistency.Linearizable, token) is not null;
 
     /// <summary>For a silo with a source: whether the store still waits for its restore.</summary>
     /// <param name="noteServed">Is called if this silo finds, as the first, that the store has served.</param>
@@ -33,7 +36,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     {
         while (true)
         {
-            if ((await BackupRecords.Restore.ReadAsync(client, token)).Record is { } known)
+            if (await ReadAsync(Consistency.Linearizable, token) is { } known)
                 return known.Follows ? throw new BackupException("Refused", IsStandby) : !known.HasEnded;
             // If the write that is seen is that of another silo's record, this silo's record is refused.
             var first = new RestoreRecord(Backup: null, BaseVersion: 0,
@@ -44,7 +47,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
 
     /// <summary>For a silo without a source: why it must not serve; null if no restore is unfinished.</summary>
     public async Task<string?> FindUnfinishedAsync(CancellationToken token) =>
-        (await BackupRecords.Restore.ReadAsync(client, token)).Record switch
+        await ReadAsync(Consistency.Linearizable, token) switch
         {
             { Follows: true } => IsStandby,
             { HasEnded: false, Backup: { } id } =>
@@ -80,10 +83,11 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
                 stored = BackupRecords.Restore.Encode(record);
             }
             rows = await restore.FillAsync(record.BaseVersion, (done, all) => progress(backup, done, all), token);
+            record = record with { BaseVersion = record.BaseVersion + Operation.RestoreVersions };
         }
-        return await BackupRecords.Restore.TryWriteAsync(client, stored, record with { HasEnded = true }, token)
-            ? (backup, rows)
-            : null;
+        if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record with { HasEnded = true }, token)) return null;
+        BaseVersion = record.BaseVersion;
+        return (backup, rows);
     }
 
     public async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillsBy is null ? null
@@ -103,5 +107,12 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         // Every write takes a version above 1, also one whose row has been deleted since.
         await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
         return image.HighestVersion > 1;
+    }
+
+    private async Task<RestoreRecord?> ReadAsync(Consistency consistency, CancellationToken token)
+    {
+        RestoreRecord? record = (await BackupRecords.Restore.ReadAsync(client, consistency, token)).Record;
+        if (record is { HasEnded: true }) BaseVersion = record.BaseVersion;
+        return record;
     }
 }

@@ -89,6 +89,10 @@ public sealed record SiloViewMessage(
     /// <summary>Whether the silo is certain that no restore is unfinished. A silo that skips this field still sees that it serves.</summary>
     [Id(9)]
     internal bool Vouches { get; init; }
+
+    /// <summary>If the silo vouches: the version that every group had reached when the store began to serve.</summary>
+    [Id(10)]
+    internal long BaseVersion { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

@@ -828,4 +828,10 @@ internal enum FaultPoint
 
     /// <summary>Any rows prove that a store has served. Breaks: no silo serves before the restore has ended, also during an outage.</summary>
     RestoredRowsCountAsServed,
+
+    /// <summary>Every replica answers stale reads. Breaks: no stale read shows a state from before the end of a restore.</summary>
+    StaleReadOfHalfRestoredReplica,
+
+    /// <summary>A recovery does not look for a restore. Breaks: a recovery never passes a half-restored store for a whole one.</summary>
+    RecoveryIgnoresRestore,
 }

@@ -24,7 +24,7 @@ internal static class BackupServices
             () => AskOtherSilosAsync(provider)));
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
         {
-            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => Encode(agreement.Stance));
+            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => Encode(agreement));
             if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
             if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
@@ -33,18 +33,22 @@ internal static class BackupServices
     public static HealthCheckRegistration Check() => new("orleans-raft-backup",
         services => new BackupCheck(services.GetRequiredService<BackupHealth>()), HealthStatus.Degraded, ["backup"]);
 
-    private static (byte, bool) Encode(RestoreStance stance) =>
-        stance == RestoreStance.Vouches ? ((byte)RestoreStance.Serves, true) : ((byte)stance, false);
+    private static (byte, long?) Encode(RestoreAgreement agreement) => agreement.Stance switch
+    {
+        RestoreStance.Vouches => ((byte)RestoreStance.Serves, agreement.BaseVersion),
+        var stance => ((byte)stance, null),
+    };
 
     /// <summary>These services are looked up late, because they need the options, which need the agreement.</summary>
-    private static Task<(string Silo, RestoreStance Stance)[]> AskOtherSilosAsync(IServiceProvider services)
+    private static Task<SiloStance[]> AskOtherSilosAsync(IServiceProvider services)
     {
         (SiloNodes nodes, SiloAddresses silos) = (services.GetRequiredService<SiloNodes>(), services.GetRequiredService<SiloAddresses>());
         return Task.WhenAll(silos.Active.Concat(silos.Leaving).Where(silo => silo.Key != nodes.SiloName).Select(async silo =>
         {
-            (byte? stance, bool vouches, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
+            (byte? stance, long? baseVersion, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
             // A silo without the store never serves it.
-            return (silo.Key, runsNoStore ? RestoreStance.Waits : vouches ? RestoreStance.Vouches : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
+            return baseVersion is { } version ? new SiloStance(silo.Key, RestoreStance.Vouches, version)
+                : new SiloStance(silo.Key, runsNoStore ? RestoreStance.Waits : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
         }));
     }
 

@@ -107,8 +107,9 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         await using KvClient client = store.CreateRestoreClient();
         try
         {
-            while (!await TryFollowAsync(client, place, token)) await Task.Delay(RetryPause, token);
-            agreement.Vouch();
+            StartRestore restore;
+            while (!await TryFollowAsync(restore = Prepare(client), client, place, token)) await Task.Delay(RetryPause, token);
+            agreement.Vouch(restore.BaseVersion);
             if (nodes.Serving.IsCompleted || settings.Continuous is not null) await role.LookForRetirementAsync(token);
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
         }
@@ -171,7 +172,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             if (wait is not null) return false;
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
-                agreement.Vouch();
+                agreement.Vouch(restore.BaseVersion);
                 await role.LookForRetirementAsync(token);
                 return true;
             }
@@ -195,9 +196,8 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
     }
 
     /// <returns>Whether the store may serve.</returns>
-    private async Task<bool> TryFollowAsync(KvClient client, string place, CancellationToken token)
+    private async Task<bool> TryFollowAsync(StartRestore restore, KvClient client, string place, CancellationToken token)
     {
-        StartRestore restore = Prepare(client);
         try
         {
             if (!nodes.Serving.IsCompleted) return await restore.IsKnownToHaveEndedAsync(token);

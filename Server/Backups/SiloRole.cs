@@ -48,7 +48,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
         }
         // A silo without continuous backups does not wait here. SiloRestore makes it look once the store answers.
         if (settings.Continuous is not null) await LookForRetirementAsync(token);
-        if (standby is not null) await OpenAsync(token);
+        if (standby is not null) await OpenAsync(standby, token);
     }
 
     /// <summary>Makes a new store a standby, and returns its record.</summary>
@@ -81,9 +81,9 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     }
 
     /// <summary>Lets the application start, unless the store is retired already.</summary>
-    public async Task OpenAsync(CancellationToken token)
+    public async Task OpenAsync(StandbyRecord promoted, CancellationToken token)
     {
-        agreement.Vouch();
+        agreement.Vouch(promoted.BaseVersion);
         await LookForRetirementAsync(token);
         if (health.Retirement is not null) return;
         lock (_lock)

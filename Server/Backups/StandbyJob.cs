@@ -37,7 +37,7 @@ internal sealed partial class StandbyJob(BackupSettings settings, BackupHealth h
             if (gate.Opened.IsCompleted) return;
             await StopOnFailureAsync(async () =>
             {
-                await role.OpenAsync(token);
+                await role.OpenAsync(record, token);
                 return record;
             }, token);
             return;

@@ -101,6 +101,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     {
         NodeAgent agent = node.Control!.Agent;
         FormationRecord record = node.Formation;
+        IReplicaHost host = node;
         GroupDescriptor[] known = [agent.Meta, .. node.Ranges.Groups, .. remains.Select(one => one.Copy.Descriptor)];
         ulong[] counters =
         [
@@ -119,6 +120,7 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
             HighestCounter = counters.Max(),
             HighestGroup = known.Select(group => group.Group)
                 .Concat(node.Storage.Replicas.Select(stored => stored.Group)).Max().Value,
+            Restore = host.Faults.Has(FaultPoint.RecoveryIgnoresRestore) ? null : host.Restore,
         };
     }
 

@@ -49,6 +49,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     BackupFeed? IReplicaHost.Backups => _options.Backups;
 
+    RestoreKnowledge? IReplicaHost.Restore => _options.GetRestore?.Invoke();
+
     ulong IReplicaHost.NextRandom() => NextRandom();
 
     StoreLimits IReplicaHost.LimitsOf(GroupId group) => LimitsOf(group);

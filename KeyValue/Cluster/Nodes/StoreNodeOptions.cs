@@ -168,6 +168,9 @@ public sealed record StoreNodeOptions
     /// <summary>Reads the backup that a restore names; null if the node has none. Nodes must not share one.</summary>
     internal BackupFeed? Backups { get; init; }
 
+    /// <inheritdoc cref="IReplicaHost.Restore"/>
+    internal Func<RestoreKnowledge>? GetRestore { get; init; }
+
     public const int DefaultGroups = 4;
     public const int DefaultLogSegmentBytes = 32 << 20;
     public const int MaxGroups = PlacementOptions.MaxGroups;

@@ -48,6 +48,9 @@ internal sealed record NodeSurvey(FormationNode Node, SurveyStatus Status, strin
 
     /// <summary>The highest group id that the node has seen.</summary>
     public uint HighestGroup { get; init; }
+
+    /// <inheritdoc cref="IReplicaHost.Restore"/>
+    public RestoreKnowledge? Restore { get; init; }
 }
 
 /// <summary>Describes the state that a replica would have after applying its whole log.</summary>
@@ -78,6 +81,9 @@ internal sealed record GroupCopy(
     public bool NeedsParent { get; init; }
 
     public bool Leads { get; init; }
+
+    /// <summary>Whether it holds the record of a restore that has not ended, or of a standby.</summary>
+    public bool HasUnfinishedRestore { get; init; }
 }
 
 /// <summary>A row of the meta group. A null value deletes it.</summary>

@@ -20,6 +20,7 @@ internal sealed class RecoveryPlanner
     private readonly List<Revival> _possible;
     private readonly Revival[] _chosen;
     private readonly FormationNode[] _lost;
+    private readonly UnfinishedRestore _restore;
 
     // The range of the requested group; null if all groups were requested or the range is unknown.
     private readonly GroupDescriptor? _asked;
@@ -36,6 +37,7 @@ internal sealed class RecoveryPlanner
         _possible = FindRevivals();
         _chosen = _possible.Exists(IsWanted) ? [.. _possible.Where(one => one.BorrowsData || IsWanted(one))] : [];
         _lost = _chosen.Length > 0 ? [.. remains.Missing] : [];
+        _restore = new UnfinishedRestore(remains, _chosen);
     }
 
     /// <summary>
@@ -48,6 +50,7 @@ internal sealed class RecoveryPlanner
 
     public RecoveryStep Next()
     {
+        if (_restore.Refusal is { } refusal) return Answer(AdministrationStatus.Refused, refusal);
         RecoveryStep? work = FindWork();
         if (_request.Consent is null) return work is null ? Answer(AdministrationStatus.Refused, WhyNot()) : Plan();
         if (!_accepted.IsSupersetOf(Losses) || _accepted.Overlaps(_remains.Surveys.Select(back => LossOf(back.Node))))
@@ -159,7 +162,7 @@ internal sealed class RecoveryPlanner
 
     private RecoveryStep Plan()
     {
-        string[] lines = [.. RecoveryText.Describe(_remains, _lost, _chosen, [.. _possible.Except(_chosen)])];
+        string[] lines = [.. RecoveryText.Describe(_remains, _lost, _chosen, [.. _possible.Except(_chosen)], _restore)];
         var plan = new RecoveryPlan(lines, string.Join('\n', Losses), [.. _lost.Select(node => node.Name)]);
         return new RecoveryStep(new AdministrationAnswer(AdministrationStatus.Done, "planned") { Recovery = plan }, []);
     }

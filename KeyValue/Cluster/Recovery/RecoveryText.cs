@@ -7,7 +7,7 @@ internal static class RecoveryText
 {
     /// <param name="others">The revivals that are also needed but were not requested.</param>
     public static IEnumerable<string> Describe(
-        ClusterRemains remains, FormationNode[] lost, Revival[] chosen, Revival[] others)
+        ClusterRemains remains, FormationNode[] lost, Revival[] chosen, Revival[] others, UnfinishedRestore restore)
     {
         if (chosen.Length == 0) yield return "An earlier recovery is not finished. Finishing it loses nothing more.";
         foreach (FormationNode node in lost)
@@ -15,6 +15,8 @@ internal static class RecoveryText
         foreach (Revival revival in chosen)
         {
             yield return Describe(revival);
+            if (revival.Group != GroupId.Meta && revival.Copy?.LastVersion < restore.BaseVersion)
+                yield return "  It is from before the end of the restore or the promotion, so rows of the backup may be missing too.";
             foreach (NodeSurvey survey in remains.Surveys.Where(survey => survey.Failed.Contains(revival.Group)))
                 yield return $"  The replica on {survey.Node.Name} has failed and is not used; see 'status'.";
             if (revival.Copy is { OpenTransactions: > 0 and int open })
@@ -24,6 +26,7 @@ internal static class RecoveryText
             yield return "Failed replicas count as no copy, and are deleted. See 'status', and try a restart first.";
         if (chosen.Any(revival => revival.Group != GroupId.Meta))
             yield return "Where writes are missing, deleted keys can be back and transactions can be applied in part.";
+        if (restore.Warning is { } warning) yield return warning;
         if (others.Length == 0) yield break;
         IEnumerable<string> names = others.Select(other =>
             other.Copy is null && other.Group != GroupId.Meta ? Keys(other) : $"{other.Copy?.Group ?? other.Group}");

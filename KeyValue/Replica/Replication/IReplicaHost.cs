@@ -58,6 +58,9 @@ internal interface IReplicaHost
     /// <summary>Null if the node has no backups to restore from.</summary>
     BackupFeed? Backups { get; }
 
+    /// <summary>Null if the node's host takes no part in restores at the start.</summary>
+    RestoreKnowledge? Restore { get; }
+
     /// <summary>
     /// Describes how long the disk or database has been unresponsive; null unless that exceeds the stall limit.
     /// </summary>

@@ -44,7 +44,7 @@ public sealed class RestoreAgreementMutations
                 if (hasSource) await TryRestoreAsync(self);
                 else if (await TryServeAsync(self))
                 {
-                    self.Vouch();
+                    self.Vouch(baseVersion: 0);
                     _isServed = true;
                     return;
                 }
@@ -77,13 +77,13 @@ public sealed class RestoreAgreementMutations
             return IsRestored;
         }
 
-        private Task<(string, RestoreStance)[]> AskOthersAsync(RestoreAgreement self) => Task.WhenAll(
+        private Task<SiloStance[]> AskOthersAsync(RestoreAgreement self) => Task.WhenAll(
             _members.Take(_random.Next(_members.IndexOf(self), _members.Count) + 1).Where(other => other != self).Select(async other =>
             {
                 await PauseAsync(4);
                 RestoreStance stance = _random.Next(4) == 0 ? RestoreStance.NoAnswer : other.Stance;
                 await PauseAsync(4);
-                return ("another silo", stance);
+                return new SiloStance("another silo", stance);
             }));
 
         private async Task PauseAsync(int mostSteps)

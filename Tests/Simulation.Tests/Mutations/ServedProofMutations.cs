@@ -44,6 +44,9 @@ public sealed class ServedProofMutations
             Assert.False(IsServed && !mayServe, $"With seed {seed}, a silo serves a store whose restore has not ended");
             Assert.True(await StartSiloAsync(groups, isWhole: true) == mayServe,
                 $"With seed {seed}, a silo with all rows waits in vain, or serves a store whose restore has not ended");
+            Assert.True(faults.Has(FaultPoint.RestoredRowsCountAsServed)
+                || _silos.TrueForAll(silo => silo.Stance != RestoreStance.Vouches || silo.BaseVersion == (isRestored ? BaseVersion : 0)),
+                $"With seed {seed}, a silo serves with a wrong base version");
         }
 
         private static Step[] Live(bool isRestored)
@@ -62,12 +65,13 @@ public sealed class ServedProofMutations
                 .Select(range => (range, isWhole ? _steps : Behind()))];
             Step[]? asked = isWhole ? _steps : _random.Next(2) == 0 ? Behind() : null;
             var proof = new ServedProof(
-                () => here.Select(replica => new ServedProof.LocalReplica(replica.Range,
+                () => here.Select(replica => new ServedProof.LocalReplica(
+                    new GroupDescriptor(new(1), replica.Range.Start.ToArray(), replica.Range.End.ToArray(), 1, 1, []),
                     replica.Applied.Any(step => Has(replica.Range, step.Key)), replica.Applied.Any(step => step.Key is null) ? BaseVersion : 9,
                     () => Task.FromResult(replica.Applied.All(step => step.Record is null)))),
                 () => Task.FromResult((asked ?? throw new UnavailableException("no replica answers")).LastOrDefault(step => step.Record is not null)?.Record),
                 KeyRange.Prefix("~orleans/locks/"), faults);
-            (string, RestoreStance)[] others = [.. _silos.Select(other => ("another silo", other.Stance))];
+            SiloStance[] others = [.. _silos.Select(other => new SiloStance("another silo", other.Stance, other.BaseVersion))];
             _silos.Add(new RestoreAgreement(hasSource: false, () => Task.FromResult(others)));
             return _silos[^1].TryServeAsync(proof);
         }

@@ -51,6 +51,7 @@ internal sealed class RequestServer(
                 break;
             case RequestKind.LeaseRead: Reads.Add(request); break;
             case RequestKind.Maintain: replica.Maintenance.OnRequest(request); break;
+            case RequestKind.StaleRead when MayBeHalfRestored(request): ReadAtLeader(request); break;
             case RequestKind.StaleRead: ServeRead(request); break;
             default: replica.Answer(request, GroupReply.Of(GroupReplyStatus.Malformed)); break;
         }
@@ -71,7 +72,7 @@ internal sealed class RequestServer(
             return;
         }
         int count = new ReadBatchReader(batch).Count;
-        if (State.IsFrozen && request.Request.Kind != RequestKind.StaleRead)
+        if (State.IsFrozen && (request.Request.Kind != RequestKind.StaleRead || MayBeHalfRestored(request)))
         {
             AnswerFrozen(request, count);
             return;
@@ -121,6 +122,19 @@ internal sealed class RequestServer(
 
     /// <inheritdoc cref="ProposedWrites.Abandon"/>
     public void AbandonWrites() => _writes.Abandon();
+
+    /// <summary>A stale read may show an earlier state, but none from before the store served. Silos read the records to find that out.</summary>
+    private bool MayBeHalfRestored(RequestInput read) => replica.Host.Restore?.MayBeIncomplete(State.LastVersion) == true
+        && replica.Group != GroupId.Meta && !StoreRecords.AreAllRead(read.Request.Batch.Span, State.Limits)
+        && !replica.Faults.Has(FaultPoint.StaleReadOfHalfRestoredReplica);
+
+    /// <summary>A follower could take long to catch up.</summary>
+    private void ReadAtLeader(RequestInput read)
+    {
+        replica.KeepAwake();
+        if (Core.Role == Role.Leader) Reads.Add(read);
+        else replica.SendElsewhere(read);
+    }
 
     /// <summary>
     /// Answers Frozen without proposing or reading. The callers retry, here or at the merge's target.
