@@ -87,7 +87,7 @@ internal static class KvTool
     /// names the address that the client used. A gateway answers only if that is its own address, or its port on a
     /// loopback address (dotnet/orleans#6420).
     /// </remarks>
-    /// <param name="problem">The last failure that may be due to TLS or the token; null if there was none.</param>
+    /// <param name="problem">The last failure that may be due to TLS, the token or a restore; null if there was none.</param>
     private static async Task<int> GiveUpAsync(KvRequest request, string? problem)
     {
         string advice = problem ?? "Check that one runs. Connect to the address and gateway port that it advertises, or "
@@ -142,7 +142,11 @@ internal static class KvTool
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {
             await Task.Delay(ConnectRetry, cancellationToken);
-            return (security.Refusal ?? security.OtherCluster) is null && ++_retries < MostRetries;
+            if ((security.Refusal ?? security.OtherCluster) is not null) return false;
+            if (security.TakeStartState() is not { } state) return ++_retries < MostRetries;
+            _retries = 0;
+            await Console.Error.WriteLineAsync($"Waiting: {state}.");
+            return true;
         }
     }
 }

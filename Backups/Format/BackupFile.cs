@@ -7,6 +7,7 @@ namespace Orleans.Raft.Backups;
 internal sealed class BackupFile : IBackup
 {
     private readonly IBackupBytes _bytes;
+    private Action<long, long>? _progress;
 
     private BackupFile(IBackupBytes bytes, BackupHead head) => (_bytes, Head) = (bytes, head);
 
@@ -33,6 +34,15 @@ internal sealed class BackupFile : IBackup
         IBackupBytes bytes = await DecryptedBytes.OpenAsync(stored, key, token);
         using var reader = new BackupReader(bytes, token);
         return new BackupFile(bytes, await reader.ReadHeadAsync());
+    }
+
+    /// <summary>Reports how far reading has come, as the position in the chain's largest file, and its length. Null ends that.</summary>
+    public void ReportTo(Action<long, long>? progress)
+    {
+        BackupFile largest = this;
+        for (BackupFile? file = Earlier; file is not null; file = file.Earlier)
+            if (file._bytes.Length > largest._bytes.Length) largest = file;
+        largest._progress = progress;
     }
 
     /// <summary>Reads and checks this file alone, and counts what it holds.</summary>
@@ -69,6 +79,10 @@ internal sealed class BackupFile : IBackup
     {
         using var reader = new BackupReader(_bytes, token);
         if ((await reader.ReadHeadAsync()).Id != Head.Id) throw new IOException($"'{Path}' changed while it was open");
-        while (await reader.ReadPageAsync(Head) is { Count: > 0 } page) yield return page;
+        while (await reader.ReadPageAsync(Head) is { Count: > 0 } page)
+        {
+            _progress?.Invoke(reader.Position, _bytes.Length);
+            yield return page;
+        }
     }
 }

@@ -24,6 +24,8 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
     private Memory<byte> _unread;
     private int _mostAheadBytes = LeastAheadBytes;
 
+    public long Position => _position;
+
     /// <exception cref="BackupException">The file is not a backup, is damaged, or has an unknown version.</exception>
     public async Task<BackupHead> ReadHeadAsync()
     {

@@ -158,15 +158,18 @@ internal sealed record RefusedRemoval(int Files, string Reason);
 /// <summary>A full backup and the backups of changes that build on it.</summary>
 internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, int Files, long Bytes);
 
-/// <summary>How far the restore at a new store's start has come.</summary>
+/// <summary>How far the restore at a new store's start has come. A recovery sees it as a <see cref="RestoreRow"/>.</summary>
 /// <param name="Backup">The backup that is restored; null while none is chosen, or if there was none.</param>
-/// <param name="BaseVersion">That of the loads. At the end, the version to which all groups were raised after them.</param>
-/// <param name="HasEnded">Whether the store may serve. A recovery reads this too, as <see cref="RestoreEnd"/>.</param>
+/// <param name="HasEnded">Whether the store may serve.</param>
 internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded)
 {
     /// <summary>Whether the store is a standby, whose restore ends with its promotion.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Follows { get; init; }
+
+    /// <inheritdoc cref="RestoreRow.EndVersionOf"/>
+    [JsonIgnore]
+    public long EndVersion => RestoreRow.EndVersionOf(BaseVersion);
 }
 
 /// <summary>Lets an interrupted restore resume.</summary>

@@ -13,12 +13,12 @@ internal sealed class RestoreAgreement(
     bool hasSource, Func<Task<SiloStance[]>> askOthers, FaultPoints faults = default)
 {
     private volatile RestoreStance _stance = hasSource ? RestoreStance.HasSource : RestoreStance.Undecided;
-    private long _baseVersion;
+    private long _endVersion;
 
     public RestoreStance Stance => _stance;
 
     /// <summary>Once this silo vouches: the version that every group had reached when the store began to serve; 0 without a restore.</summary>
-    public long BaseVersion => Volatile.Read(ref _baseVersion);
+    public long EndVersion => Volatile.Read(ref _endVersion);
 
     /// <summary>For a silo with a source: true if it may fill the store, and false if the store has been written to.</summary>
     /// <exception cref="BackupException">Another silo serves the empty store.</exception>
@@ -62,15 +62,15 @@ internal sealed class RestoreAgreement(
     public async Task<bool> TryServeAsync(ServedProof proof)
     {
         if (_stance == RestoreStance.Vouches) return true;
-        if ((proof.IsInRows ? 0 : await TakeWordAsync() ?? await proof.FindInRecordAsync()) is not { } baseVersion) return false;
-        Vouch(baseVersion);
+        if ((proof.IsInRows ? 0 : await TakeWordAsync() ?? await proof.FindInRecordAsync()) is not { } endVersion) return false;
+        Vouch(endVersion);
         return true;
     }
 
     /// <summary>The store needs no restore any more. Other silos need not wait for this one, and may rely on it.</summary>
-    public void Vouch(long baseVersion)
+    public void Vouch(long endVersion)
     {
-        if (baseVersion > 0) Volatile.Write(ref _baseVersion, baseVersion);
+        if (endVersion > 0) Volatile.Write(ref _endVersion, endVersion);
         _stance = RestoreStance.Vouches;
     }
 
@@ -78,9 +78,9 @@ internal sealed class RestoreAgreement(
     /// Relies on a silo that vouches. A silo that has promised to wait must not: the store may still be empty, and can be restored once
     /// the vouching silo has left.
     /// </summary>
-    /// <returns>The base version; null without such a word.</returns>
+    /// <returns>The end version; null without such a word.</returns>
     private async Task<long?> TakeWordAsync() =>
-        Array.Find(await AskAsync(), other => other.Stance == RestoreStance.Vouches) is { } word && TryTake(RestoreStance.Serves) ? word.BaseVersion : null;
+        Array.Find(await AskAsync(), other => other.Stance == RestoreStance.Vouches) is { } word && TryTake(RestoreStance.Serves) ? word.EndVersion : null;
 
     /// <summary>The first stance that a silo without a source takes holds until it vouches.</summary>
     private bool TryTake(RestoreStance stance)

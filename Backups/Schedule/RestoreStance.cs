@@ -26,5 +26,5 @@ internal enum RestoreStance : byte
 }
 
 /// <summary>Another silo's answer.</summary>
-/// <param name="BaseVersion">Its <see cref="RestoreAgreement.BaseVersion"/>, if it vouches.</param>
-internal sealed record SiloStance(string Silo, RestoreStance Stance, long BaseVersion = 0);
+/// <param name="EndVersion">Its <see cref="RestoreAgreement.EndVersion"/>, if it vouches.</param>
+internal sealed record SiloStance(string Silo, RestoreStance Stance, long EndVersion = 0);

@@ -22,7 +22,7 @@ internal sealed class ServedProof(
         && (replica.LastVersion < RestoreKnowledge.LeastRestoredVersion || faults.Has(FaultPoint.RestoredRowsCountAsServed)));
 
     /// <summary>Looks for a restore's record that has ended, or is missing beside other rows. It is the first row that a restore writes.</summary>
-    /// <returns>The base version; null without proof.</returns>
+    /// <returns>The end version; null without proof.</returns>
     public async Task<long?> FindInRecordAsync()
     {
         // The replica with the rows must answer itself, because any other may be further behind.
@@ -30,7 +30,7 @@ internal sealed class ServedProof(
             && await holder.LacksRecord()) return 0;
         try
         {
-            return await readRecord() is { HasEnded: true } ended ? ended.BaseVersion : null;
+            return await readRecord() is { HasEnded: true } ended ? ended.EndVersion : null;
         }
         catch (Exception failure) when (failure is KeyValueException or BackupException)
         {

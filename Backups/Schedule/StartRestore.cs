@@ -17,8 +17,8 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     /// </summary>
     public PlacementOptions? FillsBy { get; init; }
 
-    /// <summary>The base version of a restore that was found to have ended; else 0.</summary>
-    public long BaseVersion { get; private set; }
+    /// <summary>The end version of a restore that was found to have ended; else 0.</summary>
+    public long EndVersion { get; private set; }
 
     /// <summary>
     /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
@@ -59,12 +59,13 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         };
 
     /// <summary>Chooses and checks a backup, or takes the one that was chosen before, and restores it.</summary>
+    /// <param name="checking">Gets the bytes that are checked, and all bytes.</param>
     /// <param name="progress">Gets the backup, the rows that are done, and all its rows.</param>
     /// <returns>
     /// The backup and its rows, with no backup if the source is empty; null if another silo was faster.
     /// </returns>
     public async Task<(BackupFile? Backup, long Rows)?> RunAsync(BackupSource source, DateTimeOffset? latest,
-        Action<BackupFile, long, long> progress, CancellationToken token)
+        Action<long, long> checking, Action<BackupFile, long, long> progress, CancellationToken token)
     {
         if (await BackupRecords.Restore.ReadAsync(client, token) is not ({ HasEnded: false } record, var stored))
             return null;
@@ -74,6 +75,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         long rows = 0;
         if (backup is not null)
         {
+            backup.ReportTo(checking);
             var restore = new ClusterRestore(client, backup) { Filler = await MakeFillerAsync(token) };
             if (record.Backup is null)
             {
@@ -82,11 +84,14 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
                 if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record, token)) return null;
                 stored = BackupRecords.Restore.Encode(record);
             }
-            rows = await restore.FillAsync(record.BaseVersion, (done, all) => progress(backup, done, all), token);
-            record = record with { BaseVersion = record.BaseVersion + Operation.RestoreVersions };
+            rows = await restore.FillAsync(record.BaseVersion, (done, all) =>
+            {
+                backup.ReportTo(null);
+                progress(backup, done, all);
+            }, token);
         }
         if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record with { HasEnded = true }, token)) return null;
-        BaseVersion = record.BaseVersion;
+        EndVersion = record.EndVersion;
         return (backup, rows);
     }
 
@@ -112,7 +117,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     private async Task<RestoreRecord?> ReadAsync(Consistency consistency, CancellationToken token)
     {
         RestoreRecord? record = (await BackupRecords.Restore.ReadAsync(client, consistency, token)).Record;
-        if (record is { HasEnded: true }) BaseVersion = record.BaseVersion;
+        if (record is { HasEnded: true }) EndVersion = record.EndVersion;
         return record;
     }
 }

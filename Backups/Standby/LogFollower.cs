@@ -13,8 +13,6 @@ internal sealed class LogFollower(
     KvClient client, IBackupPlace place, Func<BackupKey?> readKey, StartRestore restore, ILogEvents events, FaultPoints faults = default)
     : IAsyncDisposable
 {
-    private const string LoadWork = "restore";
-
     private const string LacksLastWrites = "the first cluster is demoted, but a file on the way to its last writes is missing or damaged; "
         + "wait until it has taken a full backup and `status` says complete, or promote again to lose those writes";
 
@@ -113,13 +111,13 @@ internal sealed class LogFollower(
         }
         try
         {
-            long rows = await loading.FillAsync(_record.BaseVersion, (done, all) => events.NoteProgress(LoadWork, done, Math.Max(1, all)), token);
+            long rows = await loading.FillAsync(_record.BaseVersion, (done, all) => events.NoteProgress(RestoreProgress.Loading, done, Math.Max(1, all)), token);
             await SaveAsync(_record with { Moment = cut.Head.Moment, IsComplete = cut.Head.Log!.IsSealed, Problem = null }, token);
             events.Inform($"The standby has loaded {rows} rows, and now follows {_record.Place}");
         }
         finally
         {
-            events.NoteProgress(LoadWork, 0, 0);
+            events.NoteProgress(RestoreProgress.Loading, 0, 0);
         }
     }
 
@@ -249,8 +247,10 @@ internal sealed class LogFollower(
         await DisposeAsync();
         await BeginLoadsAsync(claim.HighestVersion, token);
         await DisposeAsync();
+        // No load has the last base version, so it is the standby's end version.
+        var ended = new RestoreRecord(_record.Cut, RestoreRow.BaseVersionOf(_record.BaseVersion), HasEnded: true);
         await SaveAsync(_record with { IsPromoted = true, Problem = null, Refusal = null }, token, write => BackupRecords.Schedule.Put(
-            BackupRecords.Restore.Put(write, new RestoreRecord(_record.Cut, _record.BaseVersion, HasEnded: true)), new ScheduleRecord(_record.Store)));
+            BackupRecords.Restore.Put(write, ended), new ScheduleRecord(_record.Store)));
         events.Inform($"The standby is promoted, and serves the store as of {_record.Moment!.Value.UtcDateTime:s}Z");
     }
 }

@@ -17,6 +17,7 @@ internal sealed class ClientSecurity : IDisposable
     private volatile string? _problem;
     private volatile string? _refusal;
     private volatile string? _otherCluster;
+    private string? _startState;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
     public ClientSecurity(IOptions<OrleansRaftClientSecurityOptions> options, ILoggerFactory loggers)
@@ -41,7 +42,7 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>The client's TLS settings; null if traffic is not encrypted.</summary>
     public ClusterTls? Tls { get; }
 
-    /// <summary>The last failure to connect that may be due to TLS or the token; null if there was none.</summary>
+    /// <summary>The last failure to connect that may be due to TLS, the token or a restore; null if there was none.</summary>
     public string? Problem => _problem;
 
     /// <summary>The last TLS or token failure that a retry cannot fix; null if there was none.</summary>
@@ -49,6 +50,9 @@ internal sealed class ClientSecurity : IDisposable
 
     /// <summary>The cluster id of the last gateway that belonged to another cluster; null if none did.</summary>
     public string? OtherCluster => _otherCluster;
+
+    /// <summary>Why a silo has asked this client to connect later; null if none has since the last call.</summary>
+    public string? TakeStartState() => Interlocked.Exchange(ref _startState, null);
 
     public void Protect(IConnectionBuilder builder)
     {
@@ -63,7 +67,7 @@ internal sealed class ClientSecurity : IDisposable
     private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         IDuplexPipe transport = connection.Transport;
-        var input = new CheckedReader(transport.Input, () => RequireWelcomeAsync(connection, transport.Input));
+        var input = new CheckedReader(transport.Input, () => RequireAdmissionAsync(connection, transport.Input));
         connection.Transport = new DuplexPipe(input, transport.Output);
         try
         {
@@ -98,11 +102,20 @@ internal sealed class ClientSecurity : IDisposable
         await GatewayGreeting.WriteAsync(transport.Output, token);
     }
 
-    private async Task RequireWelcomeAsync(ConnectionContext connection, PipeReader input)
+    private async Task RequireAdmissionAsync(ConnectionContext connection, PipeReader input)
     {
-        if (await GatewayGreeting.ReadAsync(input, CancellationToken.None) is { Length: > 0 } why)
-            throw Fail(connection, string.Concat(why.Where(letter => !char.IsControl(letter))), isRefusal: true);
+        if (await RequireWelcomeAsync(connection, input) && await GatewayGreeting.ReadAsync(input, CancellationToken.None) is { } state)
+            throw Fail(connection, _startState = Printable(state), isRefusal: false);
     }
+
+    /// <returns>Whether the gateway has sent an empty greeting.</returns>
+    private async Task<bool> RequireWelcomeAsync(ConnectionContext connection, PipeReader input)
+    {
+        string? greeting = await GatewayGreeting.ReadAsync(input, CancellationToken.None);
+        return greeting is { Length: > 0 } ? throw Fail(connection, Printable(greeting), isRefusal: true) : greeting is "";
+    }
+
+    private static string Printable(string text) => string.Concat(text.Where(letter => !char.IsControl(letter)));
 
     private ConnectionFailedException Fail(ConnectionContext connection, string why, bool isRefusal)
     {

@@ -92,7 +92,7 @@ public sealed record SiloViewMessage(
 
     /// <summary>If the silo vouches: the version that every group had reached when the store began to serve.</summary>
     [Id(10)]
-    internal long BaseVersion { get; init; }
+    internal long EndVersion { get; init; }
 }
 
 /// <summary>A silo's storage and memory.</summary>

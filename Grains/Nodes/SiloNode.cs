@@ -175,7 +175,7 @@ public sealed class SiloNode : IAsyncDisposable
             EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,
             DiskEngine = Options.DiskEngine,
             Backups = Options.ReadBackup is { } read ? new BackupFeed(read) : null,
-            GetRestore = Options.GetRestoreStance is { } stance ? () => new(Options.ReadBackup is not null, stance().BaseVersion) : null,
+            GetRestore = Options.GetRestoreStance is { } stance ? () => new(Options.ReadBackup is not null, stance().EndVersion) : null,
             HasOlderHosts = Options.KeepFormats ? () => true : null,
             // Only a slot can come to an older silo. Otherwise such a silo holds back only the levels that wait anyway.
             LevelLimit = () =>

@@ -117,8 +117,8 @@ public sealed class OrleansRaftOptions
     /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
     internal string? WhyHeldBack { get; set; }
 
-    /// <summary>Gives this silo's answer to the silos that want to restore a new store, and <see cref="RestoreKnowledge.BaseVersion"/>.</summary>
-    internal Func<(byte Stance, long? BaseVersion)>? GetRestoreStance { get; set; }
+    /// <summary>Gives this silo's answer to the silos that want to restore a new store, and <see cref="RestoreKnowledge.EndVersion"/>.</summary>
+    internal Func<(byte Stance, long? EndVersion)>? GetRestoreStance { get; set; }
 
     /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
     internal string? WhyClosed { get; set; }

@@ -86,7 +86,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 
     private SiloViewMessage ViewOfNoNode(string node)
     {
-        (byte stance, long? baseVersion) = nodes.Options.GetRestoreStance?.Invoke() ?? default;
-        return new SiloViewMessage(node, null, []) { RestoreStance = stance, Vouches = baseVersion is not null, BaseVersion = baseVersion ?? 0 };
+        (byte stance, long? endVersion) = nodes.Options.GetRestoreStance?.Invoke() ?? default;
+        return new SiloViewMessage(node, null, []) { RestoreStance = stance, Vouches = endVersion is not null, EndVersion = endVersion ?? 0 };
     }
 }

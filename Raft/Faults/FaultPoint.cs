@@ -834,4 +834,7 @@ internal enum FaultPoint
 
     /// <summary>A recovery does not look for a restore. Breaks: a recovery never passes a half-restored store for a whole one.</summary>
     RecoveryIgnoresRestore,
+
+    /// <summary>The last chunk is stored behind, like the others. Breaks: a snapshot is installed only after all its chunks are stored.</summary>
+    LastChunkNotAwaited,
 }

@@ -15,7 +15,7 @@ internal static class BackupServices
         services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>().AddJob<RetirementJob>();
         services.AddSingleton(provider => new ApplicationGate(isOpen: provider.GetRequiredService<BackupSettings>().Follow is null));
         services.AddSingleton<SiloRole>().AddSingleton<SiloLogEvents>().AddJob<ShippingJob>().AddJob<StandbyJob>();
-        services.AddSingleton<ClosedActivations>().AddSingleton(DeferringLifecycle.Choose);
+        services.AddSingleton<ClosedActivations>().AddSingleton<EarlyGateway>().AddSingleton(DeferringLifecycle.Choose);
         services.AddSingleton<IConfigureGrainTypeComponents>(provider => provider.GetRequiredService<ClosedActivations>());
         services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
@@ -35,7 +35,7 @@ internal static class BackupServices
 
     private static (byte, long?) Encode(RestoreAgreement agreement) => agreement.Stance switch
     {
-        RestoreStance.Vouches => ((byte)RestoreStance.Serves, agreement.BaseVersion),
+        RestoreStance.Vouches => ((byte)RestoreStance.Serves, agreement.EndVersion),
         var stance => ((byte)stance, null),
     };
 
@@ -45,9 +45,9 @@ internal static class BackupServices
         (SiloNodes nodes, SiloAddresses silos) = (services.GetRequiredService<SiloNodes>(), services.GetRequiredService<SiloAddresses>());
         return Task.WhenAll(silos.Active.Concat(silos.Leaving).Where(silo => silo.Key != nodes.SiloName).Select(async silo =>
         {
-            (byte? stance, long? baseVersion, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
+            (byte? stance, long? endVersion, bool runsNoStore) = await nodes.Network.GetRestoreStanceAsync(silo.Value, nodes.Slowness);
             // A silo without the store never serves it.
-            return baseVersion is { } version ? new SiloStance(silo.Key, RestoreStance.Vouches, version)
+            return endVersion is { } version ? new SiloStance(silo.Key, RestoreStance.Vouches, version)
                 : new SiloStance(silo.Key, runsNoStore ? RestoreStance.Waits : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
         }));
     }

@@ -13,11 +13,9 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nodes, SiloStore store, SiloRole role,
     StoreProgress progress, RestoreAgreement agreement, IClusterMembershipService membership, ILocalSiloDetails self,
-    ILogger<SiloRestore> logger)
+    EarlyGateway gateway, ILogger<SiloRestore> logger)
 {
     public const string Reason = "the store may have to be restored first";
-
-    private const string Work = "restore";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
@@ -109,7 +107,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         {
             StartRestore restore;
             while (!await TryFollowAsync(restore = Prepare(client), client, place, token)) await Task.Delay(RetryPause, token);
-            agreement.Vouch(restore.BaseVersion);
+            agreement.Vouch(restore.EndVersion);
             if (nodes.Serving.IsCompleted || settings.Continuous is not null) await role.LookForRetirementAsync(token);
             (nodes.WhyHeldBack, _isConfirmed) = (null, true);
         }
@@ -172,7 +170,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             if (wait is not null) return false;
             if (await restore.FindUnfinishedAsync(token) is not { } why)
             {
-                agreement.Vouch(restore.BaseVersion);
+                agreement.Vouch(restore.EndVersion);
                 await role.LookForRetirementAsync(token);
                 return true;
             }
@@ -187,6 +185,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         catch (BackupException unreadable)
         {
             LogNotChecked(logger, unreadable.Message);
+            agreement.Vouch(endVersion: 0);
             return true;
         }
         finally
@@ -205,6 +204,7 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
             if (await restore.IsKnownToHaveEndedAsync(token)
                 || !await restore.IsDueAsync(agreement, () => LogServed(logger), token))
                 return true;
+            await gateway.OpenAsync(DescribeProgressAsync, token);
             // The lock only saves work, so a restore that loses it continues.
             bool isRestored = false;
             if (await new JobTurns(client, BackupSettings.LockInstance).TryAloneAsync(
@@ -222,16 +222,17 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
 
     private async Task<bool> TryRestoreAsync(StartRestore restore, string place, CancellationToken token)
     {
-        Notice("this silo checks the backup that it will restore");
         using BackupSource source = settings.OpenSource();
         (BackupFile? Backup, long Rows)? result;
         try
         {
-            result = await restore.RunAsync(source, settings.RestoreAt, NoteProgress, token);
+            NoteCheck(done: 0, all: 1);
+            result = await restore.RunAsync(source, settings.RestoreAt, NoteCheck, NoteProgress, token);
         }
         finally
         {
-            nodes.EndWork(Work);
+            nodes.EndWork(RestoreProgress.Checking);
+            nodes.EndWork(RestoreProgress.Loading);
         }
         if (result is not var (restored, rows)) return false;
         if (restored is null) LogEmpty(logger, place);
@@ -239,9 +240,31 @@ internal sealed partial class SiloRestore(BackupSettings settings, SiloNodes nod
         return true;
     }
 
-    private void NoteProgress(BackupFile backup, long done, long all) =>
-        Notice($"this silo has restored {done} of {all} rows of {backup.Path}"
-            + (nodes.NoteWork(Work, done, all).Left is { } left ? $"; about {left.TotalSeconds:F0} s are left" : ""));
+    /// <summary>Asks all silos, because any of them may be doing the work, or be unable to read the backup.</summary>
+    private async Task<string> DescribeProgressAsync()
+    {
+        try
+        {
+            return RestoreProgress.Describe(await store.Administration.GetStatusAsync()) ?? nodes.WhyHeldBack ?? "the silo is starting";
+        }
+        catch (KeyValueException failure)
+        {
+            return Describe(failure);
+        }
+    }
+
+    private void NoteCheck(long done, long all) =>
+        Notice($"this silo checks the backup that it will restore{NoteWork(RestoreProgress.Checking, done, all)}");
+
+    private void NoteProgress(BackupFile backup, long done, long all)
+    {
+        Notice($"this silo has restored {done} of {all} rows of {backup.Path}{NoteWork(RestoreProgress.Loading, done, all)}");
+        nodes.EndWork(RestoreProgress.Checking);
+    }
+
+    /// <returns>The time left, as the end of a notice.</returns>
+    private string NoteWork(string step, long done, long all) =>
+        nodes.NoteWork(step, done, all).Left is { } left ? $"; about {left.TotalSeconds:F0} s are left" : "";
 
     private void Notice(string state)
     {

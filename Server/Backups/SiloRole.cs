@@ -83,7 +83,7 @@ internal sealed partial class SiloRole(BackupSettings settings, BackupHealth hea
     /// <summary>Lets the application start, unless the store is retired already.</summary>
     public async Task OpenAsync(StandbyRecord promoted, CancellationToken token)
     {
-        agreement.Vouch(promoted.BaseVersion);
+        agreement.Vouch(endVersion: promoted.BaseVersion);
         await LookForRetirementAsync(token);
         if (health.Retirement is not null) return;
         lock (_lock)

@@ -65,6 +65,12 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
             await RefuseAsync(connection, $"it refuses a client with {caller.Credentials}");
             return;
         }
+        if (services.GetService<EarlyGateway>() is { } early && await early.WhyNotYetAsync() is { } state)
+        {
+            await GatewayGreeting.WriteAsync(connection.Transport.Output, "");
+            await RefuseAsync(connection, state);
+            return;
+        }
         var serializer = services.GetRequiredService<Serializer>();
         MessagingOptions limits = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
         using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer)

@@ -144,7 +144,7 @@ public sealed class ShippingTests
             _cluster = StoreCluster.Start(new() { Groups = 1, Beside = first.Cluster, Engine = StoreClusterOptions.InMemory });
             _client = _cluster.CreateClient();
             _cluster.Run(() => StandbyControl.EnlistAsync(
-                _client, new(hasSource: true, () => Task.FromResult<(string, RestoreStance)[]>([])), default));
+                _client, new(hasSource: true, () => Task.FromResult<SiloStance[]>([])), default));
             _follower = new LogFollower(_client, place, () => null, new StartRestore(_client, _client.Time), first);
             Assert.NotNull(Step().Moment);
         }

@@ -28,6 +28,7 @@ internal sealed record Verdict(string Level, string Text)
             return new("failure", $"{troubled.Node} needs your help: {troubled.Problem!.TrimEnd('.')}.");
         if (cluster.Retirement is { } retired) return new("failure", $"{char.ToUpperInvariant(retired.Reason[0])}{retired.Reason[1..]}.");
         if (cluster.Standby is { } standby && WarningOfReplicas(cluster, down) is null) return OfStandby(standby, backupProblem, now);
+        if (down is [] && RestoreProgress.Describe(status) is { } restore) return new("warning", $"Wait: {restore}.");
         return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
             ? new("warning", warning)
             : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "

@@ -82,8 +82,8 @@ internal sealed record GroupCopy(
 
     public bool Leads { get; init; }
 
-    /// <summary>Whether it holds the record of a restore that has not ended, or of a standby.</summary>
-    public bool HasUnfinishedRestore { get; init; }
+    /// <summary>Null unless it holds the restore's record.</summary>
+    public RestoreRow? Restore { get; init; }
 }
 
 /// <summary>A row of the meta group. A null value deletes it.</summary>

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 [JsonSerializable(typeof(NodeSurvey))]
 [JsonSerializable(typeof(RecoveryOrder))]
-[JsonSerializable(typeof(RestoreEnd))]
+[JsonSerializable(typeof(RestoreRow))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, IgnoreReadOnlyProperties = true,
     RespectNullableAnnotations = true, Converters = [typeof(DescriptorConverter)])]
 internal sealed partial class RecoveryJson : JsonSerializerContext;

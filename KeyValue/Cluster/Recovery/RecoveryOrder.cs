@@ -31,6 +31,9 @@ internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, 
     /// Otherwise the running controller applies them.
     /// </summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
+
+    /// <summary>See <see cref="RestoreKnowledge.EndVersion"/>; 0 if it is not known.</summary>
+    public long EndVersion { get; init; }
 }
 
 /// <summary>An instruction to restart a group with a single replica.</summary>

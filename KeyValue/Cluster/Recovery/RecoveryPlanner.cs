@@ -153,7 +153,9 @@ internal sealed class RecoveryPlanner
         long clock = _now.ToUnixTimeMilliseconds() * 1000;
         bool isClockBehind = _now.Year < 2000 || seen - clock > TimeSpan.MicrosecondsPerMinute;
         long version = Math.Max(clock, isClockBehind ? seen + VersionJump : seen);
-        return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, version);
+        // Below the end version, a revived group would count as half restored.
+        long end = _restore.EndVersion ?? 0;
+        return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, Math.Max(version, end)) { EndVersion = end };
     }
 
     /// <summary>Whether a revived group does not serve yet.</summary>

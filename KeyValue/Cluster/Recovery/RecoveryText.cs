@@ -15,7 +15,7 @@ internal static class RecoveryText
         foreach (Revival revival in chosen)
         {
             yield return Describe(revival);
-            if (revival.Group != GroupId.Meta && revival.Copy?.LastVersion < restore.BaseVersion)
+            if (revival.Group != GroupId.Meta && revival.Copy?.LastVersion < restore.EndVersion)
                 yield return "  It is from before the end of the restore or the promotion, so rows of the backup may be missing too.";
             foreach (NodeSurvey survey in remains.Surveys.Where(survey => survey.Failed.Contains(revival.Group)))
                 yield return $"  The replica on {survey.Node.Name} has failed and is not used; see 'status'.";

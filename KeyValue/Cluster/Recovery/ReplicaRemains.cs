@@ -47,7 +47,7 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
                 MergePartner = of.Merges.Frozen?.Target ?? of.Merges.Incoming?.Source.Group ?? default,
                 NeedsParent = needsParent,
                 Leads = replica.Report is not null,
-                HasUnfinishedRestore = UnfinishedRestore.IsIn(of),
+                Restore = RestoreRow.Find(of),
             }, of, capture.Term));
     }
 

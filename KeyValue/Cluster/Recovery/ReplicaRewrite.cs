@@ -15,7 +15,6 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
         INodeStorage node, ReplicaId id, GroupState state, Revival revival, RecoveryOrder order)
     {
         if (revival.Group == GroupId.Meta) Apply(state, order.Rows);
-        if (revival.Copy is { HasUnfinishedRestore: true }) UnfinishedRestore.GiveUp(state);
         IReplicaStorage storage = await node.OpenReplicaAsync(revival.Group, id);
         RaftState stored = storage.Recovered.State;
         var last = new EntryId(new Term(order.Counter), stored.Snapshot.Index + (ulong)(stored.Entries.Length + 1));
@@ -26,6 +25,7 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
             HighestReplica = new ReplicaId(order.Counter),
         };
         state.Recover(group, last, order.LastVersion);
+        if (revival.Group != GroupId.Meta) RestoreRow.End(state, revival.Copy?.Restore, order.EndVersion);
         using GroupStateSnapshot revived = state.Snapshot();
         SnapshotFile file = await SnapshotFiles.WriteAsync(storage, revived, last, state.Rows.OnDisk);
 

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -13,67 +12,46 @@ internal sealed class UnfinishedRestore
 
     public UnfinishedRestore(ClusterRemains remains, Revival[] chosen)
     {
+        if (chosen.All(revival => revival.Group == GroupId.Meta)) return;
         RestoreKnowledge[] silos = [.. remains.Surveys.Select(survey => survey.Restore).OfType<RestoreKnowledge>()];
-        BaseVersion = silos.Max(silo => silo.BaseVersion);
-        GroupId owner = remains.Owners.Find(RecordKey).Group;
-        GroupCopy? record = owner == GroupId.Meta ? null : remains.Best[owner];
-        // The record is the first row that a restore writes.
-        bool hasServed = BaseVersion is not null || record is { HasUnfinishedRestore: false, Keys: > 0 };
-        if (hasServed || silos is [] || chosen.All(revival => revival.Group == GroupId.Meta)) return;
+        // Keys without any copy map to the meta group.
+        GroupId owner = remains.Owners.Find(RestoreRow.Key).Group;
+        GroupCopy? holder = owner == GroupId.Meta ? null : remains.Best[owner];
+        bool hasMajority = holder is not null && remains.IsAlive(owner);
+        bool isUnfinished = holder?.Restore is { HasEnded: false };
+        // The record is the first row that a restore writes. A node before 0.4.0 does not report it.
+        bool wasNeverRestored = holder is { Restore: null, Keys: > 0 } && remains.SurveyOf(holder.Node).Restore is not null;
 
-        bool isUnfinished = record is { HasUnfinishedRestore: true };
-        if (isUnfinished && remains.IsAlive(owner))
+        EndVersion = holder?.Restore is { HasEnded: true } ended ? RestoreRow.EndVersionOf(ended.BaseVersion) : silos.Max(silo => silo.EndVersion);
+        if (EndVersion is not null || wasNeverRestored)
+        {
+            if (EndVersion > 0 && !hasMajority && holder?.Restore is not { HasEnded: true })
+                Warning = "If this cluster was a standby, the record of its promotion is lost. Remove Follow from its silos, and restart them.";
+        }
+        else if (isUnfinished && hasMajority)
         {
             Refusal = $"This cluster has not finished its restore, or is a standby. A recovery would leave rows missing. {StartAgain}";
         }
-        else if (silos.Any(silo => silo.HasSource) || (isUnfinished && !chosen.Any(revival => revival.Copy == record)))
+        else if (silos.Any(silo => silo.HasSource) || (isUnfinished && !chosen.Any(revival => revival.Copy == holder)))
         {
             Refusal = $"Nothing shows that this cluster has finished its restore or was promoted, so any group may lack rows. {StartAgain} "
-                + "To serve what is left anyway, start the silos without RestoreFrom and Follow, and use 'recover all'.";
+                + "To serve what is left anyway, use 'recover all' on silos without RestoreFrom and Follow.";
         }
-        else if (isUnfinished || ((record is null || !remains.IsAlive(owner))
-            && remains.Best.Values.Any(copy => copy.LastVersion >= RestoreKnowledge.LeastRestoredVersion)))
+        else if (isUnfinished || (silos.Length > 0 && !hasMajority && remains.Best.Values.Any(MayBeRestored)))
         {
             Warning = "If this cluster has not finished a restore, or is a standby, ANY group may lack rows of the backup. "
                 + "Nothing that is left rules that out. After the recovery, the silos serve what they have.";
         }
     }
 
-    /// <inheritdoc cref="RestoreKnowledge.BaseVersion"/>
-    public long? BaseVersion { get; }
+    /// <summary>See <see cref="RestoreKnowledge.EndVersion"/>; null if nothing that is left knows it.</summary>
+    public long? EndVersion { get; }
 
     /// <summary>Why the recovery must not take place; null if it may.</summary>
     public string? Refusal { get; }
 
-    /// <summary>A line for the plan; null if there is no doubt.</summary>
+    /// <summary>A line for the plan, if any.</summary>
     public string? Warning { get; }
 
-    private static ReadOnlySpan<byte> RecordKey => "~orleans/backup/restore"u8;
-
-    private static ReadOnlySpan<byte> StandbyKey => "~orleans/backup/standby"u8;
-
-    /// <summary>Whether a state holds the record of a restore that has not ended. That is a version byte, and then JSON.</summary>
-    public static bool IsIn(GroupState state)
-    {
-        if (!state.Descriptor.Contains(RecordKey) || !state.Rows.TryGet(ColumnFamily.Default, RecordKey, out ReadOnlySpan<byte> row, out _)) return false;
-        try
-        {
-            return row is [1, .. var json] && JsonSerializer.Deserialize(json, RecoveryJson.Default.RestoreEnd) is { HasEnded: false };
-        }
-        catch (JsonException)
-        {
-            // Silos report such a row at their start, and serve. It must not prevent a recovery either.
-            return false;
-        }
-    }
-
-    /// <summary>Removes the records from a copy that is revived, so that no silo resumes the restore, or follows a log again.</summary>
-    public static void GiveUp(GroupState state)
-    {
-        state.Rows.Remove(ColumnFamily.Default, RecordKey);
-        if (state.Descriptor.Contains(StandbyKey)) state.Rows.Remove(ColumnFamily.Default, StandbyKey);
-    }
+    private static bool MayBeRestored(GroupCopy copy) => copy.LastVersion >= RestoreKnowledge.LeastRestoredVersion;
 }
-
-/// <summary>The part of the restore's record that a recovery reads.</summary>
-internal sealed record RestoreEnd(bool? HasEnded);

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// later chunk, or for the last one, which waits until all are stored.
 /// </summary>
 /// <param name="target">Belongs to this installation.</param>
-internal sealed class WriteBehindInstallation(IStateInstallation target, long lengthBytes) : IStateInstallation
+internal sealed class WriteBehindInstallation(IStateInstallation target, long lengthBytes, FaultPoints faults = default) : IStateInstallation
 {
     private const int ChunksAtOnce = 4;
 
@@ -24,7 +26,7 @@ internal sealed class WriteBehindInstallation(IStateInstallation target, long le
         (_gathered, _handedOver) = (_handedOver, _gathered);
         _gathered.Clear();
         _storing = target.AddAsync(_handedOver.WrittenMemory);
-        if (_missingBytes <= 0) await _storing;
+        if (_missingBytes <= 0 && !faults.Has(FaultPoint.LastChunkNotAwaited)) await _storing;
     }
 
     public GroupState Complete() => target.Complete();

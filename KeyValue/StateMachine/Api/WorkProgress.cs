@@ -2,7 +2,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>How far some long work has come.</summary>
 /// <param name="What">
-/// <c>repair</c> (all copying of replicas), <c>copy-g4</c> (one replica that arrives), <c>restore</c> or <c>backup</c>.
+/// <c>repair</c> (all copying of replicas), <c>copy-g4</c> (one replica that arrives), <c>restore-check</c>, <c>restore</c> or <c>backup</c>.
 /// </param>
 /// <param name="Share">The part that is done, from 0 to 1.</param>
 /// <param name="Left">The time that the rest takes at the rate so far; null while that is unknown.</param>

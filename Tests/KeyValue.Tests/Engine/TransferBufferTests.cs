@@ -20,17 +20,20 @@ public sealed class TransferBufferTests
     });
 
     [Fact]
-    public void The_last_chunk_is_taken_only_if_all_are_stored() => ForSeeds(async (seed, random, rows) =>
+    public void The_last_chunk_is_taken_only_if_all_are_stored() => StoreAll(default);
+
+    internal static void StoreAll(FaultPoints faults) => ForSeeds(async (seed, random, rows) =>
     {
         rows.Room = random.Next(2 * rows.Bytes.Length);
-        await using var installation = new WriteBehindInstallation(rows, rows.Bytes.Length);
+        await using var installation = new WriteBehindInstallation(rows, rows.Bytes.Length, faults);
 
         Exception? failure = await Record.ExceptionAsync(async () =>
         {
             foreach (byte[] chunk in rows.Bytes.Chunk(random.Next(1, 20))) await installation.AddAsync(chunk);
         });
 
-        Assert.True(rows.Room < rows.Bytes.Length ? failure is IOException : failure is null && rows.Stored.SequenceEqual(rows.Bytes), $"seed {seed}: {failure}");
+        Assert.True(rows.Room < rows.Bytes.Length ? failure is IOException : failure is null && rows.Stored.SequenceEqual(rows.Bytes),
+            $"With seed {seed}, the last chunk is taken before all are stored: {failure}");
     });
 
     [Fact]
@@ -42,9 +45,22 @@ public sealed class TransferBufferTests
         Assert.True(rows.IsDisposed, $"seed {seed}");
     });
 
-    private static void ForSeeds(Func<int, Random, SlowRows, Task> test)
+    [Fact]
+    public void No_piece_exceeds_1_MiB() => ForSeeds(async (seed, random, _) =>
     {
-        foreach (int seed in Enumerable.Range(1, 300))
+        var rows = new SlowRows(seed, random) { Bytes = new byte[4 << 20] };
+        await using var transfer = new ReadAheadTransfer(rows);
+        var target = new SlowRows(seed, random);
+        await using var installation = new WriteBehindInstallation(target, rows.Bytes.Length);
+        for (int offset = 0, chunk = random.Next(64 << 10, 1 << 20); offset < rows.Bytes.Length; offset += chunk)
+            await installation.AddAsync(await transfer.ReadAsync(offset, chunk));
+
+        Assert.True(Math.Max(rows.LargestPiece, target.LargestPiece) <= 1 << 20, $"seed {seed}");
+    }, seeds: 20);
+
+    private static void ForSeeds(Func<int, Random, SlowRows, Task> test, int seeds = 300)
+    {
+        foreach (int seed in Enumerable.Range(1, seeds))
         {
             var random = new Random(seed);
             new DeterministicScheduler().Run(() => test(seed, random, new SlowRows(seed, random)));
@@ -55,11 +71,13 @@ public sealed class TransferBufferTests
     {
         private bool _isWorking;
 
-        public byte[] Bytes { get; } = [.. Enumerable.Range(0, random.Next(1, 256)).Select(number => (byte)number)];
+        public byte[] Bytes { get; init; } = [.. Enumerable.Range(0, random.Next(1, 256)).Select(number => (byte)number)];
 
         public List<byte> Stored { get; } = [];
 
         public int Room { get; set; } = int.MaxValue;
+
+        public int LargestPiece { get; private set; }
 
         public bool IsDisposed { get; private set; }
 
@@ -72,6 +90,7 @@ public sealed class TransferBufferTests
         public async Task<ReadOnlyMemory<byte>> ReadAsync(long offset, int mostBytes)
         {
             await WorkAsync();
+            LargestPiece = Math.Max(LargestPiece, mostBytes);
             return Bytes.AsMemory((int)offset, Math.Min(mostBytes, Bytes.Length - (int)offset));
         }
 
@@ -79,6 +98,7 @@ public sealed class TransferBufferTests
         {
             await WorkAsync();
             if (Stored.Count + part.Length > Room) throw new IOException("the disk is full");
+            LargestPiece = Math.Max(LargestPiece, part.Length);
             Stored.AddRange(part.Span);
         }
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
@@ -30,6 +31,8 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
 
         IHost second = await _silos.StartAsync("second", options => options.RestoreFrom = Place);
         Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
+        long endVersion = second.Get<RestoreAgreement>().EndVersion;
+        Assert.InRange((await second.Get<IKeyValueStore>().Transaction().Put("a", "2").CommitAsync()).Versions[0] - endVersion, 1, 1000);
         await second.Get<IKeyValueStore>().DeleteAsync("a");
         await _silos.StopAsync(second);
         IHost other = await _silos.StartAsync("other");
@@ -41,8 +44,43 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         {
             IHost again = await _silos.StartAsync(served, options => options.RestoreFrom = Place);
             Assert.Null(await again.Get<IKeyValueStore>().ReadAsync("a"));
+            Assert.Equal(served == "second" ? endVersion : 0, again.Get<RestoreAgreement>().EndVersion);
             await _silos.StopAsync(again);
         }
+    }
+
+    [Fact]
+    public async Task A_client_is_told_how_far_the_restore_is_and_connects_after_it()
+    {
+        IHost first = await StartAsync("first", Place);
+        await first.Get<IKeyValueStore>().PutAsync("a", "1");
+        await WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+        string seeds = ReservedPorts.AsSeeds(_seeds[..1]);
+        var told = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        Task<IHost> silo = _silos.StartAsync("s0",
+            options => (options.Name, options.SeedPort, options.Seeds, options.RestoreFrom) = ("s0", _seeds[0], seeds, Place),
+            parts => parts.UseOrleansRaft().Services.PostConfigure<OrleansRaftOptions>(store =>
+            {
+                Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>> read = store.ReadBackup!;
+                store.ReadBackup = name => read(name).Where(async (_, token) =>
+                {
+                    await told.Task.WaitAsync(token);
+                    return true;
+                });
+            }));
+        IHost client = await _silos.StartAsync(new HostBuilder().UseOrleansClient(builder => builder
+            .UseOrleansRaft(seeds, options => options.Client = RaftTestCluster.Patient).UseConnectionRetryFilter(async (failure, _) =>
+            {
+                if ($"{failure}".Contains("the restore has loaded 0 % of the backup", StringComparison.Ordinal)) told.TrySetResult();
+                await Task.Yield();
+                return !silo.IsFaulted;
+            })));
+
+        Assert.True(told.Task.IsCompleted);
+        Assert.Equal("1", await client.Get<IKeyValueStore>().GetTextAsync("a"));
+        await silo;
     }
 
     [Fact]

@@ -79,7 +79,7 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
     public void OnFatalException(object? sender = null, string? context = null, Exception? exception = null) =>
         _fatal.Enqueue($"{context} {exception}");
 
-    private async Task<IHost> StartAsync(IHostBuilder builder)
+    public async Task<IHost> StartAsync(IHostBuilder builder)
     {
         IHost host = builder.UseDefaultServiceProvider(services => services.ValidateOnBuild = true).Build();
         try

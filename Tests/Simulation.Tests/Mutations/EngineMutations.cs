@@ -22,6 +22,10 @@ public sealed class EngineMutations
         faults => new CheckpointTests(faults).A_checkpoint_waits_until_its_last_entry_is_in_the_replica_s_own_log());
 
     [Fact]
+    public void Detects_a_snapshot_that_is_complete_before_it_is_stored() => Mutation.IsFound(
+        FaultPoint.LastChunkNotAwaited, "the last chunk is taken before all are stored", TransferBufferTests.StoreAll);
+
+    [Fact]
     public void Detects_rows_that_return_after_a_split() => Mutation.IsFound(
         FaultPoint.CutRowsKept, "a row that is gone has returned",
         faults => Task.Run(() => RowsPropertyTests.RunAsync(RowsKind.Model, seed: 1, faults)).GetAwaiter().GetResult());

@@ -41,7 +41,7 @@ public sealed class HalfRestoredMutations
         private readonly Random _random;
         private readonly StoreCluster _cluster;
         private readonly NodeName _odd;
-        private RestoreKnowledge _known = new(HasSource: true, BaseVersion: null);
+        private RestoreKnowledge _known = new(HasSource: true, EndVersion: null);
 
         public RestoredStore(int seed, FaultPoints faults)
         {
@@ -52,6 +52,7 @@ public sealed class HalfRestoredMutations
                 Engine = _ => seed % 2 == 0 ? StoreEngine.Disk : StoreEngine.Memory,
                 PerNode = node => _backups.GiveTo(node) with { GetRestore = () => _known },
             });
+            _cluster.Run(() => _cluster.CreateClient().RequireNewestLevelAsync("A fill", default));
             _odd = _cluster.Names[_random.Next(3)];
         }
 
@@ -81,7 +82,7 @@ public sealed class HalfRestoredMutations
 
             AdministrationAnswer answer = _cluster.Follow(new RecoverRequest(null));
             Assert.True(answer.Recovery is null, $"With seed {_seed}, the cluster recovers a half-restored store");
-            Assert.Contains("start the silos without RestoreFrom", answer.Text);
+            Assert.Contains("on silos without RestoreFrom", answer.Text);
 
             _known = _known with { HasSource = false };
             Assert.Contains(isEmpty ? "which has 0 keys" : "ANY group may lack rows", _cluster.Recover());
@@ -98,7 +99,7 @@ public sealed class HalfRestoredMutations
 
             KvClient client = _cluster.CreateClient();
             if (Rows.Any(row => _cluster.Get(client, Bytes.Text(row.Key.Span)) is null)) Assert.Contains("rows of the backup may be missing", plan);
-            Assert.False(ReadRecord() is { HasEnded: false }, $"With seed {_seed}, the restore begins again");
+            Assert.True(ReadRecord() is { HasEnded: true } ended && ended.EndVersion == _known.EndVersion, $"With seed {_seed}, the restore's end is lost");
         }
 
         public void RecoverEnded()
@@ -106,7 +107,7 @@ public sealed class HalfRestoredMutations
             _cluster.Run(RestoreAsync);
             _cluster.RunFor(Seconds(1));
             _cluster.Crash(Others);
-            _known = _known with { BaseVersion = null };
+            _known = _known with { EndVersion = null };
 
             Assert.DoesNotContain("backup", _cluster.Recover());
             Assert.True(ReadRecord()!.HasEnded);
@@ -126,9 +127,9 @@ public sealed class HalfRestoredMutations
 
         private async Task RestoreAsync()
         {
-            long baseVersion = await LoadAsync(Rows) + Operation.RestoreVersions;
-            await BackupRecords.Restore.WriteAsync(_cluster.CreateClient(), new RestoreRecord(null, baseVersion, HasEnded: true), default);
-            _known = _known with { BaseVersion = baseVersion };
+            var ended = new RestoreRecord(null, await LoadAsync(Rows), HasEnded: true);
+            await BackupRecords.Restore.WriteAsync(_cluster.CreateClient(), ended, default);
+            _known = _known with { EndVersion = ended.EndVersion };
         }
 
         private async Task<long> LoadAsync(BackupRow[] rows)
@@ -155,7 +156,7 @@ public sealed class HalfRestoredMutations
                 var reads = new ReadBatchWriter();
                 foreach (BackupRow row in Rows) reads.AddGet(row.Family, row.Key.Span);
                 GroupReply reply = _cluster.Execute(replica, new GroupRequest(RequestKind.StaleRead, reads.ToArray()));
-                if (reply.Status == GroupReplyStatus.Answered) answers.AddRange(OperationAnswer.ReadAll(reply.Answers).Select(one => one.Status));
+                if (reply.Status == GroupReplyStatus.Answered) answers.AddRange(OperationAnswer.ReadAll(reply.Answers.Span).Select(one => one.Status));
             }
             return answers.FindAll(status => status != AnswerStatus.WrongRange);
         }

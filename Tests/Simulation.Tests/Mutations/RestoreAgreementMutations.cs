@@ -44,7 +44,7 @@ public sealed class RestoreAgreementMutations
                 if (hasSource) await TryRestoreAsync(self);
                 else if (await TryServeAsync(self))
                 {
-                    self.Vouch(baseVersion: 0);
+                    self.Vouch(endVersion: 0);
                     _isServed = true;
                     return;
                 }

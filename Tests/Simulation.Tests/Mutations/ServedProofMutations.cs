@@ -45,8 +45,8 @@ public sealed class ServedProofMutations
             Assert.True(await StartSiloAsync(groups, isWhole: true) == mayServe,
                 $"With seed {seed}, a silo with all rows waits in vain, or serves a store whose restore has not ended");
             Assert.True(faults.Has(FaultPoint.RestoredRowsCountAsServed)
-                || _silos.TrueForAll(silo => silo.Stance != RestoreStance.Vouches || silo.BaseVersion == (isRestored ? BaseVersion : 0)),
-                $"With seed {seed}, a silo serves with a wrong base version");
+                || _silos.TrueForAll(silo => silo.Stance != RestoreStance.Vouches || silo.EndVersion == (isRestored ? BaseVersion + Operation.RestoreVersions : 0)),
+                $"With seed {seed}, a silo serves with a wrong end version");
         }
 
         private static Step[] Live(bool isRestored)
@@ -71,7 +71,7 @@ public sealed class ServedProofMutations
                     () => Task.FromResult(replica.Applied.All(step => step.Record is null)))),
                 () => Task.FromResult((asked ?? throw new UnavailableException("no replica answers")).LastOrDefault(step => step.Record is not null)?.Record),
                 KeyRange.Prefix("~orleans/locks/"), faults);
-            SiloStance[] others = [.. _silos.Select(other => new SiloStance("another silo", other.Stance, other.BaseVersion))];
+            SiloStance[] others = [.. _silos.Select(other => new SiloStance("another silo", other.Stance, other.EndVersion))];
             _silos.Add(new RestoreAgreement(hasSource: false, () => Task.FromResult(others)));
             return _silos[^1].TryServeAsync(proof);
         }

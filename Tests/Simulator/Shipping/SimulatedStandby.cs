@@ -41,7 +41,7 @@ internal sealed class SimulatedStandby
         await _cluster.Time.AfterAsync(after);
         await using KvClient client = _cluster.CreateClient();
         await RepeatAsync(() => StandbyControl.EnlistAsync(
-            client, new(hasSource: true, () => Task.FromResult<(string, RestoreStance)[]>([])), default));
+            client, new(hasSource: true, () => Task.FromResult<SiloStance[]>([])), default));
         _cluster.ClientLoss = _random.NextDouble() * 0.02;
         // The rival comes rarely, as if it had wrongly been given the turn.
         await Tasks.AwaitAllAsync([.. _followers.Select((process, number) => process.RunAsync(TimeSpan.FromMilliseconds(50 + (2500 * number)), own =>

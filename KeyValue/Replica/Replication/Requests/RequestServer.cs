@@ -128,7 +128,7 @@ internal sealed class RequestServer(
         && replica.Group != GroupId.Meta && !StoreRecords.AreAllRead(read.Request.Batch.Span, State.Limits)
         && !replica.Faults.Has(FaultPoint.StaleReadOfHalfRestoredReplica);
 
-    /// <summary>A follower could take long to catch up.</summary>
+    /// <summary>Serves a stale read like a linearizable one, but only on the leader, because a follower could take long to catch up.</summary>
     private void ReadAtLeader(RequestInput read)
     {
         replica.KeepAwake();
