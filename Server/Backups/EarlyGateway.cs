@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 internal sealed class EarlyGateway : ILifecycleObserver
 {
     /// <summary>A client has only so many attempts, so each waits for most of its 5 s.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(4);
 
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();

@@ -37,7 +37,7 @@ internal sealed class RecoveryPlanner
         _possible = FindRevivals();
         _chosen = _possible.Exists(IsWanted) ? [.. _possible.Where(one => one.BorrowsData || IsWanted(one))] : [];
         _lost = _chosen.Length > 0 ? [.. remains.Missing] : [];
-        _restore = new UnfinishedRestore(remains, _chosen);
+        _restore = new UnfinishedRestore(remains, _possible, _chosen);
     }
 
     /// <summary>

@@ -8,11 +8,12 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class UnfinishedRestore
 {
-    private const string StartAgain = "Begin with empty data directories instead, which loads the backup again.";
+    private const string StartAgain = "Start the missing silos, or begin with empty data directories, which loads the backup again.";
 
-    public UnfinishedRestore(ClusterRemains remains, Revival[] chosen)
+    /// <param name="needed">Even a recovery of the meta group alone expels the nodes that the other groups wait for.</param>
+    public UnfinishedRestore(ClusterRemains remains, IEnumerable<Revival> needed, Revival[] chosen)
     {
-        if (chosen.All(revival => revival.Group == GroupId.Meta)) return;
+        if (chosen is [] || needed.All(revival => revival.Group == GroupId.Meta)) return;
         RestoreKnowledge[] silos = [.. remains.Surveys.Select(survey => survey.Restore).OfType<RestoreKnowledge>()];
         // Keys without any copy map to the meta group.
         GroupId owner = remains.Owners.Find(RestoreRow.Key).Group;
@@ -39,8 +40,9 @@ internal sealed class UnfinishedRestore
         }
         else if (isUnfinished || (silos.Length > 0 && !hasMajority && remains.Best.Values.Any(MayBeRestored)))
         {
-            Warning = "If this cluster has not finished a restore, or is a standby, ANY group may lack rows of the backup. "
-                + "Nothing that is left rules that out. After the recovery, the silos serve what they have.";
+            Warning = (isUnfinished ? "The best copy says that this cluster's restore has not ended, or that it is a standby. "
+                    : "Nothing that is left rules out that this cluster has an unfinished restore, or is a standby. ")
+                + "ANY group may lack rows of the backup, of any version. After the recovery, the silos serve what they have.";
         }
     }
 

@@ -26,6 +26,10 @@ public sealed class HalfRestoredMutations
     [Fact]
     public void The_record_of_an_ended_restore_lets_restarted_silos_recover() => ForSeeds(default, store => store.RecoverEnded());
 
+    [Fact]
+    public void No_group_is_recovered_while_a_majority_says_that_the_restore_is_unfinished() =>
+        new RestoredStore(seed: 1, default, replicas: 1).RecoverBesideRecord();
+
     private static void ForSeeds(FaultPoints faults, Action<RestoredStore> run)
     {
         for (int seed = 1; seed <= 12; seed++) run(new RestoredStore(seed, faults));
@@ -43,14 +47,15 @@ public sealed class HalfRestoredMutations
         private readonly NodeName _odd;
         private RestoreKnowledge _known = new(HasSource: true, EndVersion: null);
 
-        public RestoredStore(int seed, FaultPoints faults)
+        public RestoredStore(int seed, FaultPoints faults, int replicas = 3)
         {
             (_seed, _random) = (seed, new Random(seed));
             _cluster = StoreCluster.Start(new StoreClusterOptions
             {
-                Seed = (ulong)seed, Groups = 3, Faults = faults, Controller = new ControllerOptions(),
+                Seed = (ulong)seed, Groups = 3, Faults = faults,
+                Controller = new ControllerOptions { Placement = new PlacementOptions { ReplicaCount = replicas } },
                 Engine = _ => seed % 2 == 0 ? StoreEngine.Disk : StoreEngine.Memory,
-                PerNode = node => _backups.GiveTo(node) with { GetRestore = () => _known },
+                PerNode = node => _backups.GiveTo(node) with { GetRestore = () => _known, ReplicationFactor = replicas },
             });
             _cluster.Run(() => _cluster.CreateClient().RequireNewestLevelAsync("A fill", default));
             _odd = _cluster.Names[_random.Next(3)];
@@ -83,10 +88,20 @@ public sealed class HalfRestoredMutations
             AdministrationAnswer answer = _cluster.Follow(new RecoverRequest(null));
             Assert.True(answer.Recovery is null, $"With seed {_seed}, the cluster recovers a half-restored store");
             Assert.Contains("on silos without RestoreFrom", answer.Text);
+            Assert.Equal(answer.Text, _cluster.Follow(new RecoverRequest(GroupId.Meta)).Text);
 
             _known = _known with { HasSource = false };
             Assert.Contains(isEmpty ? "which has 0 keys" : "ANY group may lack rows", _cluster.Recover());
             Assert.Null(ReadRecord());
+        }
+
+        public void RecoverBesideRecord()
+        {
+            _cluster.Run(() => LoadAsync(Rows));
+            _cluster.CrashNode(_cluster.Leader());
+            _known = _known with { HasSource = false };
+
+            Assert.StartsWith("This cluster has not finished its restore", _cluster.Follow(new RecoverRequest(null)).Text);
         }
 
         public void RecoverBehind()
