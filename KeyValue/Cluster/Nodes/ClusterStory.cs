@@ -50,7 +50,9 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         if (down.Length == 0 && _down.Count == 0 && !_isDegraded) return;
         GroupDescriptor[] groups = [.. node.Ranges.Groups.DistinctBy(group => group.Group), node.KnownMetaGroup!];
         Redundancy before = _seen;
-        _seen = Redundancy.Of(groups, down, Math.Min(controller.Placement.ReplicaCount, _members.Count));
+        // An expelled node is no member, but it stays a voter of each group until that is recovered.
+        NodeName[] absent = [.. down, .. node.Formation.Expelled.Select(lost => lost.Name).Except(_members.Keys)];
+        _seen = Redundancy.Of(groups, absent, Math.Min(controller.Placement.ReplicaCount, _members.Count)) with { DownNodes = down.Length };
         FollowAbsences(down, groups, now);
         TellMajorities(before, groups.Length);
         TellIfWhole();

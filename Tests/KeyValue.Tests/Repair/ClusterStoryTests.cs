@@ -1,3 +1,4 @@
+using Orleans.Raft.KeyValue.Tests.Repair;
 using Orleans.Raft.Testing;
 
 using static Orleans.Raft.KeyValue.Tests.PlatformStage;
@@ -80,6 +81,21 @@ public sealed class ClusterStoryTests
         lines = Take();
         Assert.Single(lines, line => line.Contains("Every group has a majority again"));
         Assert.DoesNotContain(Whole, lines);
+    }
+
+    [Fact]
+    public void Majorities_are_back_only_when_the_last_group_is_recovered()
+    {
+        StoreCluster cluster = Start(nodes: 3).Cluster;
+        cluster.Crash([Node(1), Node(2)]);
+        cluster.RunFor(Seconds(30));
+        cluster.Recover(First);
+        cluster.RunFor(Seconds(10));
+        Assert.DoesNotContain(Take(), line => line.Contains("has a majority again"));
+
+        cluster.Recover();
+        cluster.RunFor(Seconds(20));
+        Assert.Single(Take(), line => line.Contains("has a majority again"));
     }
 
     [Fact]
