@@ -15,6 +15,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
 
     private SessionId? _session;
     private ulong _lastSequence;
+    private TimeSpan _attemptedAt;
     private int _clustersReplaced = client.ClustersReplaced;
 
     // The lowest key that this group is known to have owned. A split never takes away a group's lowest key. So if
@@ -26,6 +27,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     {
         // A new cluster may give the number of the old session to another client.
         if (_clustersReplaced != Client.ClustersReplaced) (_session, _clustersReplaced) = (null, Client.ClustersReplaced);
+        DropIdleSession();
         NoteStart();
         PendingOperation[] sent = _session is { } session ? Number(batch, session) : Numbered(batch);
         if (sent.Length == 0) return await OpenSessionAsync(batch);
@@ -64,6 +66,14 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         }
         LastProblem = Describe(reply);
         return RetryAfter(reply);
+    }
+
+    /// <summary>In an expired session, one slow attempt makes a write's outcome unknown. And the first after a pause is often slow.</summary>
+    private void DropIdleSession()
+    {
+        TimeSpan now = Client.Now;
+        if (_session is not null && (now - _attemptedAt).TotalMilliseconds >= Client.Limits.SessionTimeoutMilliseconds) _session = null;
+        _attemptedAt = now;
     }
 
     /// <summary>Picks the writes that ask for the reserve. The others wait for the next attempt.</summary>

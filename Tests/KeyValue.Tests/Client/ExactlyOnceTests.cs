@@ -236,6 +236,22 @@ public class ExactlyOnceTests
         Assert.Equal(string.Concat(Enumerable.Range(0, 50).Select(i => $"{i},")), cluster.Get(client, "k"));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_lost_answer_fails_no_write_after_a_pause_that_outlasts_the_session(int lostAttempt)
+    {
+        StoreCluster cluster = StoreCluster.Start(ShortSessions() with { Groups = 2 });
+        var connection = new WrappedConnection(cluster);
+        var client = new KvClient(connection, cluster.Time, cluster.Scheduler, new KvClientOptions(), 1);
+        cluster.Run(() => client.Transaction().Put("A", "1").Put("z", "1").CommitAsync());
+        cluster.RunFor(Seconds(10));
+        int lost = connection.Attempts + lostAttempt;
+        connection.Handle = async (attempt, call) => await call() is var reply && attempt != lost ? reply : GroupReply.Of(GroupReplyStatus.Unknown);
+
+        Assert.True(cluster.Run(() => client.Transaction().Put("A", "2").Put("z", "2").CommitAsync()).Committed);
+    }
+
     private static StoreClusterOptions ShortSessions() =>
         new() { Limits = new StoreLimits { SessionTimeoutMilliseconds = 2000 } };
 }
