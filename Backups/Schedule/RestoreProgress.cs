@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Backups;
 
-/// <summary>The two steps of a restore at the start, as they appear in a silo's status.</summary>
+/// <summary>The two steps of a restore at the start or a standby's first load, as they appear in a silo's status.</summary>
 internal static class RestoreProgress
 {
     public const string Checking = "restore-check";

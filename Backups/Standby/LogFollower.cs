@@ -104,20 +104,32 @@ internal sealed class LogFollower(
             return;
         }
         var loading = new ClusterRestore(client, cut) { Filler = await restore.MakeFillerAsync(token) };
-        if (_record.Cut is null)
-        {
-            long baseVersion = await loading.PrepareAsync(token);
-            await SaveAsync(_record with { Folder = folder, Place = place.Describe(folder), Cut = cut.Head.Id, BaseVersion = baseVersion, Problem = null }, token);
-        }
         try
         {
-            long rows = await loading.FillAsync(_record.BaseVersion, (done, all) => events.NoteProgress(RestoreProgress.Loading, done, Math.Max(1, all)), token);
+            cut.ReportTo((done, all) => events.NoteProgress(RestoreProgress.Checking, done, all));
+            if (_record.Cut is null)
+            {
+                long baseVersion = await loading.PrepareAsync(token);
+                await SaveAsync(_record with { Folder = folder, Place = place.Describe(folder), Cut = cut.Head.Id, BaseVersion = baseVersion, Problem = null }, token);
+            }
+            long rows = await loading.FillAsync(_record.BaseVersion, (done, all) =>
+            {
+                EndCheck();
+                events.NoteProgress(RestoreProgress.Loading, done, Math.Max(1, all));
+            }, token);
             await SaveAsync(_record with { Moment = cut.Head.Moment, IsComplete = cut.Head.Log!.IsSealed, Problem = null }, token);
             events.Inform($"The standby has loaded {rows} rows, and now follows {_record.Place}");
         }
         finally
         {
+            EndCheck();
             events.NoteProgress(RestoreProgress.Loading, 0, 0);
+        }
+
+        void EndCheck()
+        {
+            cut.ReportTo(null);
+            events.NoteProgress(RestoreProgress.Checking, 0, 0);
         }
     }
 
