@@ -17,7 +17,13 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     {
         while (true)
         {
-            if ((await BackupRecords.Standby.ReadAsync(client, token)).Record is { } known) return known;
+            if ((await BackupRecords.Standby.ReadAsync(client, token)).Record is { } known)
+            {
+                if (known.IsPromoted || (await BackupRecords.Restore.ReadAsync(client, token)).Record is { Follows: true }) return known;
+                // Either the promotion came between these reads, or a recovery has ended the restore in another group.
+                return (await BackupRecords.Standby.ReadAsync(client, token)).Record is { IsPromoted: true } promoted ? promoted
+                    : throw new BackupException("Refused", "a recovery has ended this standby; begin with empty data directories, or leave out Follow");
+            }
             bool isWritten = !await agreement.MayFillAsync("Follow", () => new StartRestore(client, client.Time).HasBeenWrittenAsync(token));
             // The write that was seen may be that of another silo's record.
             if (isWritten && (await BackupRecords.Standby.ReadAsync(client, token)).Record is null)

@@ -832,7 +832,7 @@ internal enum FaultPoint
     /// <summary>Every replica answers stale reads. Breaks: no stale read shows a state from before the end of a restore.</summary>
     StaleReadOfHalfRestoredReplica,
 
-    /// <summary>A recovery does not look for a restore. Breaks: a recovery never passes a half-restored store for a whole one.</summary>
+    /// <summary>A recovery does not look for a restore. Breaks: a recovery refuses or warns if the store may be half restored.</summary>
     RecoveryIgnoresRestore,
 
     /// <summary>The last chunk is stored behind, like the others. Breaks: a snapshot is installed only after all its chunks are stored.</summary>

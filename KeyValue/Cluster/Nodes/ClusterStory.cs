@@ -47,16 +47,20 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         if (node.IsDismissed || HasAnnouncedStop(node.Name)) return;
         FollowMembers(now);
         NodeName[] down = [.. _members.Keys.Where(member => SilenceOf(member, now) >= controller.Placement.SuspectAfter)];
-        if (down.Length == 0 && _down.Count == 0 && !_isDegraded) return;
-        GroupDescriptor[] groups = [.. node.Ranges.Groups.DistinctBy(group => group.Group), node.KnownMetaGroup!];
-        Redundancy before = _seen;
         // An expelled node is no member, but it stays a voter of each group until that is recovered.
         NodeName[] absent = [.. down, .. node.Formation.Expelled.Select(lost => lost.Name).Except(_members.Keys)];
+        if (down.Length == 0 && _down.Count == 0 && !_isDegraded && !AwaitsRecovery(absent)) return;
+        GroupDescriptor[] groups = [.. node.Ranges.Groups.DistinctBy(group => group.Group), node.KnownMetaGroup!];
+        Redundancy before = _seen;
         _seen = Redundancy.Of(groups, absent, Math.Min(controller.Placement.ReplicaCount, _members.Count)) with { DownNodes = down.Length };
         FollowAbsences(down, groups, now);
-        TellMajorities(before, groups.Length);
+        TellMajorities(before, groups.Length, absent);
         TellIfWhole();
     }
+
+    /// <summary>Asks the replicas, because the range map can be outdated after a restart.</summary>
+    private bool AwaitsRecovery(NodeName[] expelled) => expelled.Length > 0
+        && Redundancy.Of(node.Replicas.Select(replica => replica.Descriptor), expelled, wanted: 0).WithoutMajority.Length > 0;
 
     private static string Words(TimeSpan time) => time.TotalSeconds < 120 ? $"{Math.Round(time.TotalSeconds)} s"
         : time.TotalMinutes < 120 ? $"{Math.Round(time.TotalMinutes)} min"
@@ -139,7 +143,7 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         else StoryLog.IsDown(logger, member, node.Name, Words(SilenceOf(member, now)), effect);
     }
 
-    private void TellMajorities(Redundancy before, int groups)
+    private void TellMajorities(Redundancy before, int groups, NodeName[] absent)
     {
         GroupId[] without = _seen.WithoutMajority;
         if (without.Except(before.WithoutMajority).Any())
@@ -149,7 +153,7 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
             string effect = without is [var only] && only == GroupId.Meta
                 ? "Reads and writes continue, but nothing is repaired"
                 : "Reads and writes of their keys fail";
-            StoryLog.NoMajority(logger, node.Name, without.Length, groups, names, effect, string.Join(", ", _down.Keys));
+            StoryLog.NoMajority(logger, node.Name, without.Length, groups, names, effect, string.Join(", ", _down.Count > 0 ? [.. _down.Keys] : absent));
         }
         else if (without.Length == 0 && before.WithoutMajority.Length > 0) StoryLog.MajorityIsBack(logger);
     }

@@ -9,6 +9,7 @@ namespace Orleans.Raft.KeyValue;
 [JsonSerializable(typeof(NodeSurvey))]
 [JsonSerializable(typeof(RecoveryOrder))]
 [JsonSerializable(typeof(RestoreRow))]
+[JsonSerializable(typeof(StandbyRow))]
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, IgnoreReadOnlyProperties = true,
     RespectNullableAnnotations = true, Converters = [typeof(DescriptorConverter)])]
 internal sealed partial class RecoveryJson : JsonSerializerContext;

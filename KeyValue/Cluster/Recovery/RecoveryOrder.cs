@@ -32,8 +32,8 @@ internal sealed record RecoveryOrder(NodeName Node, ulong Round, ulong Counter, 
     /// </summary>
     public IReadOnlyList<MetaRow> Rows { get; init; } = [];
 
-    /// <summary>See <see cref="RestoreKnowledge.EndVersion"/>; 0 if it is not known.</summary>
-    public long EndVersion { get; init; }
+    /// <summary>If set, a lost record of the restore is written again, with this <see cref="RestoreKnowledge.EndVersion"/>.</summary>
+    public long? EndVersion { get; init; }
 }
 
 /// <summary>An instruction to restart a group with a single replica.</summary>

@@ -154,8 +154,8 @@ internal sealed class RecoveryPlanner
         bool isClockBehind = _now.Year < 2000 || seen - clock > TimeSpan.MicrosecondsPerMinute;
         long version = Math.Max(clock, isClockBehind ? seen + VersionJump : seen);
         // Below the end version, a revived group would count as half restored.
-        long end = _restore.EndVersion ?? 0;
-        return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, Math.Max(version, end)) { EndVersion = end };
+        long? end = _restore.EndVersion;
+        return new RecoveryOrder(node, _remains.SurveyOf(node).Round, _remains.Counter, Math.Max(version, end ?? 0)) { EndVersion = end };
     }
 
     /// <summary>Whether a revived group does not serve yet.</summary>

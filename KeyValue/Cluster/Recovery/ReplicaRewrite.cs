@@ -25,7 +25,7 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
             HighestReplica = new ReplicaId(order.Counter),
         };
         state.Recover(group, last, order.LastVersion);
-        if (revival.Group != GroupId.Meta) RestoreRow.End(state, revival.Copy?.Restore, order.EndVersion);
+        if (revival.Group != GroupId.Meta) RestoreRow.End(state, revival.Copy?.Restore, order);
         using GroupStateSnapshot revived = state.Snapshot();
         SnapshotFile file = await SnapshotFiles.WriteAsync(storage, revived, last, state.Rows.OnDisk);
 

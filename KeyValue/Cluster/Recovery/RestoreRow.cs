@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -14,35 +15,36 @@ internal sealed record RestoreRow(Guid? Backup, long BaseVersion, bool? HasEnded
     /// <summary>The version to which a restore raises all groups after its last row; 0 if nothing was restored.</summary>
     public static long EndVersionOf(long baseVersion) => baseVersion == 0 ? 0 : baseVersion + Operation.RestoreVersions;
 
-    public static long BaseVersionOf(long endVersion) => endVersion - Operation.RestoreVersions;
+    public static long BaseVersionOf(long endVersion) => endVersion == 0 ? 0 : endVersion - Operation.RestoreVersions;
 
-    public static RestoreRow? Find(GroupState state)
-    {
-        if (!state.Descriptor.Contains(Key) || !state.Rows.TryGet(ColumnFamily.Default, Key, out ReadOnlySpan<byte> row, out _)) return null;
-        try
-        {
-            return row is [Format, .. var json] ? JsonSerializer.Deserialize(json, RecoveryJson.Default.RestoreRow) : null;
-        }
-        catch (JsonException)
-        {
-            // Silos report such a row at their start, and serve. It must not prevent a recovery either.
-            return null;
-        }
-    }
+    public static RestoreRow? Find(GroupState state) => Read(state, Key, RecoveryJson.Default.RestoreRow);
 
     /// <summary>Changes a revived group's records, so that no silo resumes the restore or follows a log again.</summary>
-    /// <param name="endVersion">Is kept for the silos that start later; 0 if it is not known.</param>
-    public static void End(GroupState revived, RestoreRow? surveyed, long endVersion)
+    public static void End(GroupState revived, RestoreRow? surveyed, RecoveryOrder order)
     {
+        if (Read(revived, StandbyKey, RecoveryJson.Default.StandbyRow) is { IsPromoted: false }) revived.Rows.Remove(ColumnFamily.Default, StandbyKey);
         if (!revived.Descriptor.Contains(Key) || surveyed is { HasEnded: true }) return;
-        if (surveyed is not null)
-        {
-            revived.Rows.Remove(ColumnFamily.Default, Key);
-            if (revived.Descriptor.Contains(StandbyKey)) revived.Rows.Remove(ColumnFamily.Default, StandbyKey);
-        }
-        if (endVersion == 0) return;
+        if (surveyed is not null) revived.Rows.Remove(ColumnFamily.Default, Key);
+        if (order.EndVersion is not { } endVersion) return;
         var ended = new RestoreRow(surveyed?.Backup, BaseVersionOf(endVersion), HasEnded: true);
         byte[] row = [Format, .. JsonSerializer.SerializeToUtf8Bytes(ended, RecoveryJson.Default.RestoreRow)];
         revived.Rows.Set(ColumnFamily.Default, Key, row, new RowHeader((ulong)revived.LastVersion));
     }
+
+    private static T? Read<T>(GroupState state, ReadOnlySpan<byte> key, JsonTypeInfo<T> type) where T : class
+    {
+        if (!state.Descriptor.Contains(key) || !state.Rows.TryGet(ColumnFamily.Default, key, out ReadOnlySpan<byte> row, out _)) return null;
+        try
+        {
+            return row is [Format, .. var json] ? JsonSerializer.Deserialize(json, type) : null;
+        }
+        catch (JsonException)
+        {
+            // Silos report such a row at their start. It must not prevent a recovery.
+            return null;
+        }
+    }
 }
+
+/// <summary>The silos' <c>StandbyRecord</c>, as a recovery sees it. A split may have put it into another group than the restore's record.</summary>
+internal sealed record StandbyRow(bool IsPromoted);

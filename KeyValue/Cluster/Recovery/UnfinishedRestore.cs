@@ -3,14 +3,14 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a recovery from passing a half-restored store, or a standby, for a whole one. A recovery can lose the restore's record, and rows
+/// Makes a recovery refuse or warn if the store may be half restored, or a standby. A recovery can lose the restore's record, and rows
 /// that the record counts as loaded.
 /// </summary>
 internal sealed class UnfinishedRestore
 {
     private const string StartAgain = "Start the missing silos, or begin with empty data directories, which loads the backup again.";
 
-    /// <param name="needed">Even a recovery of the meta group alone expels the nodes that the other groups wait for.</param>
+    /// <param name="needed">Also the revivals that were not requested. Recovering the meta group alone expels the nodes that they wait for.</param>
     public UnfinishedRestore(ClusterRemains remains, IEnumerable<Revival> needed, Revival[] chosen)
     {
         if (chosen is [] || needed.All(revival => revival.Group == GroupId.Meta)) return;
@@ -26,6 +26,7 @@ internal sealed class UnfinishedRestore
         EndVersion = holder?.Restore is { HasEnded: true } ended ? RestoreRow.EndVersionOf(ended.BaseVersion) : silos.Max(silo => silo.EndVersion);
         if (EndVersion is not null || wasNeverRestored)
         {
+            if (EndVersion == 0 && !silos.Any(silo => silo.HasSource)) EndVersion = null;
             if (EndVersion > 0 && !hasMajority && holder?.Restore is not { HasEnded: true })
                 Warning = "If this cluster was a standby, the record of its promotion is lost. Remove Follow from its silos, and restart them.";
         }
@@ -46,7 +47,7 @@ internal sealed class UnfinishedRestore
         }
     }
 
-    /// <summary>See <see cref="RestoreKnowledge.EndVersion"/>; null if nothing that is left knows it.</summary>
+    /// <summary>See <see cref="RestoreKnowledge.EndVersion"/>; null if nothing that is left knows it, or if the store needs no record.</summary>
     public long? EndVersion { get; }
 
     /// <summary>Why the recovery must not take place; null if it may.</summary>

@@ -92,6 +92,10 @@ public sealed class ClusterStoryTests
         cluster.Recover(First);
         cluster.RunFor(Seconds(10));
         Assert.DoesNotContain(Take(), line => line.Contains("has a majority again"));
+        cluster.CrashNode(Node(3));
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(10));
+        Assert.NotEmpty(cluster.Nodes[Node(3)].Control!.Story!.Seen.WithoutMajority);
 
         cluster.Recover();
         cluster.RunFor(Seconds(20));

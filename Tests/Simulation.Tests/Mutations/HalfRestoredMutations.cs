@@ -30,6 +30,9 @@ public sealed class HalfRestoredMutations
     public void No_group_is_recovered_while_a_majority_says_that_the_restore_is_unfinished() =>
         new RestoredStore(seed: 1, default, replicas: 1).RecoverBesideRecord();
 
+    [Fact]
+    public void A_promoted_standby_never_follows_again_after_a_recovery() => new RestoredStore(seed: 2, default).RecoverPromoted();
+
     private static void ForSeeds(FaultPoints faults, Action<RestoredStore> run)
     {
         for (int seed = 1; seed <= 12; seed++) run(new RestoredStore(seed, faults));
@@ -115,6 +118,25 @@ public sealed class HalfRestoredMutations
             KvClient client = _cluster.CreateClient();
             if (Rows.Any(row => _cluster.Get(client, Bytes.Text(row.Key.Span)) is null)) Assert.Contains("rows of the backup may be missing", plan);
             Assert.True(ReadRecord() is { HasEnded: true } ended && ended.EndVersion == _known.EndVersion, $"With seed {_seed}, the restore's end is lost");
+        }
+
+        public void RecoverPromoted()
+        {
+            KvClient client = _cluster.CreateClient();
+            var alone = new RestoreAgreement(hasSource: true, () => Task.FromResult<SiloStance[]>([]));
+            StandbyRecord following = _cluster.Run(() => StandbyControl.EnlistAsync(client, alone, default));
+            _cluster.RunFor(Seconds(1));
+            _cluster.Crash(Others);
+            _known = _known with { EndVersion = 1L << 50 };
+
+            Assert.Contains("Remove Follow", _cluster.Recover());
+
+            Assert.Contains("cannot become a standby", Refusal());
+            // As if the standby's record were in a group that has kept its majority.
+            _cluster.Run(() => BackupRecords.Standby.WriteAsync(client, following, default));
+            Assert.Contains("a recovery has ended this standby", Refusal());
+
+            string Refusal() => Assert.Throws<BackupException>(() => _cluster.Run(() => StandbyControl.EnlistAsync(client, alone, default))).Message;
         }
 
         public void RecoverEnded()

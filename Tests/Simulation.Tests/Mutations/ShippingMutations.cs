@@ -36,7 +36,7 @@ public sealed class ShippingMutations
 
     [Fact]
     public void Detects_a_hole_that_stays_until_the_restore() => Mutation.IsFound(
-        FaultPoint.HoleNotNoticed, "does not build on", Mutation.Simulate(firstSeed: 37));
+        FaultPoint.HoleNotNoticed, "a log that has the last write", Mutation.Simulate(firstSeed: 65));
 
     [Fact]
     public void Detects_a_promotion_before_the_first_load_has_ended() => Mutation.IsFound(
