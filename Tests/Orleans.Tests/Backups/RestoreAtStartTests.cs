@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
@@ -71,6 +72,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
                 });
             }));
         IHost client = await _silos.StartAsync(new HostBuilder().UseOrleansClient(builder => builder
+            .Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = RaftTestCluster.Deadline)
             .UseOrleansRaft(seeds, options => options.Client = RaftTestCluster.Patient).UseConnectionRetryFilter(async (failure, _) =>
             {
                 if ($"{failure}".Contains("the restore has loaded 0 % of the backup", StringComparison.Ordinal)) told.TrySetResult();
