@@ -1,12 +1,12 @@
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Tells clients how far the restore is for which a silo's start waits. Orleans accepts them only at the end of the start, so they
-/// would hear nothing. None is admitted before that.
+/// Opens the gateway while the silo's start waits for a restore, only to tell clients the progress. It admits them at the end of
+/// the start, as Orleans does.
 /// </summary>
 internal sealed class EarlyGateway : ILifecycleObserver
 {
-    /// <summary>A client has only so many attempts, so each waits for most of its 5 s.</summary>
+    /// <summary>The gateway holds a client for most of Orleans' 5 s for connecting, so that the client does not use up its retries.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(4);
 
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);

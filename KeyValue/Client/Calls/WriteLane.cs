@@ -68,7 +68,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         return RetryAfter(reply);
     }
 
-    /// <summary>In an expired session, one slow attempt makes a write's outcome unknown. And the first after a pause is often slow.</summary>
+    /// <summary>Forgets a session that has probably expired. In such a session, one slow attempt would make a write's outcome unknown.</summary>
     private void DropIdleSession()
     {
         TimeSpan now = Client.Now;

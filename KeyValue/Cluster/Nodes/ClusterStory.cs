@@ -58,7 +58,7 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         TellIfWhole();
     }
 
-    /// <summary>Asks the replicas, because the range map can be outdated after a restart.</summary>
+    /// <summary>Whether a group here has lost its majority to expelled nodes. The range map is not used, because it can be outdated after a restart.</summary>
     private bool AwaitsRecovery(NodeName[] expelled) => expelled.Length > 0
         && Redundancy.Of(node.Replicas.Select(replica => replica.Descriptor), expelled, wanted: 0).WithoutMajority.Length > 0;
 

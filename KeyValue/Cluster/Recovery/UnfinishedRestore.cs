@@ -10,7 +10,7 @@ internal sealed class UnfinishedRestore
 {
     private const string StartAgain = "Start the missing silos, or begin with empty data directories, which loads the backup again.";
 
-    /// <param name="needed">Also the revivals that were not requested. Recovering the meta group alone expels the nodes that they wait for.</param>
+    /// <param name="needed">All revivals that the cluster needs. Those not requested count too, because any recovery expels the missing nodes.</param>
     public UnfinishedRestore(ClusterRemains remains, IEnumerable<Revival> needed, Revival[] chosen)
     {
         if (chosen is [] || needed.All(revival => revival.Group == GroupId.Meta)) return;
@@ -26,6 +26,7 @@ internal sealed class UnfinishedRestore
         EndVersion = holder?.Restore is { HasEnded: true } ended ? RestoreRow.EndVersionOf(ended.BaseVersion) : silos.Max(silo => silo.EndVersion);
         if (EndVersion is not null || wasNeverRestored)
         {
+            // A store that was not restored needs the record only for silos with a source.
             if (EndVersion == 0 && !silos.Any(silo => silo.HasSource)) EndVersion = null;
             if (EndVersion > 0 && !hasMajority && holder?.Restore is not { HasEnded: true })
                 Warning = "If this cluster was a standby, the record of its promotion is lost. Remove Follow from its silos, and restart them.";

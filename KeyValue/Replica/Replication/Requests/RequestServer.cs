@@ -123,7 +123,7 @@ internal sealed class RequestServer(
     /// <inheritdoc cref="ProposedWrites.Abandon"/>
     public void AbandonWrites() => _writes.Abandon();
 
-    /// <summary>A stale read may show an earlier state, but none from before the store served. Silos read the records to find that out.</summary>
+    /// <summary>Whether a stale read could miss rows of the backup. The store's own records are exempt: they tell silos if the restore has ended.</summary>
     private bool MayBeHalfRestored(RequestInput read) => replica.Host.Restore?.MayBeIncomplete(State.LastVersion) == true
         && replica.Group != GroupId.Meta && !StoreRecords.AreAllRead(read.Request.Batch.Span, State.Limits)
         && !replica.Faults.Has(FaultPoint.StaleReadOfHalfRestoredReplica);
