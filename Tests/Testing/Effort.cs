@@ -1,12 +1,14 @@
 namespace Orleans.Raft.Testing;
 
-/// <summary>
-/// Sets how many rounds randomized tests run. A thorough run does more rounds, but a normal run skips no test.
-/// </summary>
+/// <summary>Sets the seed of randomized tests, and how many rounds they run.</summary>
 public static class Effort
 {
-    /// <summary><c>./test --thorough</c> sets this variable, and CI passes that option.</summary>
+    /// <summary><c>./test --thorough</c> sets this variable.</summary>
     public static readonly bool IsThorough = Environment.GetEnvironmentVariable("ORLEANS_RAFT_THOROUGH") == "1";
+
+    /// <summary>The run's seed. It is fixed, unless CI derives it from the commit or a soak draws it.</summary>
+    public static readonly int Seed = int.Parse(
+        Environment.GetEnvironmentVariable("ORLEANS_RAFT_SEED") ?? "1", System.Globalization.CultureInfo.InvariantCulture);
 
     public static int Of(int usual, int thorough) => IsThorough ? thorough : usual;
 
