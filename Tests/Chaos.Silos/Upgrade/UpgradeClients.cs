@@ -17,6 +17,8 @@ namespace Orleans.Raft.Upgrade;
 internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gateways, ReleasedPrograms released)
     : IDisposable
 {
+    public const string NewestFormats = "0.4.0";
+
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(1);
 
     private int _fillings;
@@ -83,10 +85,10 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     public async Task FinishUpgradeAsync()
     {
-        await WaitForHeldFormatsAsync();
+        if (!released.HasNewestFormats) await WaitForHeldFormatsAsync();
         await Administration.CompleteAsync(new FinishUpgradeRequest(), TimeProvider.System);
         await PostgresServer.WaitUntilAsync("the cluster uses the newest formats",
-            async () => await ((KvClient)Store).GetFormatsAsync() == "0.4.0");
+            async () => await ((KvClient)Store).GetFormatsAsync() == NewestFormats);
     }
 
     private async Task RequireRangesRefusedAsync()

@@ -66,6 +66,9 @@ internal sealed record ReleasedPrograms(string Silo, string Kv)
     /// </summary>
     public bool HasRanges => Version is not ("0.1.0" or "0.2.0");
 
+    /// <summary>Whether this build has no newer formats, so that an upgrade has nothing to finish.</summary>
+    public bool HasNewestFormats => Version == UpgradeClients.NewestFormats;
+
     public static ReleasedPrograms In(string folder) => new(Find(folder, "Silo"), Find(folder, "Client"));
 
     private static string Find(string folder, string project)

@@ -39,7 +39,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await InitDatabaseAsync(_current);
         _silos.KeepFormats(!released.HasRanges);
         await UpgradeAsync(_current, s_all);
-        if (released.HasRanges) await clients.WaitForHeldFormatsAsync();
+        if (released is { HasRanges: true, HasNewestFormats: false }) await clients.WaitForHeldFormatsAsync();
         await clients.FillAsync();
         await clients.RequireReleasedCommandsAsync();
         await UpgradeAsync(released.Silo, s_all, "--back");
@@ -53,6 +53,7 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
         await clients.FinishUpgradeAsync();
+        if (released.HasNewestFormats) return;
         Console.WriteLine("  the formats are newer, so the script must refuse to go back");
         Assert.Equal(1, await _silos.RunScriptAsync(s_all, ["--back", "--version", released.Version],
             _ => throw new InvalidOperationException("The script restarted a silo.")));

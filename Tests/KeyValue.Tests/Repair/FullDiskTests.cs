@@ -137,7 +137,7 @@ public sealed class FullDiskTests
         NodeHealth health = _cluster.Nodes[Small].GetStatus().Health!;
         Assert.InRange(health.SlowestFlush!.Value, Seconds(0.9), Seconds(1.1));
         Assert.InRange(health.DiskFreeBytes!.Value, health.DiskReserveBytes!.Value, DiskBytes - 1);
-        Assert.Equal("0.4.0", health.Version);
+        Assert.Equal(typeof(StoreNode).Assembly.GetName().Version!.ToString(3), health.Version);
         _cluster.RunFor(Seconds(6));
         Assert.Equal(TimeSpan.Zero, _cluster.Nodes[Small].GetStatus().Health!.SlowestFlush);
     }
