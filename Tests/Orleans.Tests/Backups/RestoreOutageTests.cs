@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -29,7 +30,7 @@ public sealed class RestoreOutageTests : IAsyncLifetime
         await hosts[0].Get<IKeyValueStore>().PutAsync(Key, "1");
 
         foreach (IHost host in await RestartTwoAsync(hosts))
-            await host.Get<SiloRestore>().EnsureAsync(default).WaitAsync(RaftTestCluster.Deadline);
+            await RaftTestCluster.WaitAsync("the silo lets requests pass", () => host.Get<SiloNodes>().WhyHeldBack is null);
 
         Assert.Equal("1", await (await _silos.ConnectAsync(_seeds[..2])).Get<IKeyValueStore>().GetTextAsync(Key));
     }
@@ -72,6 +73,9 @@ public sealed class RestoreOutageTests : IAsyncLifetime
 
     private async Task<IHost[]> RestartTwoAsync(IHost[] hosts)
     {
+        // The meta group forms with three replicas, and shrinks to one. A kill in between could leave it without a majority.
+        await RaftTestCluster.WaitAsync("the meta group has one replica",
+            () => hosts.Count(host => host.Get<SiloNodes>().FormedStore!.OwnGroups.Contains(GroupId.Meta)) == 1);
         await Task.WhenAll(hosts.Select(host => _silos.StopAsync(host, isOrderly: false)));
         return await Task.WhenAll(StartAsync(0, isOutage: true), StartAsync(1, isOutage: true));
     }
