@@ -21,5 +21,6 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
-      # It installs PostgreSQL and the other programs that tests need.
+      - uses: mamba-org/setup-micromamba@v2
+      # It fetches PostgreSQL and the other programs that tests need.
       - run: .ci/run

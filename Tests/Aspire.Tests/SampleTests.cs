@@ -6,6 +6,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.AspireHosting.Tests;
 
+[Trait(Tier.Name, Tier.All)]
 public sealed class SampleTests : IDisposable
 {
     private static readonly string[] Silos = ["silo-1", "silo-2", "silo-3"];

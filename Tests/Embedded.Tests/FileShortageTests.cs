@@ -5,6 +5,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Takes all file descriptors away from a running store, and gives them back.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class FileShortageTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Tests nodes whose data is lost or cannot be used. The other nodes serve, report the problem, and can
 /// replace such a node.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class LostNodeTests : IAsyncLifetime
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);

@@ -11,6 +11,7 @@ namespace Orleans.Raft.Embedded.Tests;
 /// <c>a059</c> and <c>z000</c> to <c>z059</c>. A session has appended <c>x</c> to the key <c>log</c> before the last
 /// snapshot, and <c>y</c> after it. Neither answer is acknowledged.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class OldSlotTests
 {
     private static readonly SessionId Session = SessionId.Of(new GroupId(1), 1);

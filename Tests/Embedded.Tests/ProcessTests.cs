@@ -7,6 +7,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Tests the embedded host as a process, with options and standard streams.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll");

@@ -35,8 +35,6 @@ public sealed class FuzzTests(ITestOutputHelper output)
     {
         FuzzTarget target = Targets.Single(target => target.Name == name);
         long inputs = Asked("FUZZ_INPUTS") ?? Effort.Of(1_000, thorough: 3_000);
-        var fresh = (ulong)Random.Shared.NextInt64();
-        output.WriteLine($"fresh seed {fresh} ({name})");
         if (Asked("FUZZ_SEED") is { } replayed && Asked("FUZZ_NUMBER") is { } number)
         {
             FuzzCase.Make(target, (ulong)replayed, number).Run();
@@ -44,7 +42,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         }
         using var watch = new HangWatch(hanging => Environment.FailFast(
             $"{hanging.Target.Name}: input {hanging.Number} of seed {hanging.Seed} does not end"));
-        foreach (ulong seed in (ulong[])[1, fresh])
+        foreach (ulong seed in (ulong[])[1, 1 + (ulong)Effort.Seed])
         {
             FuzzResult result = FuzzRun.Run(target, seed, 0, inputs, watch);
             output.WriteLine(result.ToString());

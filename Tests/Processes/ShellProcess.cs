@@ -51,7 +51,8 @@ public sealed class ShellProcess : IDisposable
         start.RedirectStandardError = true;
         var child = new ShellProcess(Process.Start(start)
             ?? throw new InvalidOperationException($"{start.FileName} cannot be started."), logFile);
-        child._process.ErrorDataReceived += (_, line) => child.NoteError(line.Data);
+        string name = $"process {child._process.Id}";
+        child._process.ErrorDataReceived += (_, line) => child.NoteError(name, line.Data);
         child._process.BeginErrorReadLine();
         return child;
     }
@@ -103,9 +104,10 @@ public sealed class ShellProcess : IDisposable
         _process.Dispose();
     }
 
-    private void NoteError(string? line)
+    private void NoteError(string source, string? line)
     {
         if (line is null) return;
+        TestLog.Current?.Add(source, line);
         lock (_errors)
         {
             if (_logFile is not null) File.AppendAllText(_logFile, line + Environment.NewLine);

@@ -51,6 +51,7 @@ public sealed class SiloProcess : IDisposable
             }
             isDeclaredDead |= line.Data.Contains("I have been told I am dead", StringComparison.Ordinal);
             File.AppendAllText(logFile, line.Data + Environment.NewLine);
+            TestLog.Current?.Add(name, line.Data);
             lastLines.Enqueue(line.Data);
             if (lastLines.Count > QuotedLines) lastLines.Dequeue();
         };

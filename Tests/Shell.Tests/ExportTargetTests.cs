@@ -53,7 +53,7 @@ public sealed class ExportTargetTests : ShellTests
         Assert.Equal(("b", "a"), (new FileInfo(PathOf("a")).LinkTarget, new FileInfo(PathOf("b")).LinkTarget));
     }
 
-    [LinuxTheory]
+    [LinuxTheory, Trait(Tier.Name, Tier.All)]
     [InlineData("pipe")]
     [InlineData("link")]
     public async Task Rows_can_be_exported_to_a_pipe_and_imported_from_one(string name)

@@ -8,6 +8,7 @@ namespace Orleans.Raft.Storage.Tests;
 /// Tests the storage on its own ext4 file system. The test aborts the journal, as the kernel does after a device error.
 /// Later writes stay in memory, and only flushes report the error.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class AbortedFileSystemTests
 {
     [Ext4Fact]

@@ -152,7 +152,7 @@ public sealed class LocalDiskTests : IDisposable
     }
 
     /// <summary>Uses the system's <c>flock</c> tool as the other process; Linux only.</summary>
-    [LinuxFact("flock")]
+    [LinuxFact("flock"), Trait(Tier.Name, Tier.All)]
     public async Task Two_processes_exclude_each_other()
     {
         await using var disk = new LocalDisk(_directory);

@@ -5,6 +5,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Generates clients from the OpenAPI document, and runs the programs of <c>Clients</c> with them.</summary>
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class GeneratedClientTests : IAsyncLifetime
 {
     private const string Expected = """
@@ -40,7 +41,7 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         Directory.Delete(_directory, recursive: true);
     }
 
-    [GeneratorFact("dotnet")]
+    [ProgramFact("dotnet")]
     public async Task A_client_from_NSwag_runs_the_examples_of_the_manual_with_either_JSON_library()
     {
         Copy("Examples.cs");
@@ -67,7 +68,7 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         }
     }
 
-    [GeneratorFact("npm")]
+    [ProgramFact("npm")]
     public async Task A_client_from_openapi_typescript_runs_the_examples_of_the_manual()
     {
         Copy("examples.mts");
@@ -104,11 +105,5 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         {
             process.Kill(entireProcessTree: true);
         }
-    }
-
-    private sealed class GeneratorFactAttribute : FactAttribute
-    {
-        public GeneratorFactAttribute(string program) => Skip = new ProgramFactAttribute(program).Skip
-            ?? (Effort.IsThorough ? null : "It downloads a generator: use --thorough.");
     }
 }

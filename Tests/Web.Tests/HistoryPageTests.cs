@@ -4,11 +4,13 @@ using Microsoft.Playwright;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Uses the page's views of histories and queries in a real browser, with a real silo.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class HistoryPageTests(Application application) : IClassFixture<Application>
 {
     private IPage _page = null!;
@@ -25,7 +27,7 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         using IPlaywright playwright = await Playwright.CreateAsync();
         await using IBrowser browser = await playwright.Chromium.LaunchAsync(new()
         {
-            ExecutablePath = ProgramFactAttribute.Find("chromium"),
+            ExecutablePath = InstalledProgram.Find("chromium"),
             Args = ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
             Timeout = (float)Wait.Deadline.TotalMilliseconds,
         });

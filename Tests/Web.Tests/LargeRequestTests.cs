@@ -67,16 +67,14 @@ public sealed class LargeRequestTests(EmbeddedSite site) : IClassFixture<Embedde
             PipeReader.Create(new MemoryStream(Encoding.UTF8.GetBytes(text))).AsStream();
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Many_large_requests_at_once_do_not_exhaust_a_small_heap()
     {
         string directory = Directory.CreateTempSubdirectory("orleans-raft-web-").FullName;
         int port = Ports.FreePort();
         ProcessStartInfo start = ProgramFiles.Command(
             ProgramFiles.Find("Embedded"), ["--data", Path.Combine(directory, "data"), "--http", $"{port}"]);
-        (start.Environment["DOTNET_GCHeapHardLimit"], start.Environment["DOTNET_GCgen0size"]) = ("0x10000000", null);
-        // With the threshold that ./test sets for large objects, the runtime crashes in so small a heap.
-        start.Environment["DOTNET_GCLOHThreshold"] = null;
+        start.Environment["DOTNET_GCHeapHardLimit"] = "0x10000000";
         File.WriteAllText(Path.Combine(directory, "log"), "");
         using (var embedded = ShellProcess.Start(start, Path.Combine(directory, "log")))
         {

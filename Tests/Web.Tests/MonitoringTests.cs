@@ -6,6 +6,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using Orleans.Streams;
 
 namespace Orleans.Raft.Web.Tests;
@@ -34,6 +35,7 @@ public sealed class OnlySilo;
 
 /// <summary>Tests the files in <c>deploy/monitoring</c> with Prometheus.</summary>
 [Collection(nameof(OnlySilo))]
+[Trait(Tier.Name, Tier.All)]
 public sealed partial class MonitoringTests : IDisposable
 {
     private static readonly string Files = Path.Combine(ProgramFiles.Repository!, "deploy/monitoring");
@@ -97,7 +99,7 @@ public sealed partial class MonitoringTests : IDisposable
     private static string Read(string file) => File.ReadAllText(Path.Combine(Files, file));
 
     private static Process Start(string program, params string[] arguments) => Process.Start(
-        new ProcessStartInfo(ProgramFactAttribute.Find(program)!, arguments) { RedirectStandardError = true })!;
+        new ProcessStartInfo(InstalledProgram.Find(program)!, arguments) { RedirectStandardError = true })!;
 
     private static async Task<bool> HasResultAsync(Api prometheus, string query) =>
         (await prometheus.GetAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}"))["data"]!["result"]!.AsArray().Count > 0;

@@ -2,6 +2,7 @@ using Deque.AxeCore.Playwright;
 using Microsoft.Playwright;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using static Microsoft.Playwright.Assertions;
 
 namespace Orleans.Raft.Web.Tests;
@@ -21,13 +22,13 @@ public sealed partial class PageTests(EmbeddedSite site) : IClassFixture<Embedde
 
     private ILocator Dialog => _page.GetByRole(AriaRole.Dialog);
 
-    [ProgramFact("chromium")]
+    [ProgramFact("chromium"), Trait(Tier.Name, Tier.All)]
     public async Task A_person_watches_a_node_fail_splits_a_group_and_edits_a_state()
     {
         using IPlaywright playwright = await Playwright.CreateAsync();
         await using IBrowser browser = await playwright.Chromium.LaunchAsync(new()
         {
-            ExecutablePath = ProgramFactAttribute.Find("chromium"),
+            ExecutablePath = InstalledProgram.Find("chromium"),
             Args = ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
             Timeout = (float)Wait.Deadline.TotalMilliseconds,
         });

@@ -5,10 +5,12 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Starts the programs with <c>--http</c>.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ProgramTests : IDisposable
 {
     private const string Admin = "the-token-of-an-administrator";
@@ -114,13 +116,4 @@ public sealed class ProgramTests : IDisposable
         await silo.Ready.WaitAsync(Wait.Deadline);
         return silo;
     }
-}
-
-/// <summary>Is skipped if a program is not installed.</summary>
-internal sealed class ProgramFactAttribute : FactAttribute
-{
-    public ProgramFactAttribute(string program) => Skip = Find(program) is null ? $"{program} is not installed." : null;
-
-    public static string? Find(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
-        .Split(Path.PathSeparator).Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists);
 }

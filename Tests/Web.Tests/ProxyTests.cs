@@ -3,10 +3,12 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Puts nginx with <c>deploy/nginx/orleans-raft.conf</c> before the <c>Silo</c> program.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ProxyTests : IDisposable
 {
     private const string Name = "raft.example";
@@ -92,7 +94,7 @@ public sealed class ProxyTests : IDisposable
         File.WriteAllText(file, "daemon off; master_process off; pid nginx.pid; events {}\n"
             + $"http {{ access_log off; {folders}\n{server}}}\n");
         // A single process keeps the user of the tests, and a kill leaves no worker behind.
-        _nginx = Process.Start(ProgramFactAttribute.Find("nginx")!, ["-p", _directory, "-c", file, "-e", log]);
+        _nginx = Process.Start(InstalledProgram.Find("nginx")!, ["-p", _directory, "-c", file, "-e", log]);
         await Wait.UntilAsync(() =>
         {
             if (_nginx.HasExited) Assert.Fail(File.ReadAllText(log));

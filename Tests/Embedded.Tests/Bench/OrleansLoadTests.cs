@@ -42,7 +42,7 @@ public sealed class OrleansLoadTests
     [InlineData("{")]
     public void Bad_output_is_refused(string json) => Assert.Throws<BenchException>(() => OrleansLoad.Parse(json));
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_output_lines_of_a_command_are_read()
     {
         ChildResult child = await ChildProcess.RunAsync(
@@ -51,7 +51,7 @@ public sealed class OrleansLoadTests
         Assert.NotNull(child.FirstLineAfter);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_failed_command_is_reported_with_its_error_output()
     {
         BenchException failure = await Assert.ThrowsAsync<BenchException>(() => ChildProcess.RunAsync(

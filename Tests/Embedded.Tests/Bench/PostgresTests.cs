@@ -56,7 +56,7 @@ public sealed class PostgresTests
         Report(64, puts: 20_000, flushes: 1000, upserts: 10_000).First(line =>
             line.Contains("puts in each flush", StringComparison.Ordinal)), StringComparison.Ordinal);
 
-    [PostgresFact]
+    [PostgresFact, Trait(Tier.Name, Tier.All)]
     public async Task A_cluster_on_its_own_servers_is_measured_beside_pgbench_and_removed_afterwards()
     {
         using var data = ScratchDirectory.Create(Path.GetTempPath(), "bench-test");

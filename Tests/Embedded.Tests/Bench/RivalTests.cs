@@ -41,7 +41,7 @@ public sealed class RivalTests
     public void The_keys_of_a_statement_differ_and_have_a_fixed_order() => Assert.Equal(
         Enumerable.Range(0, 16).Select(LoadKeys.Key), PostgresContender.ChooseKeys(new LoadKeys(16, 1), 16, 3, 5));
 
-    [PostgresFact]
+    [PostgresFact, Trait(Tier.Name, Tier.All)]
     public async Task PostgreSQL_is_measured_only_with_a_synchronous_standby()
     {
         await using PostgresServer primary = await PostgresServer.StartAsync();

@@ -6,6 +6,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Chaos.Tests;
 
 /// <summary>Tests that no process outlives the run that started it, however the run ends.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class CleanUpTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);

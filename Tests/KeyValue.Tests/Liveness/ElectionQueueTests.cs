@@ -5,6 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 namespace Orleans.Raft.KeyValue.Tests.Liveness;
 
 /// <summary>A node with very many groups holds only some of their elections at a time.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ElectionQueueTests
 {
     private const int Groups = 900;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Azure.Storage.Blobs;
 using Orleans.Raft.Backups.Azure;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -26,8 +27,7 @@ internal sealed class AzuriteServer : IDisposable
         Environment.SetEnvironmentVariable(AzurePlace.ConnectionVariable, Connection);
     }
 
-    public static string? Program { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Select(folder => Path.Combine(folder, "azurite-blob")).FirstOrDefault(File.Exists);
+    public static string? Program { get; } = InstalledProgram.Find("azurite-blob");
 
     private string Connection => $"DefaultEndpointsProtocol=http;AccountName=test;AccountKey={s_key};BlobEndpoint=http://127.0.0.1:{_port}/test";
 
@@ -55,5 +55,5 @@ internal sealed class AzuriteServer : IDisposable
 
 internal sealed class AzuriteFactAttribute : FactAttribute
 {
-    public AzuriteFactAttribute() => Skip = AzuriteServer.Program is null ? "azurite-blob is not installed." : OwnNetwork.Obstacle;
+    public AzuriteFactAttribute() => Skip = InstalledProgram.WhyNot("azurite-blob") ?? OwnNetwork.Obstacle;
 }

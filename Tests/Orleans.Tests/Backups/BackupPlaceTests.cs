@@ -25,7 +25,7 @@ public sealed class BackupPlaceTests
         await CheckAsync(name => Directory.CreateDirectory(silos.DirectoryOf(name)).FullName, silos.DirectoryOf("missing"));
     }
 
-    [S3Fact]
+    [S3Fact, Trait(Tier.Name, Tier.All)]
     public Task S3_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
     {
         using var server = new S3Server();
@@ -33,7 +33,7 @@ public sealed class BackupPlaceTests
         await CheckAsync(name => server.PlaceOf(name), server.PlaceOf("app", "missing"));
     });
 
-    [AzuriteFact]
+    [AzuriteFact, Trait(Tier.Name, Tier.All)]
     public Task Azure_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
     {
         using var server = new AzuriteServer();
@@ -42,7 +42,7 @@ public sealed class BackupPlaceTests
     });
 
     /// <summary>This sends nothing.</summary>
-    [OwnNetworkFact]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
     public Task Azure_says_what_is_wrong_with_its_sign_in_and_quotes_no_secret() => OwnNetwork.RunAsync(static async () =>
     {
         Assert.Contains("names no account", await FailureAsync("azure://backups/app"));

@@ -29,7 +29,7 @@ internal static class OwnNetwork
     {
         DirectoryInfo home = Directory.CreateTempSubdirectory("own-network-");
         ProcessStartInfo start = ProgramFiles.Command(typeof(OwnNetwork).Assembly.Location,
-            [body.Method.MetadataToken.ToString(CultureInfo.InvariantCulture)], s_entrance);
+            ["--body", body.Method.MetadataToken.ToString(CultureInfo.InvariantCulture)], s_entrance);
         foreach (string name in start.Environment.Keys.Where(IsOfThisMachine).ToList()) start.Environment.Remove(name);
         start.Environment["AWS_EC2_METADATA_DISABLED"] = "true";
         start.Environment["AWS_ACCESS_KEY_ID"] = AccessKey;

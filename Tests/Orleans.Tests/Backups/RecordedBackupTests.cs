@@ -8,6 +8,7 @@ using Orleans.Streams.Core;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>A history, a feed and staged reminders in a cluster that takes over the data of another.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class RecordedBackupTests : IAsyncLifetime
 {
     private readonly ApplicationSilos _silos = new();

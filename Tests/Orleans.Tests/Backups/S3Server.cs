@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -38,9 +39,7 @@ internal sealed class S3Server : IDisposable
         { WorkingDirectory = _directory, RedirectStandardInput = true })!;
     }
 
-    public static string? Program { get; } =
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Select(folder => Path.Combine(folder, "weed")).FirstOrDefault(File.Exists);
+    public static string? Program { get; } = InstalledProgram.Find("weed");
 
     private string Endpoint => $"http://127.0.0.1:{_port}";
 
@@ -77,6 +76,5 @@ internal sealed class S3Server : IDisposable
 
 internal sealed class S3FactAttribute : FactAttribute
 {
-    public S3FactAttribute() =>
-        Skip = S3Server.Program is null ? "SeaweedFS (weed) is not installed." : OwnNetwork.Obstacle;
+    public S3FactAttribute() => Skip = InstalledProgram.WhyNot("weed") ?? OwnNetwork.Obstacle;
 }

@@ -14,7 +14,7 @@ public sealed class S3Tests
 {
     private const string Role = "arn:aws:iam::000000000000:role/made-up";
 
-    [S3Fact]
+    [S3Fact, Trait(Tier.Name, Tier.All)]
     public Task Backups_go_to_S3_and_come_back_and_a_missing_bucket_degrades_only_the_health() =>
         OwnNetwork.RunAsync(static async () =>
     {
@@ -25,8 +25,9 @@ public sealed class S3Tests
         // The full backup needs several parts.
         byte[] value = RandomNumberGenerator.GetBytes(900_000);
         for (int i = 0; i < 12; i++) await first.Get<IKeyValueStore>().PutAsync(new[] { (byte)i }, value);
+        await RaftTestCluster.WaitAsync("the health names the bucket", () =>
+            first.Get<OrleansRaftHealth>().WhyNotBackedUp?.Contains("s3://missing/app failed", StringComparison.Ordinal) == true);
         await first.ReachAsync(HealthStatus.Degraded);
-        Assert.Contains("s3://missing/app failed", first.Get<OrleansRaftHealth>().WhyNotBackedUp);
         await silos.StopAsync(first);
 
         first = await StartAsync(silos, server.PlaceOf("app"));
@@ -41,7 +42,7 @@ public sealed class S3Tests
     });
 
     /// <summary>This sends nothing. It asks the SDK where a request would go.</summary>
-    [OwnNetworkFact]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
     public Task The_endpoint_of_the_environment_counts_also_with_a_region() => OwnNetwork.RunAsync(static () =>
     {
         Environment.SetEnvironmentVariable("AWS_REGION", "eu-west-1");
@@ -62,7 +63,7 @@ public sealed class S3Tests
         }
     });
 
-    [OwnNetworkFact]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
     public Task The_kv_tool_takes_a_role_from_a_token_file_or_a_profile() => OwnNetwork.RunAsync(static async () =>
     {
         await using StrictBucket bucket = await StrictBucket.StartAsync();
@@ -89,7 +90,7 @@ public sealed class S3Tests
         }
     });
 
-    [OwnNetworkFact]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
     public Task Uploads_have_checksums_and_parts_of_one_size_and_a_reset_download_is_repeated() =>
         OwnNetwork.RunAsync(static async () =>
     {
@@ -116,7 +117,7 @@ public sealed class S3Tests
             (await Assert.ThrowsAnyAsync<IOException>(() => place.ReadAsync("file", 0, read, default))).Message);
     });
 
-    [OwnNetworkFact]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
     public Task Backups_continue_while_a_bucket_refuses_deletes_and_it_is_cleaned_later() =>
         OwnNetwork.RunAsync(static async () =>
     {

@@ -81,7 +81,7 @@ public sealed class StandbyTests : IAsyncLifetime
         Assert.DoesNotContain("standby follows", await standby.RunAsync(["backups"]));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task An_idle_cluster_notices_the_promotion_of_its_standby_and_comes_back_only_as_a_new_standby()
     {
         IHost first = await _silos.StartShippingAsync("first", Place);

@@ -9,6 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// lost.
 /// </summary>
 [Collection(nameof(SharedSilos))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class LedgerTests(SharedSilos shared, ITestOutputHelper output)
 {
     /// <summary>Kills all silos at once. <see cref="SiloKills"/> kills one at a time.</summary>

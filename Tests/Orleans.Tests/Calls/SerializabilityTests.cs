@@ -8,6 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Checks transactions, versions, deadlines and a watch on silo processes.</summary>
 [Collection(nameof(SharedSilos))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class SerializabilityTests(SharedSilos shared, ITestOutputHelper output)
 {
     [Fact]

@@ -1,9 +1,9 @@
-using System.Security.Cryptography;
 using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Chaos.Silos.Tests;
 
+[Trait(Tier.Name, Tier.All)]
 public sealed class SilosRunTests(ITestOutputHelper output)
 {
     /// <summary>
@@ -13,9 +13,7 @@ public sealed class SilosRunTests(ITestOutputHelper output)
     [Fact]
     public async Task Three_silos_keep_their_guarantees_under_kills_stops_and_full_disks()
     {
-        int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
-        output.WriteLine($"fresh seed {seed}");
-        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(Effort.Of(1, thorough: 20)), seed, Clients: 8,
+        var command = new ChaosCommand("silos", TimeSpan.FromSeconds(Effort.Of(1, thorough: 20)), Effort.Seed, Clients: 8,
             Rate: Effort.Of(70, thorough: 300), Faults: null, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosOptions.MostHistoryOperations));

@@ -5,6 +5,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
 
+[Trait(Tier.Name, Tier.All)]
 public sealed class ApplicationGrowthTests
 {
     [Fact]

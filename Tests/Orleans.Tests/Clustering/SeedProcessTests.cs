@@ -3,6 +3,7 @@ using System.Net.Http.Json;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Runs samples/Counter and the Silo program as processes that find each other through seeds.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SeedProcessTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("seed-processes-").FullName;

@@ -4,6 +4,7 @@ using Orleans.Raft.Seeds;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Seeds whose list is one DNS name, with a made-up DNS.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SharedNameTests : IAsyncLifetime
 {
     private readonly TestSeeds _seeds = new();

@@ -13,6 +13,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Tests deploy/docker without a container engine: its files, and the programs that its image would
 /// run.</summary>
 [Collection(Publishing)]
+[Trait(Tier.Name, Tier.All)]
 public sealed partial class DockerTests : IDisposable
 {
     /// <summary>Tests that publish a project run one at a time, because they write to its obj folder.</summary>
@@ -84,7 +85,7 @@ public sealed partial class DockerTests : IDisposable
         foreach (Match publish in Publish().Matches(Dockerfile))
         {
             string folder = Path.Combine(published, Path.GetFileName(publish.Groups[2].Value));
-            await RunAsync("nice", [.. ChildRuntime.LowPriority, "dotnet", "publish", publish.Groups[1].Value, "-c",
+            await RunAsync("dotnet", ["publish", publish.Groups[1].Value, "-c",
                 Configuration(), "--no-build", "-v", "quiet", "-m:1", "-o", folder], s_root);
         }
         Directory.CreateDirectory(data);

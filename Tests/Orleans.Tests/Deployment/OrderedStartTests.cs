@@ -12,6 +12,7 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Starts silos like a platform that waits for each silo before starting the next.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class OrderedStartTests : IAsyncLifetime
 {
     private readonly ApplicationSilos _silos = new();

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
+using Orleans.Raft.Testing;
 using YamlDotNet.Core;
 using k8s;
 using k8s.Models;
@@ -16,7 +17,7 @@ public sealed class PlatformFileTests
     /// The system's own systemd-analyze. A copy unpacked elsewhere would find neither its libraries nor the system's
     /// units.
     /// </summary>
-    private const string Analyzer = "/usr/bin/systemd-analyze";
+    private const string Analyzer = "systemd-analyze";
 
     /// <summary>How long a silo may take to exit if --stop-within has its default value.</summary>
     private static readonly TimeSpan s_stop = SiloRun.LimitOfStop(new Grains.OrleansRaftOptions().StopWithin);
@@ -120,7 +121,7 @@ public sealed class PlatformFileTests
     public void The_systemd_unit_sets_only_known_options() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
         .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0]));
 
-    [SystemdFact]
+    [ProgramFact(Analyzer), Trait(Tier.Name, Tier.All)]
     public async Task Systemd_accepts_the_unit_without_a_warning()
     {
         using var verify = ProgramProcess.Start(
@@ -138,9 +139,4 @@ public sealed class PlatformFileTests
         [.. KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}")), strict: true).Cast<T>()];
 
     private static string PathOf(string file) => Path.Combine(ProgramFiles.Repository!, "deploy", file);
-
-    private sealed class SystemdFactAttribute : FactAttribute
-    {
-        public SystemdFactAttribute() => Skip = File.Exists(Analyzer) ? null : $"{Analyzer} is not installed.";
-    }
 }

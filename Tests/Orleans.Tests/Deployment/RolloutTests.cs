@@ -7,6 +7,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Restarts an application's silos like a platform that waits for readiness and for nothing else.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class RolloutTests : IAsyncLifetime
 {
     private static readonly string[] Names = ["a", "b", "c"];

@@ -4,6 +4,7 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests when deploy/upgrade continues and when it stops. Tests/upgrade runs it against real silos.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class UpgradeScriptTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("upgrade-script-").FullName;

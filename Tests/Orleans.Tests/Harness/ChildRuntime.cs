@@ -10,20 +10,14 @@ internal static class ChildRuntime
     /// <summary>On a busy machine, compiling the code of a first call can take longer than kv's default.</summary>
     internal const int KvTimeoutSeconds = 60;
 
-    /// <summary>Options of <c>nice</c> for programs that mostly compute, and would slow down other tests' silos.</summary>
-    internal static readonly string[] LowPriority = ["-n", "5"];
-
     /// <summary>
-    /// The programs run for only seconds. Recompiling their hot code costs more than it saves. They also do not need
-    /// the 256 MiB that <c>./test</c> lets a process allocate between collections. A thorough run changes neither,
+    /// The programs run for only seconds. Recompiling their hot code costs more than it saves. A thorough run leaves it on,
     /// so that it tests the programs with the settings that are shipped.
     /// </summary>
     [ModuleInitializer]
     internal static void Configure()
     {
         Environment.SetEnvironmentVariable(KvArguments.TimeoutVariable, $"{KvTimeoutSeconds}");
-        if (Effort.IsThorough) return;
-        Environment.SetEnvironmentVariable("DOTNET_TC_CallCounting", "0");
-        Environment.SetEnvironmentVariable("DOTNET_GCgen0size", null);
+        if (!Effort.IsThorough) Environment.SetEnvironmentVariable("DOTNET_TC_CallCounting", "0");
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -14,7 +15,7 @@ internal sealed class ProgramProcess : IDisposable
     private ProgramProcess(Process process)
     {
         _process = process;
-        _errors = process.StandardError.ReadToEndAsync();
+        _errors = ReadErrorsAsync(process.StandardError, $"process {process.Id}");
     }
 
     /// <param name="project">Silo or Client.</param>
@@ -70,5 +71,16 @@ internal sealed class ProgramProcess : IDisposable
     {
         if (!_process.HasExited) Kill();
         _process.Dispose();
+    }
+
+    private static async Task<string> ReadErrorsAsync(StreamReader errors, string source)
+    {
+        var text = new StringBuilder();
+        while (await errors.ReadLineAsync() is { } line)
+        {
+            TestLog.Current?.Add(source, line);
+            text.AppendLine(line);
+        }
+        return text.ToString();
     }
 }

@@ -16,6 +16,8 @@ internal sealed class StoreClient : IAsyncDisposable
 
     public IKeyValueStore Store => _host.Services.GetRequiredService<IKeyValueStore>();
 
+    public IGrainFactory Grains => _host.Services.GetRequiredService<IGrainFactory>();
+
     public IClusterAdministration Administration => _host.Services.GetRequiredService<IClusterAdministration>();
 
     public static async Task<StoreClient> ConnectAsync(Action<IClientBuilder> findGateways)

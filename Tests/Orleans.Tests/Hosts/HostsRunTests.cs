@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Orleans.Raft.Chaos;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Testing;
@@ -9,6 +8,7 @@ namespace Orleans.Raft.Hosts.Tests;
 /// <summary>
 /// Each run continues until a complete history has been checked and every kind of network cut has occurred.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class HostsRunTests(ITestOutputHelper output)
 {
     [HostsFact]
@@ -35,12 +35,10 @@ public sealed class HostsRunTests(ITestOutputHelper output)
 
     private async Task RunAsync(HostsOptions options, params string[] cuts)
     {
-        int seed = RandomNumberGenerator.GetInt32(int.MaxValue);
-        output.WriteLine($"fresh seed {seed}");
-        cuts = Effort.OneOrAll(cuts, seed);
+        cuts = Effort.OneOrAll(cuts, Effort.Seed);
         // This rate should complete one history by the end of the last network cut. More only slows the silos down.
         int rate = Effort.Of(60, thorough: cuts.Length == 1 ? 800 : 300);
-        var command = new HostsCommand(options, TimeSpan.FromSeconds(1), seed, Clients: 8, rate, cuts, Data: null);
+        var command = new HostsCommand(options, TimeSpan.FromSeconds(1), Effort.Seed, Clients: 8, rate, cuts, Data: null);
         Assert.True(await command.RunAsync(output.WriteLine, CancellationToken.None), "see the output above");
         Assert.True(command.Result!.Tally.Acknowledged >= Effort.Of(400, thorough: ChaosOptions.MostHistoryOperations));
         Assert.Equal(cuts.Order(), command.Reports.Select(cut => cut.Kind).Distinct().Order());

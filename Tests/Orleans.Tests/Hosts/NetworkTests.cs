@@ -5,6 +5,7 @@ using System.Net.Sockets;
 namespace Orleans.Raft.Hosts.Tests;
 
 /// <summary>Tests the simulated network, without silos.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class NetworkTests
 {
     private const int Port = 4000;

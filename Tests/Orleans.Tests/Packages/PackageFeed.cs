@@ -49,8 +49,7 @@ public sealed class PackageFeed : IAsyncLifetime
     /// <summary>Runs a program in the folder and returns its output. The program must succeed.</summary>
     public async Task<string> RunAsync(string program, params string[] arguments)
     {
-        string[] command = [.. ChildRuntime.LowPriority, program, .. arguments];
-        using var process = ProgramProcess.Start(new ProcessStartInfo("nice", command)
+        using var process = ProgramProcess.Start(new ProcessStartInfo(program, arguments)
         {
             WorkingDirectory = Folder,
             Environment =
@@ -102,9 +101,7 @@ public sealed class PackageFeed : IAsyncLifetime
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // Third-party packages are read from the machine's cache, but nothing is written to it.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
-        // ./test runs a compiler server and stops it afterwards. Other runs must not leave a server running.
-        bool hasCompiler = Environment.GetEnvironmentVariable("SharedCompilationId") is not null;
-        await RunAsync("dotnet", "build", solution, "-m:1", $"-p:UseSharedCompilation={hasCompiler}", "-p:NuGetAudit=false",
+        await RunAsync("dotnet", "build", solution, "-m:1", "-p:NuGetAudit=false",
             "-p:TreatWarningsAsErrors=true", "-p:RunAnalyzers=false", $"-p:RestoreAdditionalProjectSources={Packages}",
             $"-p:RestorePackagesPath={Folder}/cache", $"-p:RestoreAdditionalProjectFallbackFolders={cache}");
     }

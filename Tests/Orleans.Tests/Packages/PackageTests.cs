@@ -7,6 +7,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Uses the packages as an application outside the repository does.</summary>
 [Collection(DockerTests.Publishing)]
+[Trait(Tier.Name, Tier.All)]
 public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 {
     private readonly int _siloPort = FreePort();

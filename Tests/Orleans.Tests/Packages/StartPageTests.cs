@@ -9,6 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Runs the manual's start page in one shell, as its reader does, in a folder outside the repository.</summary>
 [Collection(DockerTests.Publishing)]
+[Trait(Tier.Name, Tier.All)]
 public sealed partial class StartPageTests : IDisposable
 {
     private const string Page = "docs/start/three-hosts.md";
@@ -107,8 +108,6 @@ public sealed partial class StartPageTests : IDisposable
                 ["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../..")),
                 // The compiler is several times slower if it is not allowed to optimize its hot code.
                 ["DOTNET_TC_CallCounting"] = "1",
-                // ./test runs a compiler server and stops it afterwards. Other runs must not leave a server running.
-                ["UseSharedCompilation"] = $"{Environment.GetEnvironmentVariable("SharedCompilationId") is not null}",
                 ["MSBUILDDISABLENODEREUSE"] = "1",
             },
         };

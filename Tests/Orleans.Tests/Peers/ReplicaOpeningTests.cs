@@ -12,6 +12,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// Tests replicas that take longer to open than Orleans' activation timeout. This happens with large replicas.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ReplicaOpeningTests : IAsyncLifetime
 {
     private static readonly GroupId Group = new(1);

@@ -12,6 +12,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Tests two activations of one replica under load, on real storage. On a disk, one silo may activate a
 /// replica twice. In PostgreSQL, two silos may activate it.</summary>
 [Collection(nameof(SharedFailingCluster))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class TwoActivationsTests(SharedFailingCluster shared, PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>
 {

@@ -9,6 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Real processes come and go under steady calls, and nobody runs kv.</summary>
 [Collection(nameof(PlatformTests))]
 [CollectionDefinition(nameof(PlatformTests), DisableParallelization = true)]
+[Trait(Tier.Name, Tier.All)]
 public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly CounterPlatform _platform = new();
@@ -87,7 +88,7 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
         await _platform.CheckAsync();
     }
 
-    [ThoroughFact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Two_of_five_silos_stop_at_once_with_100_MB()
     {
         // The limit is long, because this machine may be slow. The time that the stop took is printed.
@@ -116,7 +117,7 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
         static byte[] KeyOf(int number) => [(byte)"#A[z"[number % 4], (byte)number];
     }
 
-    [ThoroughFact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Restarts_copy_nothing_and_a_killed_silo_is_rebuilt_and_forgotten()
     {
         await _platform.BeginAsync(silos: 4);
@@ -145,9 +146,4 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<string> ReplicasAsync() => string.Join(' ', (await _platform.StatusAsync()).Members
         .Where(group => group.Descriptor.Group != GroupId.Meta).SelectMany(group => group.Descriptor.Replicas)
         .Select(replica => $"{replica.Id}:{replica.Node}:{replica.Role}"));
-
-    private sealed class ThoroughFactAttribute : FactAttribute
-    {
-        public ThoroughFactAttribute() => Skip = Effort.IsThorough ? null : "It takes a minute: use --thorough.";
-    }
 }

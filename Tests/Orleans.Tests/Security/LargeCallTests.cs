@@ -137,7 +137,7 @@ public sealed class LargeCallTests : IDisposable
         Assert.Equal(Value.Length, (await byLibrary)!.Value.Length);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Large_and_many_calls_do_not_exhaust_a_small_heap()
     {
         int port = FreePort();
@@ -145,9 +145,7 @@ public sealed class LargeCallTests : IDisposable
         File.WriteAllText(log, "");
         ProcessStartInfo start = ProgramFiles.Command(ProgramFiles.Find("Silo"), ["--name", "one", "--nodes", "one",
             "--data", _directory, "--silo-port", $"{FreePort()}", "--gateway-port", $"{port}"]);
-        (start.Environment["DOTNET_GCHeapHardLimit"], start.Environment["DOTNET_GCgen0size"]) = ("0x10000000", null);
-        // With the threshold that ./test sets for large objects, the runtime crashes in so small a heap.
-        start.Environment["DOTNET_GCLOHThreshold"] = null;
+        start.Environment["DOTNET_GCHeapHardLimit"] = "0x10000000";
         using var silo = SiloProcess.Start("one", start, log);
         await silo.Ready.WaitAsync(RaftTestCluster.Deadline);
         using IHost client = new HostBuilder().UseOrleansClient(builder => builder.UseGatewayHosts($"127.0.0.1:{port}")

@@ -111,7 +111,7 @@ public sealed class SecuritySettingsTests : IDisposable
         Assert.Equal((Access.None, Access.None), (rules.OfToken(AccessRules.Hash(Token)), rules.Everybody));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_silo_program_and_kv_use_TLS_and_a_token_without_a_clients_certificate()
     {
         OrleansRaftTlsOptions tls = _authority.Options("silo-1");

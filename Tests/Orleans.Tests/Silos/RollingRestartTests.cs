@@ -13,6 +13,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Gracefully stops and restarts silo processes, one after the other, while clients use them.</summary>
 [Collection(nameof(SharedSilos))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class RollingRestartTests(SharedSilos shared, ITestOutputHelper output) : IDisposable
 {
     /// <summary>

@@ -4,6 +4,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Kills silos that keep their replicas on disks.</summary>
 [Collection(nameof(SharedSilos))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class SiloDeathTests(SharedSilos shared, ITestOutputHelper output)
 {
     [Fact]

@@ -8,6 +8,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests the silo and the kv tool as processes.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SiloProcessTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("silo-").FullName;

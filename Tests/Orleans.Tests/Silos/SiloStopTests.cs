@@ -8,6 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// Tests a silo process that cannot stop gracefully, because another process has locked its membership file.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SiloStopTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("stop-").FullName;

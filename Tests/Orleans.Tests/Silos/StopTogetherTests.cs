@@ -4,6 +4,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Stops all silo processes at the same time.</summary>
 [Collection(nameof(SharedSilos))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class StopTogetherTests(SharedSilos shared)
 {
     [Fact]

@@ -16,6 +16,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// Tests the schema of the clustering database, including Orleans' requirements for a membership table.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class ClusterDatabaseTests(PostgresFixture server) : IClassFixture<PostgresFixture>
 {
     private const string Cluster = "cluster";

@@ -11,6 +11,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// Tests silo processes that find each other through PostgreSQL, and Orleans' PostgreSQL grain storage.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture<PostgresFixture>, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("postgres-silos-").FullName;

@@ -7,6 +7,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Adds a slot to a cluster that has formed.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SlotAddedTests
 {
     private static readonly NodeName s_added = new("slot-0");

@@ -5,6 +5,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Kills silos that keep their replicas in PostgreSQL.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SlotSiloDeathTests(PostgresFixture server, ITestOutputHelper output)
     : IClassFixture<PostgresFixture>, IDisposable
 {

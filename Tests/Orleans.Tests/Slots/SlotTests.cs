@@ -14,6 +14,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// Tests slots. A slot is a store node whose storage is not tied to one silo, so it can move between silos.
 /// </summary>
 [Collection(nameof(SharedSlots))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
 {
     private static readonly int Operations = Effort.Scaled(2_000);

@@ -75,7 +75,7 @@ public sealed partial class TelemetryTests
             sums.AddOrUpdate(instrument.Name, value, (_, before) => before + value);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_silo_sends_metrics_and_traces_to_a_collector_and_says_whether_it_is_ready()
     {
         using var collector = new Collector();

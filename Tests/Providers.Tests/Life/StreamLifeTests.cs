@@ -4,16 +4,13 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Events, subscribers and accidents in a seeded order, on real silos, against a model.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class StreamLifeTests(ITestOutputHelper output)
 {
-    /// <summary>To repeat a run's steps, set <c>ORLEANS_RAFT_SEED</c>.</summary>
     [Fact]
     public async Task Every_acknowledged_event_ends_at_each_subscriber_or_in_a_dead_letter()
     {
-        int[] seeds = int.TryParse(Environment.GetEnvironmentVariable("ORLEANS_RAFT_SEED"), out int given)
-            ? [given]
-            : [.. Enumerable.Range(0, Effort.Of(1, thorough: 5)).Select(_ => Random.Shared.Next())];
-        foreach (int seed in seeds)
+        foreach (int seed in Enumerable.Range(Effort.Seed, Effort.Of(1, thorough: 5)))
         {
             output.WriteLine($"ORLEANS_RAFT_SEED={seed}");
             var random = new Random(seed);

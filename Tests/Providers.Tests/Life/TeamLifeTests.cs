@@ -4,6 +4,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Grain calls and deployments in a seeded order, on real silos, against a model.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class TeamLifeTests(ITestOutputHelper output)
 {
     [Fact]
@@ -21,15 +22,11 @@ public sealed class TeamLifeTests(ITestOutputHelper output)
         await life.CompareFeedAsync();
     }
 
-    /// <summary>Set <c>ORLEANS_RAFT_SEED</c> to repeat a run. Placement and the timing of jobs can still differ, so each step is printed.</summary>
+    /// <summary>Placement and the timing of jobs can differ between runs of one seed, so each step is printed.</summary>
     [Fact]
     public async Task No_deployment_or_rollback_loses_a_state_or_spoils_an_index()
     {
-        int seed = int.TryParse(Environment.GetEnvironmentVariable("ORLEANS_RAFT_SEED"), out int given)
-            ? given
-            : Random.Shared.Next();
-        output.WriteLine($"ORLEANS_RAFT_SEED={seed}");
-        var random = new Random(seed);
+        var random = new Random(Effort.Seed);
         TeamBuild build = new TeamBuild(false, false, false, Expiry.None).Next(random);
         await using TeamLife life = await TeamLife.BeginAsync(build, random, output);
         for (int step = 0; step < Effort.Of(3, thorough: 10); step++)

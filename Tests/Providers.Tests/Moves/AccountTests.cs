@@ -8,15 +8,17 @@ using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.Storage;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>What keeps a move from finishing.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class AccountTests
 {
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_source_that_lists_nothing_or_less_than_grains_have_read_needs_an_explicit_word()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync(), wrong = await OtherStorage.StartRedisAsync();
@@ -33,7 +35,7 @@ public sealed class AccountTests
         Assert.True(await cluster.Move.CopyInAsync(other.Source) is { IsComplete: true, Equal: 1, Newer: 1 });
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_source_that_has_only_the_rows_of_another_storage_needs_an_explicit_word()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync(), wrong = await OtherStorage.StartRedisAsync();
@@ -48,7 +50,7 @@ public sealed class AccountTests
         Assert.True(await cluster.Move.CopyInAsync(wrong.Source, new() { TrustsSource = true }) is { IsComplete: true, Kept: 1 });
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task An_older_copy_of_the_database_is_refused_as_a_source_but_a_row_that_has_just_changed_is_not()
     {
         await using OtherStorage live = await OtherStorage.StartRedisAsync(), older = await OtherStorage.StartRedisAsync();
@@ -67,7 +69,7 @@ public sealed class AccountTests
         Assert.True(await cluster.Move.CopyInAsync(changing) is { IsComplete: true, Newer: 1 });
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_replica_of_Redis_is_refused_as_a_source()
     {
         (LocalServer server, string address) =
@@ -81,7 +83,7 @@ public sealed class AccountTests
         }
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_dry_run_finds_what_the_store_would_refuse_or_change()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -131,7 +133,7 @@ public sealed class AccountTests
         IAnyNote Note(string key) => cluster.Grains.GetGrain<IStringNote>(key);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_silo_without_the_storage_of_moved_subscriptions_does_not_start()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -146,7 +148,7 @@ public sealed class AccountTests
         Assert.Contains("AddOrleansRaftGrainStorage(\"news\")", $"{refusal}");
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_storage_that_was_added_after_the_move_keeps_it_from_finishing()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -159,7 +161,7 @@ public sealed class AccountTests
         await AssertRefusedAsync(cluster, other.Source, "was added after the move");
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_copy_that_stops_undoes_an_earlier_complete_one_and_shows_why()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -175,7 +177,7 @@ public sealed class AccountTests
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_row_in_a_format_of_the_application_is_kept_only_if_its_serializer_is_named()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -52,7 +53,7 @@ public sealed class BackgroundCopyTests
         else Assert.Contains(problem, refusal?.Message);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_source_that_refuses_the_password_shows_as_a_problem_without_it()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -71,7 +72,7 @@ public sealed class BackgroundCopyTests
         }
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_complete_copy_runs_again_after_a_start_and_after_the_silo_that_repeated_it_has_died()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();

@@ -4,11 +4,13 @@ using Orleans.Configuration;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>A state that was cleared, or has expired, never comes back from a kept row.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class KeptRowTests : IAsyncLifetime
 {
     private const string Expires = "expires";
@@ -125,7 +127,7 @@ public sealed class KeptRowTests : IAsyncLifetime
         await FinishAndFindOnlyTheThirdAsync();
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task A_kept_row_goes_when_the_source_lists_it_as_empty()
     {
         _other = await OtherStorage.StartRedisAsync();

@@ -20,15 +20,15 @@ public sealed class ManualTests : IAsyncLifetime
     private readonly Dictionary<GrainId, string?> _busy = [];
     private MovingSiloSettings _settings = null!;
 
-    [ThoroughFact(needsRedis: false)]
+    [PostgresFact, Trait(Tier.Name, Tier.Thorough)]
     public Task The_manual_moves_JSON_from_PostgreSQL() =>
         FollowAsync(OtherStorage.StartPostgresAsync, binary: false, seed: 1);
 
-    [ThoroughFact(needsRedis: false)]
+    [PostgresFact, Trait(Tier.Name, Tier.Thorough)]
     public Task The_manual_moves_the_binary_format_from_PostgreSQL() =>
         FollowAsync(OtherStorage.StartPostgresAsync, binary: true, seed: 2);
 
-    [ThoroughFact(needsRedis: true)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public Task The_manual_moves_from_Redis_and_leaves_the_old_clustering() =>
         FollowAsync(OtherStorage.StartRedisAsync, binary: false, seed: 3, leavesClustering: true);
 
@@ -143,14 +143,5 @@ public sealed class ManualTests : IAsyncLifetime
             .AddOrleansRaftClient(options => options.Client = new() { Timeout = Wait.Deadline })).Build();
         await client.StartAsync();
         return client;
-    }
-
-    private sealed class ThoroughFactAttribute : FactAttribute
-    {
-        public ThoroughFactAttribute(bool needsRedis) => (NeedsRedis, Skip) = (needsRedis, !Effort.IsThorough
-            ? "It starts a dozen silos, so only ./test --thorough runs it."
-            : needsRedis ? new RedisFactAttribute().Skip : new PostgresFactAttribute().Skip);
-
-        public bool NeedsRedis { get; }
     }
 }

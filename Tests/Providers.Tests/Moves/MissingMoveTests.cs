@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -9,7 +10,7 @@ namespace Orleans.Raft.Providers.Tests;
 /// <summary>A deployment that lacks a move never looks like success.</summary>
 public sealed class MissingMoveTests
 {
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_that_is_rolled_back_to_the_old_provider_does_not_start()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -53,7 +54,7 @@ public sealed class MissingMoveTests
             && await SharedCluster.RunAsync(first, "moves finish old") == "OK");
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_storage_whose_move_was_forgotten_refuses_until_it_may_begin_empty()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -80,7 +81,7 @@ public sealed class MissingMoveTests
         IIntegerNote Note(int key) => cluster.Grains.GetGrain<IIntegerNote>(key);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_storage_that_the_store_already_has_is_not_refused_after_another_provider_has_run()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -92,11 +93,11 @@ public sealed class MissingMoveTests
         Assert.Equal("here", await cluster.Grains.GetGrain<IIntegerNote>(1).Read());
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_does_not_start_with_reminders_that_have_not_moved() =>
         Assert.Contains("add 'reminder-table' to the setting", $"{await ReplaceRemindersAsync(_ => { })}");
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_does_not_start_with_reminders_whose_move_has_not_finished()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -106,7 +107,7 @@ public sealed class MissingMoveTests
         Assert.Contains("The move of the reminders into the store has not finished", $"{refusal}");
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_does_not_start_with_reminders_that_have_not_moved_while_it_moves_states()
     {
         Exception? refusal = await ReplaceRemindersAsync(
@@ -114,7 +115,7 @@ public sealed class MissingMoveTests
         Assert.Contains("add 'reminder-table' to the setting", $"{refusal}");
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_does_not_start_with_reminders_that_join_a_finished_move()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -129,7 +130,7 @@ public sealed class MissingMoveTests
     }
 
     /// <summary>The row stands for a silo that moved the reminders too, and was rolled back before the move began.</summary>
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_move_that_has_reminders_does_not_finish_while_a_silo_moves_only_states()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -146,11 +147,11 @@ public sealed class MissingMoveTests
         await cluster.Move.FinishAsync();
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_starts_without_reminders_that_may_stay_behind() =>
         Assert.Null(await ReplaceRemindersAsync(MovingCluster.BeginEmpty("reminder-table")));
 
-    [RedisFact]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
     public async Task A_silo_does_not_start_without_the_storage_of_subscriptions_that_have_not_moved()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();

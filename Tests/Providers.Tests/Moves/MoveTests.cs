@@ -1,11 +1,13 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Follows the manual's deployments, with data that Orleans' own providers wrote.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class MoveTests
 {
     private static readonly GrainId Reminded = GrainId.Create("nobody", "1");
@@ -29,14 +31,14 @@ public sealed class MoveTests
         await MoveInAndOutAsync(other, unclearKeys: 2);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task States_of_every_kind_move_in_from_Redis_and_out_again()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
         await MoveInAndOutAsync(other, unclearKeys: 0);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task The_move_begins_only_when_all_silos_take_part_and_active_grains_write_on()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -71,7 +73,7 @@ public sealed class MoveTests
             number => WriteAsync(Grains.GetGrain<IIntegerNote>(number), $"{Guid.NewGuid()}")));
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task Values_are_unique_during_a_move_in_and_older_duplicates_are_reported()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -89,7 +91,7 @@ public sealed class MoveTests
         await Wait.UntilAsync(async () => (await RunAsync("state indexes")).Contains("user/cold has the same value"));
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task No_grain_begins_empty_when_the_move_is_taken_away_before_it_has_finished()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -110,7 +112,7 @@ public sealed class MoveTests
         Assert.Equal(7, (await User("cold").Read())!.Age);
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public async Task Expiry_and_changes_by_hand_reach_the_other_provider_during_a_move_out()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();

@@ -41,13 +41,14 @@ internal sealed class MovingSilo : IAsyncDisposable
         Func<Task> body = static () =>
             RunAsync(JsonSerializer.Deserialize<MovingSiloSettings>(Environment.GetEnvironmentVariable(Variable)!)!);
         ProcessStartInfo start =
-            ProgramFiles.Command(typeof(MovingSilo).Assembly.Location, [$"{body.Method.MetadataToken}"]);
+            ProgramFiles.Command(typeof(MovingSilo).Assembly.Location, ["--body", $"{body.Method.MetadataToken}"]);
         (start.Environment[Variable], start.RedirectStandardOutput) = (JsonSerializer.Serialize(settings), true);
         // The process ends before optimizing pays.
         start.Environment["DOTNET_TC_CallCounting"] = "0";
         LifeLine.Tie(start);
         _process = Process.Start(start)!;
         _process.OutputDataReceived += (_, line) => _log.Enqueue(line.Data);
+        _process.OutputDataReceived += (_, line) => TestLog.Current?.Add($"s{settings.Number}", line.Data ?? "has ended");
         _process.BeginOutputReadLine();
     }
 

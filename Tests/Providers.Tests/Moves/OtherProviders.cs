@@ -3,6 +3,7 @@ using Npgsql;
 using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -54,8 +55,7 @@ internal sealed class PostgresProviders(PostgresServer server) : IOtherProviders
 
 internal sealed class RedisProviders(Process server, string address, ConnectionMultiplexer redis) : IOtherProviders
 {
-    public static string? Program { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "")
-        .Split(Path.PathSeparator).Select(folder => Path.Combine(folder, "redis-server")).FirstOrDefault(File.Exists);
+    public static string? Program { get; } = InstalledProgram.Find("redis-server");
 
     public StateSource Source => StateSource.Redis(redis);
 
@@ -84,9 +84,4 @@ internal sealed class RedisProviders(Process server, string address, ConnectionM
         await server.WaitForExitAsync();
         server.Dispose();
     }
-}
-
-internal sealed class RedisFactAttribute : FactAttribute
-{
-    public RedisFactAttribute() => Skip = RedisProviders.Program is null ? "redis-server is not installed." : null;
 }

@@ -175,10 +175,6 @@ internal sealed class OtherStorage(StateSource source, Action<ISiloBuilder, stri
 /// <summary>A server that ends when this process closes the input of its shell, however that happens.</summary>
 internal sealed class LocalServer(Process shell) : IAsyncDisposable
 {
-    public static string? WhyNot(string program) =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Any(folder => File.Exists(Path.Combine(folder, program))) ? null : $"{program} is not installed.";
-
     /// <param name="script">Its last command is the server.</param>
     public static async Task<LocalServer> StartAsync(string ready, string script)
     {
@@ -201,11 +197,4 @@ internal sealed class LocalServer(Process shell) : IAsyncDisposable
         await shell.WaitForExitAsync();
         shell.Dispose();
     }
-}
-
-internal sealed class ProgramFactAttribute : FactAttribute
-{
-    public ProgramFactAttribute(string program) => (Program, Skip) = (program, LocalServer.WhyNot(program));
-
-    public string Program { get; }
 }

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Random grains of every kind read from the store what Orleans' own provider gave them, once that is
 /// gone.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SourceTests
 {
     private const string News = ListeningNote.Streams;
@@ -17,7 +18,7 @@ public sealed class SourceTests
     [ProgramFact("mariadbd")]
     public Task Grains_move_from_MariaDB() => MoveAsync(OtherStorage.StartMariaDbAsync, seed: 2);
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public Task Grains_move_from_Redis() => MoveAsync(OtherStorage.StartRedisAsync, seed: 3);
 
     [ProgramFact("azurite-table")]

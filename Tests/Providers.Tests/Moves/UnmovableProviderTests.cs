@@ -4,12 +4,14 @@ using Microsoft.Extensions.Logging;
 using Orleans.Journaling;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Transactional states, events and journals of another provider never begin empty unnoticed.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class UnmovableProviderTests
 {
     private static readonly Dictionary<string, (Action<ISiloBuilder> Before, Action<ISiloBuilder> After)> s_swaps = new()
@@ -56,11 +58,11 @@ public sealed class UnmovableProviderTests
         static void After(ISiloBuilder silo) => s_swaps.Values.ToList().ForEach(swap => swap.After(silo));
     }
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public Task A_silo_does_not_start_with_a_provider_that_hides_transactional_states_in_another_grain_storage() =>
         HideAsync("transactional:Default");
 
-    [RedisFact]
+    [ProgramFact("redis-server")]
     public Task A_silo_does_not_start_with_a_provider_that_hides_events_in_another_grain_storage() => HideAsync("events:Default");
 
     /// <summary>The rows are written after the start, which stands for a start that could not read them.</summary>

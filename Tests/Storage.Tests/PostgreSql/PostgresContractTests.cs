@@ -7,6 +7,7 @@ namespace Orleans.Raft.Storage.PostgreSql.Tests;
 /// Runs the storage contract tests on a real server. xUnit cannot skip those tests at run time, so they are called from
 /// a wrapper test that is skipped if no server is available.
 /// </summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class PostgresContractTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     private sealed class OnServer(StorageMachine machine) : StorageContract(machine);

@@ -6,6 +6,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
 /// <summary>Settings that an administrator changes before a slot is opened, or while it is open.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     private const string Waiting = "wait_event = 'SyncRep' and application_name like 'orleans-raft/%'";

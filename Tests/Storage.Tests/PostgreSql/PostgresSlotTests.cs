@@ -5,6 +5,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
 /// <summary>Tests the storage's assumptions about a real server's transactions, failures and settings.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     [PostgresFact]

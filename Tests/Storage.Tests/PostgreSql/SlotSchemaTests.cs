@@ -4,6 +4,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
 /// <summary>The tables of a slot are made and upgraded in steps.</summary>
+[Trait(Tier.Name, Tier.All)]
 public sealed class SlotSchemaTests(PostgresFixture fixture) : IClassFixture<PostgresFixture>
 {
     private const string Newer = "have version 2, and this program uses version 1: a newer program has upgraded them";

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.PostgreSql;
 
@@ -50,7 +51,7 @@ public sealed class PostgresServer : IAsyncDisposable
     public static bool IsAvailable(out string reason)
     {
         reason = PostgresBinaries.Folder is null
-            ? "There is no PostgreSQL server here: initdb and postgres were not found. Install the package postgresql, "
+            ? $"PostgreSQL {InstalledProgram.IsMissing}: initdb and postgres were not found. Use ./test --all, "
                 + $"or name their folder by {PostgresBinaries.FolderVariable}."
             : "";
         return reason.Length == 0;

@@ -10,15 +10,12 @@ public sealed class LinuxFactAttribute : FactAttribute
     public LinuxFactAttribute(string? program = null)
     {
         Program = program;
-        Skip = Obstacle ?? (program is null || IsInstalled(program) ? null : $"{program} is not installed.");
+        Skip = Obstacle ?? (program is null ? null : InstalledProgram.WhyNot(program));
     }
 
     public string? Program { get; }
 
     internal static string? Obstacle => OperatingSystem.IsLinux() ? null : "The test needs Linux.";
-
-    private static bool IsInstalled(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "")
-        .Split(Path.PathSeparator).Any(folder => File.Exists(Path.Combine(folder, program)));
 }
 
 /// <inheritdoc cref="LinuxFactAttribute"/>
