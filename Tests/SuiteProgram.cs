@@ -1,4 +1,4 @@
-[assembly: TestFramework("Orleans.Raft.Testing.LoggingFramework", "Orleans.Raft.Testing")]
+[assembly: TestFramework("Orleans.Raft.Testing.SuiteFramework", "Orleans.Raft.Testing")]
 
 namespace Orleans.Raft.Testing;
 

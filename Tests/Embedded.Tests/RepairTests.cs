@@ -5,7 +5,6 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Embedded.Tests;
 
 /// <summary>Tests <c>recover</c> and the health of nodes through the shell, on real folders.</summary>
-[Trait(Tier.Name, Tier.All)]
 public sealed class RepairTests : IAsyncLifetime
 {
     private static readonly string[] Lost = ["node-1", "node-2"];

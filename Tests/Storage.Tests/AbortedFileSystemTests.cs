@@ -61,11 +61,9 @@ public sealed class AbortedFileSystemTests
 
 /// <summary>Skipped where this process may not mount a file system.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class Ext4FactAttribute : FactAttribute
+internal sealed class Ext4FactAttribute : ProbingFactAttribute
 {
-    private static readonly string? s_problem = Ext4FileSystem.FindProblem();
-
-    public Ext4FactAttribute() => Skip = s_problem;
+    public override string? Probe() => Ext4FileSystem.FindProblem();
 }
 
 /// <summary>A small ext4 file system in a file, mounted in a folder of its own until disposed.</summary>

@@ -199,7 +199,7 @@ public sealed class BoundTests : IDisposable
         Assert.True(result.Histories > 0);
     }
 
-    [LinuxFact]
+    [LinuxFact, Trait(Tier.Name, Tier.All)]
     public async Task Calls_that_wait_for_a_process_that_does_not_come_up_are_refused()
     {
         using var link = new StoreLink(clients: 1);
@@ -220,7 +220,7 @@ public sealed class BoundTests : IDisposable
         await Assert.ThrowsAsync<UnavailableException>(() => store.GetAsync("k"u8.ToArray()).WaitAsync(Deadline));
     }
 
-    [LinuxFact]
+    [LinuxFact, Trait(Tier.Name, Tier.All)]
     public async Task A_call_ends_when_its_connection_is_cut_off()
     {
         using var link = new StoreLink(clients: 1);
@@ -232,7 +232,7 @@ public sealed class BoundTests : IDisposable
             .WaitAsync(Deadline));
     }
 
-    [LinuxTheory]
+    [LinuxTheory, Trait(Tier.Name, Tier.All)]
     [InlineData("while read line; do :; done", 10)] // The process reads requests and answers none.
     [InlineData("exec tail -f /dev/null", 1 << 20)] // The process reads nothing, and the pipe is too small.
     public async Task A_call_without_an_answer_ends_and_names_the_request(string script, int bytes)
@@ -243,7 +243,7 @@ public sealed class BoundTests : IDisposable
         Assert.Equal("The store's process did not answer put of client 7 within 0 s", said);
     }
 
-    [LinuxFact]
+    [LinuxFact, Trait(Tier.Name, Tier.All)]
     public async Task A_reply_that_cannot_be_read_ends_all_calls()
     {
         const string Script = "echo ready; read line; echo nonsense .; read line";

@@ -210,14 +210,14 @@ public sealed class CleanUpTests : IDisposable
         }
     }
 
-    private sealed class SmallDiskFactAttribute : FactAttribute
+    private sealed class SmallDiskFactAttribute : ProbingFactAttribute
     {
-        public SmallDiskFactAttribute()
+        public override string? Probe()
         {
             DirectoryInfo folder = Directory.CreateTempSubdirectory("small-disk-");
             SmallDisk.TryMount(folder.FullName, 1 << 20, out string? reason)?.Dispose();
             folder.Delete(recursive: true);
-            if (reason is not null) Skip = $"A small disk cannot be mounted on this machine: {reason}";
+            return reason is null ? null : $"A small disk cannot be mounted on this machine: {reason}";
         }
     }
 }

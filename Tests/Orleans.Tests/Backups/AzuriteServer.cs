@@ -53,7 +53,7 @@ internal sealed class AzuriteServer : IDisposable
     }
 }
 
-internal sealed class AzuriteFactAttribute : FactAttribute
+internal sealed class AzuriteFactAttribute : ProbingFactAttribute
 {
-    public AzuriteFactAttribute() => Skip = InstalledProgram.WhyNot("azurite-blob") ?? OwnNetwork.Obstacle;
+    public override string? Probe() => InstalledProgram.WhyNot("azurite-blob") ?? OwnNetwork.Obstacle;
 }

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -72,7 +73,7 @@ internal static class OwnNetwork
     }
 }
 
-internal sealed class OwnNetworkFactAttribute : FactAttribute
+internal sealed class OwnNetworkFactAttribute : ProbingFactAttribute
 {
-    public OwnNetworkFactAttribute() => Skip = OwnNetwork.Obstacle;
+    public override string? Probe() => OwnNetwork.Obstacle;
 }

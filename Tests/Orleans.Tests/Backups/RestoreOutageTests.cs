@@ -30,7 +30,7 @@ public sealed class RestoreOutageTests : IAsyncLifetime
         await hosts[0].Get<IKeyValueStore>().PutAsync(Key, "1");
 
         foreach (IHost host in await RestartTwoAsync(hosts))
-            await RaftTestCluster.WaitAsync("the silo lets requests pass", () => host.Get<SiloNodes>().WhyHeldBack is null);
+            await host.Get<SiloRestore>().EnsureAsync(default).WaitAsync(RaftTestCluster.Deadline);
 
         Assert.Equal("1", await (await _silos.ConnectAsync(_seeds[..2])).Get<IKeyValueStore>().GetTextAsync(Key));
     }

@@ -74,7 +74,7 @@ internal sealed class S3Server : IDisposable
     }
 }
 
-internal sealed class S3FactAttribute : FactAttribute
+internal sealed class S3FactAttribute : ProbingFactAttribute
 {
-    public S3FactAttribute() => Skip = InstalledProgram.WhyNot("weed") ?? OwnNetwork.Obstacle;
+    public override string? Probe() => InstalledProgram.WhyNot("weed") ?? OwnNetwork.Obstacle;
 }

@@ -42,7 +42,7 @@ internal static class SiloKills
         async Task KillInTurnAsync(Func<int, Task> answeredAsync)
         {
             // The first silo also keeps the table of slots.
-            foreach (int victim in Effort.OneOrAll([0, SiloCluster.Count - 1], 0))
+            foreach (int victim in Effort.OneOrAll([0, SiloCluster.Count - 1]))
             {
                 await RaftTestCluster.WaitAsync("the victim has work, and all replicas live", async () =>
                     await client.Administration.GetStatusAsync() is var now && AreAllLive(now, [])

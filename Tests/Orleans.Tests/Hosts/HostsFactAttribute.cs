@@ -1,4 +1,5 @@
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Hosts.Tests;
 
@@ -7,14 +8,11 @@ namespace Orleans.Raft.Hosts.Tests;
 /// reason.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
-public class HostsFactAttribute : FactAttribute
+public class HostsFactAttribute : ProbingFactAttribute
 {
     private static readonly Lazy<string?> s_obstacle = new(HostNetwork.FindObstacle);
 
-    public HostsFactAttribute()
-    {
-        if (s_obstacle.Value is { } obstacle) Skip = $"Hosts cannot be simulated on this machine: {obstacle}";
-    }
+    public override string? Probe() => s_obstacle.Value is { } obstacle ? $"Hosts cannot be simulated on this machine: {obstacle}" : null;
 }
 
 /// <summary>A test that also needs a PostgreSQL server on one of the hosts.</summary>
@@ -23,6 +21,6 @@ public sealed class PostgresHostsFactAttribute : HostsFactAttribute
 {
     public PostgresHostsFactAttribute()
     {
-        if (Skip is null && !PostgresServer.IsAvailable(out string reason)) Skip = reason;
+        if (!PostgresServer.IsAvailable(out string reason)) Skip = reason;
     }
 }

@@ -35,7 +35,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
 
     private async Task RunAsync(HostsOptions options, params string[] cuts)
     {
-        cuts = Effort.OneOrAll(cuts, Effort.Seed);
+        cuts = Effort.OneOrAll(cuts);
         // This rate should complete one history by the end of the last network cut. More only slows the silos down.
         int rate = Effort.Of(60, thorough: cuts.Length == 1 ? 800 : 300);
         var command = new HostsCommand(options, TimeSpan.FromSeconds(1), Effort.Seed, Clients: 8, rate, cuts, Data: null);

@@ -6,7 +6,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>What the product is for, on three silo processes. The first tier starts no others.</summary>
+/// <summary>What the product is for, on three silo processes.</summary>
 public sealed class MainJobTests(SharedSilos shared) : IClassFixture<SharedSilos>
 {
     private static readonly byte[][] Keys = [.. Enumerable.Range('!', 90).Select(first => Encoding.ASCII.GetBytes($"{(char)first}/key"))];

@@ -1,16 +1,15 @@
 using System.Diagnostics;
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;
 
 /// <summary>A test that is skipped if this machine cannot start a server or mount a file system.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class SmallDiskFactAttribute : PostgresFactAttribute
+internal sealed class SmallDiskFactAttribute : ProbingFactAttribute
 {
-    public SmallDiskFactAttribute()
-    {
-        if (!SmallFileSystem.IsAvailable) Skip ??= "A small file system cannot be mounted by this user.";
-    }
+    public override string? Probe() => !PostgresServer.IsAvailable(out string reason) ? reason
+        : SmallFileSystem.IsAvailable ? null : "A small file system cannot be mounted by this user.";
 }
 
 /// <summary>A small in-memory file system that fills up quickly.</summary>

@@ -15,7 +15,7 @@ public static class Effort
     /// <summary>The given count in a thorough run; otherwise a quarter of it.</summary>
     public static int Scaled(int thorough) => Of(thorough / 4, thorough);
 
-    /// <summary>All variants in a thorough run; otherwise the one that <paramref name="number"/> selects.</summary>
-    public static T[] OneOrAll<T>(T[] variants, int number) =>
-        IsThorough ? variants : [variants[number % variants.Length]];
+    /// <summary>All variants in a thorough run; otherwise the one that the seed and <paramref name="number"/> select.</summary>
+    public static T[] OneOrAll<T>(T[] variants, int number = 0) =>
+        IsThorough ? variants : [variants[(Seed + number) % variants.Length]];
 }

@@ -25,7 +25,7 @@ internal sealed class SuiteReport(string suite, TextWriter output) : Xunit.LongL
 
     public IEnumerable<ITestCase> WaitForDiscovery()
     {
-        _discovered.Task.Wait();
+        if (!_discovered.Task.Wait(HangLimit)) throw new TimeoutException($"xunit has not listed the tests within {HangLimit}.");
         return _tests.OrderBy(test => test.DisplayName, StringComparer.Ordinal);
     }
 
@@ -83,6 +83,7 @@ internal sealed class SuiteReport(string suite, TextWriter output) : Xunit.LongL
     private void Pass(ITestPassed passed)
     {
         _times.Enqueue($"{passed.ExecutionTime,8:F2} s {passed.Test.DisplayName}");
+        Console.Write(passed.Output);
         foreach (string line in passed.Output.Split('\n').Where(line => line.StartsWith("Warning:", StringComparison.Ordinal)))
             output.WriteLine(line);
     }

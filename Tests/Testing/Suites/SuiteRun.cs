@@ -16,14 +16,15 @@ public static class SuiteRun
     {
         if (arguments is ["--body", var token]) return RunBody(suite, int.Parse(token, CultureInfo.InvariantCulture));
         (string[] tiers, string[] names) = arguments is [var first, .. var rest] ? (first.Split(','), rest) : ([Tier.First], []);
-        var report = new SuiteReport(suite.GetName().Name!["Orleans.Raft.".Length..], Console.Out);
+        string name = suite.GetName().Name!["Orleans.Raft.".Length..];
+        var report = new SuiteReport(name, Console.Out);
         // The programs and hosts that tests run in this process would drown the report.
         Console.SetOut(new StreamWriter(Path.Combine(AppContext.BaseDirectory, "console.txt")) { AutoFlush = true });
         Console.SetError(Console.Out);
         var options = new Options();
-        // Listing the rows of theories is slow, and only a share of the hunts needs it.
-        options.SetValue("xunit.discovery.PreEnumerateTheories", (bool?)tiers.Contains(Tier.SomeHunts));
-        var framework = new LoggingFramework(report);
+        // Listing the rows of theories is slow, and only a share of the simulator's hunts needs it.
+        options.SetValue("xunit.discovery.PreEnumerateTheories", (bool?)(name == "Simulation.Tests"));
+        var framework = new SuiteFramework(report);
         framework.GetDiscoverer(Xunit.Sdk.Reflector.Wrap(suite)).Find(includeSourceInformation: false, report, options);
         ITestCase[] tests = [.. report.WaitForDiscovery().Where(test => names is [] || names.Any(test.DisplayName.Contains))];
         ITestCase[] chosen = Tier.Select(tests, test => test.Traits.GetValueOrDefault(Tier.Name, []), tiers, Effort.Seed);

@@ -31,3 +31,14 @@ public sealed class UnixFactAttribute : FactAttribute
 {
     public UnixFactAttribute() => Skip = OperatingSystem.IsWindows() ? "The test needs the files of Unix." : null;
 }
+
+/// <summary>
+/// A test that is skipped if a probe of the machine fails. xunit creates the attributes of all tiers, so the probe waits
+/// until the test is about to run.
+/// </summary>
+[AttributeUsage(AttributeTargets.Method)]
+public abstract class ProbingFactAttribute : FactAttribute
+{
+    /// <summary>The reason to skip the test; null if it can run.</summary>
+    public abstract string? Probe();
+}

@@ -6,10 +6,10 @@ using Xunit.Sdk;
 namespace Orleans.Raft.Testing;
 
 /// <summary>
-/// xunit, with the silos' logs added to the output of a failed test. Each collection has one log, because its tests run one
-/// after another and may share silos.
+/// xunit with two additions: a failed test prints its silos' logs, and a <see cref="ProbingFactAttribute"/> can skip its test.
+/// Each collection has one log, because its tests run one after another and may share silos.
 /// </summary>
-public sealed class LoggingFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+public sealed class SuiteFramework(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
 {
     protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
         new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
@@ -31,7 +31,13 @@ public sealed class LoggingFramework(IMessageSink diagnostics) : XunitTestFramew
         // This method is async so that the log does not stay in the execution context of its caller.
         protected override async Task<RunSummary> RunTestCollectionAsync(IMessageBus messageBus, ITestCollection testCollection,
             IEnumerable<IXunitTestCase> testCases, CancellationTokenSource cancellationTokenSource) =>
-            await base.RunTestCollectionAsync(new Bus(messageBus, HostLogs.Collect()), testCollection, testCases, cancellationTokenSource);
+            await base.RunTestCollectionAsync(new Bus(messageBus, HostLogs.Collect()), testCollection,
+                [.. testCases.Select(SkipIfProbeFails)], cancellationTokenSource);
+
+        private IXunitTestCase SkipIfProbeFails(IXunitTestCase test) =>
+            test.Method.ToRuntimeMethod().GetCustomAttribute<ProbingFactAttribute>()?.Probe() is { } reason
+                ? new XunitSkippedDataRowTestCase(DiagnosticMessageSink, TestMethodDisplay.ClassAndMethod, default, test.TestMethod, reason)
+                : test;
     }
 
     private sealed class Bus(IMessageBus inner, TestLog log) : IMessageBus
