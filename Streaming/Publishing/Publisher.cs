@@ -14,14 +14,14 @@ internal sealed class Publisher(IServiceProvider services, string provider) : IF
 {
     public const int MostStreamIdBytes = 1024;
 
-    /// <summary>The index's rows need this much.</summary>
-    private const int LeastValueBytes = 128 << 10;
-
     private readonly Lazy<IKeyValueStore> _store = new(services.GetStore);
     private readonly Lock _lock = new();
     private Task<Queues>? _queues;
 
     public ProviderRuntime Runtime { get; } = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+
+    /// <summary>The index's rows need this much.</summary>
+    public int LeastValueBytes { get; init; } = 128 << 10;
 
     public string Provider => provider;
 

@@ -8,9 +8,9 @@ namespace Orleans.Raft.Simulation.Tests;
 public class ReplayTests
 {
     /// <summary>
-    /// Covers both kinds of storage: seed 7 selects simulated disks, and seed 8 selects simulated databases.
+    /// Covers both kinds of storage: seed 8 selects simulated disks, and seed 7 selects simulated databases.
     /// </summary>
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_seed_gives_the_same_trace_in_two_processes()
     {
         int seconds = Effort.Of(2, thorough: 15);
@@ -24,17 +24,42 @@ public class ReplayTests
         }
     }
 
-    [Fact]
-    public void A_seed_gives_the_same_run_of_streams()
+    [Theory]
+    [InlineData(Features.Streams)]
+    [InlineData(~Features.None)]
+    public void The_printed_arguments_give_the_same_run(Features with)
     {
-        var options = new SimulationOptions { Seed = 7, Streams = true, Duration = TimeSpan.FromSeconds(Effort.Of(3, thorough: 12)) };
-        Assert.Equal(Simulator.Simulation.Run(options).TraceHash, Simulator.Simulation.Run(options).TraceHash);
+        var options = new SimulationOptions { Seed = 7, With = with, Duration = TimeSpan.FromSeconds(Effort.Of(3, thorough: 12)) };
+        Assert.Equal(Simulator.Simulation.Run(options).TraceHash,
+            Simulator.Simulation.Run(SimulatorCommand.ReadRun(options.Arguments)).TraceHash);
+    }
+
+    [Fact]
+    public void Plain_seeds_combine_any_two_features_and_mostly_have_a_silo_s_defaults()
+    {
+        SimulationOptions[] runs = [.. Enumerable.Range(1, 500).Select(seed => new SimulationOptions { Seed = (ulong)seed })];
+        foreach (Features one in SimulationOptions.EachFeature)
+            Assert.All(SimulationOptions.EachFeature, other => Assert.Contains(runs, run => run.Has(one) && run.Has(other)));
+        Func<SimulationOptions, bool>[] defaults =
+            [run => run.Has(Features.LateFollowers), run => run.Has(Features.Platform), run => run.EngineUsed == EngineLayout.Disk];
+        Assert.All(defaults, isDefault => Assert.InRange(runs.Count(isDefault), 251, 400));
+    }
+
+    [Fact]
+    public void A_flag_pins_its_feature_and_leaves_the_others_to_the_seed()
+    {
+        for (ulong seed = 1; seed <= 20; seed++)
+        {
+            SimulationOptions run = SimulatorCommand.ReadRun($"--seed {seed} --states --late-followers --streams=false");
+            Assert.True(run.Has(Features.States) && run.Has(Features.LateFollowers) && !run.Has(Features.Streams));
+            Assert.Equal(new SimulationOptions { Seed = seed }.Has(Features.Shipping), run.Has(Features.Shipping));
+        }
     }
 
     [Fact]
     public void Another_seed_gives_another_trace()
     {
-        var options = new SimulationOptions { Duration = TimeSpan.FromSeconds(1) };
+        var options = new SimulationOptions { Duration = TimeSpan.FromSeconds(1), Without = ~Features.None };
         Assert.NotEqual(Simulator.Simulation.Run(options with { Seed = 7 }).TraceHash,
             Simulator.Simulation.Run(options with { Seed = 8 }).TraceHash);
     }
@@ -44,8 +69,8 @@ public class ReplayTests
     /// or a failure could not be reproduced.
     /// </summary>
     [Theory]
-    [InlineData(7, SimulatedStorage.Disks)]
-    [InlineData(8, SimulatedStorage.Databases)]
+    [InlineData(8, SimulatedStorage.Disks)]
+    [InlineData(7, SimulatedStorage.Databases)]
     public void A_seed_gives_the_same_run_with_random_or_explicit_storage(ulong seed, SimulatedStorage drawn)
     {
         var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(5) };
@@ -69,7 +94,8 @@ public class ReplayTests
             fault => Assert.True(fault.Kind is FaultKind.Pause or FaultKind.Loss));
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
+    [InlineData("--features", "magic", "there is no magic")]
     [InlineData("--faults", "pause,flood", "There is no fault 'flood'")]
     [InlineData("--keep", "1,two", "--keep takes numbers")]
     [InlineData("--nonsense", "1", "--nonsense")]

@@ -8,37 +8,38 @@ namespace Orleans.Raft.Simulation.Tests;
 /// <summary>Runs the real store in virtual time under all faults, with fixed seeds.</summary>
 public class FixedSeedTests(ITestOutputHelper output)
 {
-    private const int MostSeeds = 100;
     private const int FewestWritesPerSecond = 50;
 
-    /// <summary>
-    /// Together, these seeds cause every fault. If a change to the store outdates them, the test only takes longer.
-    /// </summary>
-    private static readonly int[] FirstSeeds = [1, 2, 10, 15, 27];
-
     private static readonly int FewestSeeds = Effort.Of(4, thorough: 16);
-    private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(20) };
     private static readonly SimulationOptions Shorter =
-        new() { Duration = TimeSpan.FromSeconds(Effort.Of(7, thorough: 20)) };
+        new() { Duration = TimeSpan.FromSeconds(Effort.Of(7, thorough: 20)), Without = SimulationOptions.Workloads };
+
+    [Theory]
+    [InlineData(Features.States, "state writes")]
+    [InlineData(Features.Streams, "deliveries")]
+    [InlineData(Features.Shipping, "restored cuts")]
+    [InlineData(Features.States | Features.Streams, "existing states")]
+    public void No_violation_in_a_short_run_of_a_workload(Features workload, string work) => Assert.Contains(work, SeedRun.RequireOk(
+        Shorter with { Seed = 301, With = workload | Features.LateFollowers | Features.Platform, Engine = EngineLayout.Disk }, output).Seen);
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void No_violation_with_all_features_at_once() => Assert.Contains("feed events",
+        SeedRun.RequireOk(new() { Seed = 301, Duration = TimeSpan.FromSeconds(15), With = ~Features.None }, output).Seen);
 
     /// <summary>Runs seeds, on disks and on databases, until every fault, situation and call has occurred.</summary>
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void No_violation_with_five_nodes_and_four_groups_and_every_kind_of_fault()
     {
-        List<SimulationResult> runs = [];
-        foreach (int seed in FirstSeeds.Union(Enumerable.Range(1, MostSeeds)))
-        {
-            runs.Add(SeedRun.RequireOk(Short with { Seed = (ulong)seed }, output));
-            if (runs.Count >= FewestSeeds && !Unseen(runs).Any()) break;
-        }
-        Assert.Empty(Unseen(runs));
-        Assert.InRange(runs.Average(run => run.WritesAcknowledged) / Short.Duration.TotalSeconds,
+        List<SimulationResult> runs = RunUntilSeen(Coverage.Faults);
+        while (runs.Count < FewestSeeds)
+            runs.Add(SeedRun.RequireOk(Coverage.Faults.Options with { Seed = 400 + (ulong)runs.Count }, output));
+        Assert.InRange(runs.Average(run => run.WritesAcknowledged / run.Options.Duration.TotalSeconds),
             FewestWritesPerSecond, double.MaxValue);
     }
 
     /// <summary>Like the last test of MIT lab 3A: seven servers, random keys, restarts, partitions, lost
     /// messages.</summary>
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(101)]
     [InlineData(102)]
     public void No_violation_with_seven_nodes_and_groups(ulong seed) =>
@@ -56,54 +57,45 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(251)]
     [InlineData(252)]
     public void No_violation_with_late_followers(ulong seed) =>
-        SeedRun.RequireOk(Shorter with { Seed = seed, Storage = SimulatedStorage.Disks, LateFollowers = true }, output);
+        SeedRun.RequireOk(Shorter with { Seed = seed, With = Features.LateFollowers }, output);
 
-    [Fact]
-    public void No_violation_with_grain_states() => RunUntilSeen(Short with { States = true }, [.. StateClients.AllWork]);
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void No_violation_with_grain_states() => RunUntilSeen(Coverage.States);
 
-    [Fact]
-    public void No_violation_with_streams() => RunUntilSeen(Short with { Streams = true }, [.. StreamWorld.AllWork]);
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void No_violation_with_streams() => RunUntilSeen(Coverage.Streams);
 
-    [Fact]
-    public void No_violation_with_a_continuous_backup_and_a_standby() =>
-        RunUntilSeen(Short with { Shipping = true }, [.. ShippingWorld.AllWork]);
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void No_violation_with_a_continuous_backup_and_a_standby() => RunUntilSeen(Coverage.Shipping);
 
-    /// <summary>Runs seeds until the application has done every kind of its work.</summary>
-    private void RunUntilSeen(SimulationOptions options, List<string> unseen)
+    private List<SimulationResult> RunUntilSeen(Coverage coverage)
     {
-        for (ulong seed = 301; unseen.Count > 0 && seed < 301 + MostSeeds; seed++)
-        {
-            SimulationResult run = SeedRun.RequireOk(options with { Seed = seed }, output);
-            unseen.RemoveAll(work => run.TransactionWork[work] > 0);
-        }
-        Assert.Empty(unseen);
+        List<SimulationResult> runs =
+            coverage.Run(PinFile.Open().Of(coverage), options => SeedRun.RequireOk(options, output), output.WriteLine);
+        Assert.Empty(coverage.Unseen(runs));
+        return runs;
     }
-
-    private static IEnumerable<string> Unseen(List<SimulationResult> runs) => FaultSchedule.Names.Keys
-        .Concat(Situations.All).Concat(runs[0].TransactionWork.Keys)
-        .Except(runs.SelectMany(run => run.Faults.Keys).Select(FaultSchedule.NameOf))
-        .Except(runs.SelectMany(run => run.TransactionWork.Concat(run.Situations))
-            .Where(count => count.Value > 0).Select(count => count.Key));
 }
 
-/// <summary>Runs random seeds. A failure prints the command that repeats it.</summary>
+/// <summary>Runs seeds that follow <see cref="Effort.Seed"/>. A failure prints the command that repeats it.</summary>
+[Trait(Tier.Name, Tier.All)]
 public class FreshSeedTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5, true)]
-    [InlineData(6, true)]
-    [InlineData(7, false, true)]
-    public void No_violation_with_a_fresh_seed(int number, bool states = false, bool shipping = false)
+    [InlineData(3, Features.None, SimulationOptions.Workloads)]
+    [InlineData(4, Features.None, SimulationOptions.Workloads)]
+    [InlineData(5, Features.States)]
+    [InlineData(6, Features.States | Features.Streams)]
+    [InlineData(7, Features.Shipping)]
+    public void No_violation_with_a_fresh_seed(ulong number, Features with = default, Features without = default)
     {
-        ulong seed = (ulong)Random.Shared.Next(1000, int.MaxValue);
+        // The factor is odd, so that no two values give the same lower 32 bits, which seed the run's generators.
+        ulong seed = (1001 * (ulong)Effort.Seed) + number;
         output.WriteLine($"fresh seed {seed} (run {number})");
         var duration = TimeSpan.FromSeconds(Effort.Of(20, thorough: 60));
-        var options = new SimulationOptions { Seed = seed, Duration = duration, States = states, Shipping = shipping };
-        SeedRun.RequireOk(options with { LateFollowers = number % 2 == 0 }, output);
+        SeedRun.RequireOk(new() { Seed = seed, Duration = duration, With = with, Without = without }, output);
     }
 }
 
@@ -114,7 +106,7 @@ internal static class SeedRun
     public static SimulationResult RequireOk(SimulationOptions options, ITestOutputHelper output)
     {
         SimulationResult result = Simulator.Simulation.Run(options);
-        output.WriteLine(result.ToString());
+        output.WriteLine($"ran {result}");
         if (result.IsOk) return result;
         SimulationResult shrunk = result.Violations.Count > 0 ? Shrinker.Shrink(result, ShrinkingRuns) : result;
         throw FailException.ForFailure($"{result}\n{SimulationRun.Describe(shrunk, result)}");

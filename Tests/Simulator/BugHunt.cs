@@ -20,8 +20,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         foreach (FaultPoint bug in bugs)
         {
             var watch = Stopwatch.StartNew();
-            SimulatedStorage storage = options.Storage ?? StorageOf(bug);
-            SimulationResult? result = Find(WithWorkFor(bug, options) with { Bug = bug, Storage = storage }, firstSeed, seeds);
+            SimulationResult? result = Find(OptionsFor(bug, options), firstSeed, seeds);
             if (result is not null) found++;
             output.WriteLine(result is null
                 ? string.Create(CultureInfo.InvariantCulture,
@@ -34,14 +33,21 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         return found == bugs.Count;
     }
 
-    /// <summary>Adds the application that reaches a bug. Those of streams, states and shipping each lie together in their list.</summary>
-    public static SimulationOptions WithWorkFor(FaultPoint bug, SimulationOptions options) => bug switch
+    /// <summary>Adds a bug and the workload that reaches it. No other workload is drawn.</summary>
+    public static SimulationOptions OptionsFor(FaultPoint bug, SimulationOptions options) => options with
     {
-        >= FaultPoint.FirstRankingKept => options,
-        >= FaultPoint.QuietByOneReplica => options with { Shipping = true },
-        >= FaultPoint.WriteIgnoresGuard => options with { States = true, Streams = false },
-        >= FaultPoint.EventOutlivesItsChange => options with { Streams = true, States = false },
-        _ => options,
+        Bug = bug,
+        Storage = options.Storage ?? StorageOf(bug),
+        Without = options.Without | SimulationOptions.Workloads,
+        // The bugs of each workload lie together in their list.
+        With = options.With | bug switch
+        {
+            >= FaultPoint.FirstRankingKept => Features.None,
+            >= FaultPoint.QuietByOneReplica => Features.Shipping,
+            >= FaultPoint.WriteIgnoresGuard => Features.States,
+            >= FaultPoint.EventOutlivesItsChange => Features.Streams,
+            _ => Features.None,
+        },
     };
 
     /// <summary>
@@ -54,7 +60,8 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
 
     /// <summary>The run with the lowest seed that finds a violation; null if none does.</summary>
     /// <param name="workers">How many seeds run at a time; null for one per processor.</param>
-    public static SimulationResult? Find(SimulationOptions options, ulong firstSeed, int seeds, int? workers = null)
+    /// <param name="finding">Text that the first violation must contain.</param>
+    public static SimulationResult? Find(SimulationOptions options, ulong firstSeed, int seeds, int? workers = null, string finding = "")
     {
         SimulationResult? first = null;
         var gate = new Lock();
@@ -68,6 +75,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
             if (result.Violations.Count == 0) return true;
             if (FindWithout(result.Options) is { } other)
                 throw new InvalidOperationException($"the run fails without the bug, too: {other}");
+            if (!result.Violations[0].Contains(finding, StringComparison.Ordinal)) return true;
             lock (gate)
             {
                 if (!(first?.Options.Seed < result.Options.Seed)) first = result;
@@ -82,6 +90,6 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
     {
         SimulationOptions without = options with { Bug = null };
         return s_without.GetOrAdd(without.Arguments, _ => new Lazy<string?>(() =>
-            Simulation.Run(without) is { IsOk: false } result ? result.ToString() : null)).Value;
+            Simulation.Run(without) is { Violations.Count: > 0 } result ? SimulationRun.Describe(result, result) : null)).Value;
     }
 }

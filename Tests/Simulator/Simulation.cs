@@ -57,9 +57,9 @@ public sealed class Simulation
             Nodes = options.Nodes,
             Groups = options.Groups,
             RandomOrder = true,
-            LateFollowers = options.LateFollowers && options.StorageUsed == SimulatedStorage.Disks,
+            LateFollowers = options.Has(Features.LateFollowers),
             Faults = faults,
-            Limits = options.States ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
+            Limits = options.Has(Features.States) ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
             LogSegmentBytes = 64 << 10,
             Storage = options.StorageUsed,
             Engine = engines.Draw,
@@ -69,8 +69,7 @@ public sealed class Simulation
                 SnapshotLogBytes = 4 << 10 << _random.Next(4),
                 SnapshotChunkBytes = 1 << 10 << _random.Next(4),
                 SilenceAfter = TimeSpan.FromMilliseconds(_random.Next(4) switch { 0 => 0, 1 => 50, 2 => 200, _ => 600 }),
-                // Some runs behave as on a node with thousands of groups.
-                MostAwakeLeaders = options.Seed % 4 == 3 ? 0 : int.MaxValue,
+                MostAwakeLeaders = options.Has(Features.ManyGroups) ? 0 : int.MaxValue,
             },
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(1.5) },
             Controller = DrawController(),
@@ -93,19 +92,20 @@ public sealed class Simulation
         _cluster.ReadsWithWitnesses = 0.5;
         _workload = new Workload(options.Groups, _random.Next(options.Groups), options.Clients + Writers)
         {
-            OtherKeys = [.. options.States ? StateWorld.SplitKeys : [], .. options.Streams ? StreamWorld.SplitKeys : []],
+            OtherKeys = [.. options.Has(Features.States) ? StateWorld.SplitKeys : [],
+                .. options.Has(Features.Streams) ? StreamWorld.SplitKeys(options.Has(Features.States)) : []],
         };
         _processes = new ClientProcesses(_cluster);
-        if (options.States)
+        if (options.Has(Features.States))
         {
             _world = new StateWorld(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation);
             _states = new StateClients(_world, new Random(_random.Next()));
         }
-        if (options.Streams)
-            _streams = new(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation) { Trace = _trace };
+        if (options.Has(Features.Streams))
+            _streams = new(_cluster, _processes, faults, new Random(_random.Next()), NoteViolation, _world?.Recording) { Trace = _trace };
         _transactions = new TransactionClients(_cluster, _workload);
         _backups = new BackupClient(_cluster, NoteViolation, rows => _states?.CheckImage(rows));
-        if (options.Shipping)
+        if (options.Has(Features.Shipping))
             _shipping = new(_cluster, _workload, faults, new Random(_random.Next()), _trace, NoteViolation, rows => _states?.CheckImage(rows));
         _ranges = new RangeClients(_cluster, _workload, NoteViolation);
         _fills = new FillClient(_cluster, listed, NoteViolation);
@@ -121,7 +121,7 @@ public sealed class Simulation
     {
         ReportInterval = TimeSpan.FromMilliseconds(200),
         DecisionInterval = TimeSpan.FromMilliseconds(300),
-        SelfRepair = _options.PlaysPlatform
+        SelfRepair = _options.Has(Features.Platform)
             ? new SelfRepairOptions { GoneAfterStop = TimeSpan.FromSeconds(3), ForgetAfter = TimeSpan.FromSeconds(15) }
             : null,
         Placement = new PlacementOptions
@@ -159,13 +159,9 @@ public sealed class Simulation
         TimeSpan end = _cluster.Time.Now + _options.Duration;
         _faults.Begin();
         List<Running<bool>> running = StartClients(end);
-        // Backups keep groups from becoming idle, so most seeds take none.
-        if (_options.Seed % 3 == 0 || _options.States)
-            running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
-        // So do range deletes, which also make the watcher of all keys start again.
-        if (_options.Seed % 4 == 2) running.AddRange(_ranges.Start(end, _options.States, new Random(_random.Next())));
-        // And fills.
-        bool fills = _options.Seed % 4 == 1 && !_options.HasApplication;
+        if (_options.Has(Features.Backups)) running.Add(_cluster.Begin(() => _backups.RunAsync(end, new Random(_random.Next()))));
+        if (_options.Has(Features.RangeDeletes)) running.AddRange(_ranges.Start(end, _states is not null, new Random(_random.Next())));
+        bool fills = _options.Has(Features.Fills);
         if (fills) running.Add(_cluster.Begin(() => _fills.RunAsync(end, new Random(_random.Next()))));
         running.AddRange([.. _states?.Start(end) ?? [], .. _streams?.Start(end) ?? [], .. _shipping?.Start(end, maySeal: !_options.HasApplication && !fills) ?? []]);
         for (; _cluster.Time.Now < end && _violations.Count == 0; _shipping?.Step()) Step(end);
@@ -230,7 +226,7 @@ public sealed class Simulation
     {
         // A cut treats quiet groups differently, so most runs with shipping have few calls.
         var pacer = new Pacer(_cluster.Time, _options.HasApplication ? CallsPerSecondBesideApplication
-            : _options.Shipping ? CallsPerSecond / (1 << _random.Next(6)) : CallsPerSecond, new Random(_random.Next()));
+            : _options.Has(Features.Shipping) ? CallsPerSecond / (1 << _random.Next(6)) : CallsPerSecond, new Random(_random.Next()));
         int callers = _options.Clients + Writers;
         ClientProcess[] processes = [.. Enumerable.Range(0, (callers + CallersPerProcess - 1) / CallersPerProcess)
             .Select(_ => _processes.Start())];
@@ -266,7 +262,9 @@ public sealed class Simulation
         IEnumerable<Func<Task>> lastReads =
             _clients.Select(Func<Task> (client) => () => client.ReadAllAsync(NoteViolation));
         if (_states is not null) lastReads = lastReads.Append(_states.CheckEndAsync);
-        if (_streams is not null) lastReads = lastReads.Prepend(_streams.CheckEndAsync);
+        // The readers must deliver the states' last changes too.
+        if (_streams is not null) lastReads = lastReads.Append(_streams.CheckEndAsync);
+        if (_states is not null) lastReads = lastReads.Append(_states.CheckFeedAsync);
         foreach (Func<Task> read in lastReads.Append(_ranges.CheckEndAsync).Append(_fills.CheckEndAsync))
         {
             if (_violations.Count > 0) return;
@@ -329,6 +327,9 @@ public sealed class Simulation
         _trace.Note($"VIOLATION: {what}");
     }
 
+    private Dictionary<string, int> WorkOf(Features feature, params (string, int)[] counts) =>
+        _options.Has(feature) ? counts.ToDictionary() : [];
+
     private SimulationResult Report() => new()
     {
         Options = _options,
@@ -344,15 +345,10 @@ public sealed class Simulation
         Faults = _faults.Counts,
         Situations = _invariants.Situations.Counts,
         TransactionWork = new Dictionary<string, int>([.. _transactions.CountWork(), .. _world?.Work ?? [], .. _streams?.Work ?? [],
-            .. _shipping?.Work ?? []])
-        {
-            ["backups"] = _backups.Backups,
-            ["backups-of-changes"] = _backups.Extensions,
-            ["comparisons"] = _backups.Comparisons,
-            ["range deletes"] = _ranges.Deletes,
-            ["restores"] = _fills.Restores,
-            ["counts"] = _ranges.Counts,
-        },
+            .. _shipping?.Work ?? [],
+            .. WorkOf(Features.Backups, ("backups", _backups.Backups), ("backups-of-changes", _backups.Extensions), ("comparisons", _backups.Comparisons)),
+            .. WorkOf(Features.RangeDeletes, ("range deletes", _ranges.Deletes), ("counts", _ranges.Counts)),
+            .. WorkOf(Features.Fills, ("restores", _fills.Restores))]),
         FramesDelivered = _cluster.Network.Delivered,
         FramesDropped = _cluster.Network.Dropped,
         WritesAcknowledged = _clients.Sum(client => client.WritesAcknowledged),

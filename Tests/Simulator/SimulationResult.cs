@@ -83,17 +83,17 @@ public sealed record SimulationResult
         get
         {
             // A run with shipping ends only with a promotion.
-            if (Options.Keep is not null || Options.Shipping) return null;
+            if (Options.Keep is not null || Options.Has(Features.Shipping)) return null;
             // Overlapping faults can block all clients for 15 seconds.
             double share = Math.Clamp((Options.Duration.TotalSeconds - 15) / 45, 0, 1);
             int kinds = Math.Min(4, Options.Faults.Count);
-            if (Options.States)
+            if (Options.Has(Features.States))
             {
                 return TransactionWork["state writes"] is var writes && writes < 100 * share
                     ? $"only {writes} states were written"
                     : null;
             }
-            if (Options.Streams)
+            if (Options.Has(Features.Streams))
                 return TransactionWork["deliveries"] is var taken && taken < 200 * share ? $"only {taken} events arrived" : null;
             if (WritesAcknowledged < 1000 * share) return $"only {WritesAcknowledged} writes were acknowledged";
             if (InHistory < 1200 * share) return $"the history has only {InHistory} operations";
@@ -106,17 +106,21 @@ public sealed record SimulationResult
         }
     }
 
+    /// <summary>The names of the faults, situations and kinds of work that have occurred.</summary>
+    public IEnumerable<string> Seen => TransactionWork.Concat(Situations).Where(count => count.Value > 0).Select(count => count.Key)
+        .Concat(Faults.Keys.Select(FaultSchedule.NameOf));
+
     public bool IsOk => Violations.Count == 0 && Shortcoming is null;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"seed {Options.Seed} {Schedule.Mix.ToString().ToLowerInvariant()}{Databases} trace {TraceHash:x16} simulated "
+        $"seed {Options.Seed} {Schedule.Mix.ToString().ToLowerInvariant()} {Medium} {Options.FeatureNames} trace {TraceHash:x16} simulated "
         + $"{Simulated.TotalSeconds:F1} s commits {Commits} elections {Elections} silences {Silences} splits {Splits} "
         + $"merges {Merges} moves {Moves} faults {Faults.Values.Sum()} of {Faults.Count} kinds crashes {Crashes} "
         + $"partitions {Partitions} dropped {FramesDropped} delivered "
         + $"{FramesDelivered} writes {WritesAcknowledged} reads {Reads} history {InHistory} unknown {OutcomesUnknown} "
         + $"{string.Concat(TransactionWork.Concat(Situations).Select(count => $"{count.Key} {count.Value} "))}{Verdict}");
 
-    private string Databases => Options.StorageUsed == SimulatedStorage.Databases ? " databases" : "";
+    private string Medium => Options.StorageUsed == SimulatedStorage.Databases ? "databases" : FaultSchedule.NameOf(Options.EngineUsed);
 
     private string Verdict => Violations.Count > 0 ? "FAILED" : Shortcoming is { } shortcoming ? $"FAILED: {shortcoming}"
         : "ok";

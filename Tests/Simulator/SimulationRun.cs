@@ -1,11 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
 /// <summary>Runs many seeds, one per processor, and reports each as it ends. Fifty or more seeds must show every kind
-/// of fault, call and situation, and one merge per seed on average.</summary>
+/// of fault, call and situation, and one merge per seed on average. Fifty with a feature must show all its work.</summary>
 public sealed class SimulationRun(SimulationOptions options, bool isVerbose, TextWriter output)
 {
     private const int ShrinkingRuns = 40;
@@ -17,8 +18,12 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
     private readonly Lock _lock = new();
     private readonly SortedDictionary<FaultKind, int> _faults = [];
     private readonly SortedDictionary<string, int> _transactions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _runsThatCount = [];
+    private readonly HashSet<SimulatedStorage> _storages = [];
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private int _run;
+    private int _runWithoutWorkload;
+    private bool _hadPlatform;
     private int _failed;
     private int _merges;
     private long _writes;
@@ -39,8 +44,8 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
             && (_run < SeedsThatSeeAll || options.Keep is not null || (Unseen.Length == 0 && !HasFewMerges));
     }
 
-    private bool HasFewWrites => !options.HasApplication && !options.Shipping
-        && _run >= SeedsForAverage && _writes < FewestWritesPerSecond * options.Duration.TotalSeconds * _run;
+    private bool HasFewWrites => _runWithoutWorkload >= SeedsForAverage
+        && _writes < FewestWritesPerSecond * options.Duration.TotalSeconds * _runWithoutWorkload;
 
     private bool HasFewMerges => _merges < _run && options.Faults.Contains(FaultKind.Merge);
 
@@ -48,9 +53,9 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
     private string[] Unseen =>
     [
         .. options.Faults.Except(_faults.Keys)
-            .Where(kind => options.Storage is not { } storage || FaultSchedule.IsOf(storage, kind))
+            .Where(kind => _storages.Any(storage => FaultSchedule.IsOf(storage, kind)) && (_hadPlatform || kind < FaultKind.Stop))
             .Select(FaultSchedule.NameOf),
-        .. _transactions.Where(count => count.Value == 0).Select(count => count.Key)
+        .. _transactions.Where(count => count.Value == 0 && _runsThatCount[count.Key] >= Math.Min(_run, SeedsThatSeeAll)).Select(count => count.Key)
             .Except(options.Faults.Contains(FaultKind.InterruptedCommit) ? [] : Situations.All),
     ];
 
@@ -60,12 +65,18 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
         lock (_lock)
         {
             _run++;
-            _writes += result.WritesAcknowledged;
+            _storages.Add(result.Options.StorageUsed);
+            _hadPlatform |= result.Options.Has(Features.Platform);
+            if (!result.Options.HasApplication && !result.Options.Has(Features.Shipping))
+                (_runWithoutWorkload, _writes) = (_runWithoutWorkload + 1, _writes + result.WritesAcknowledged);
             _merges += result.Merges;
             foreach ((FaultKind kind, int count) in result.Faults)
                 _faults[kind] = _faults.GetValueOrDefault(kind) + count;
             foreach ((string name, int count) in result.TransactionWork.Concat(result.Situations))
+            {
                 _transactions[name] = _transactions.GetValueOrDefault(name) + count;
+                _runsThatCount[name] = _runsThatCount.GetValueOrDefault(name) + 1;
+            }
             output.WriteLine(result);
             if (result.IsOk) return;
             // If every seed fails, shrinking them all would take hours.

@@ -1,10 +1,9 @@
 using Orleans.Raft.Testing;
-using Xunit.Abstractions;
 
 namespace Orleans.Raft.Fuzz.Tests;
 
-/// <summary>A short run of <c>Tests/Fuzz</c>, with one fixed seed and one new seed each time.</summary>
-public sealed class FuzzTests(ITestOutputHelper output)
+/// <summary>A short run of <c>Tests/Fuzz</c>, with one fixed seed and one that follows the run's seed.</summary>
+public sealed class FuzzTests
 {
     private static readonly long Inputs = Effort.Of(600, thorough: 4_000);
 
@@ -15,17 +14,15 @@ public sealed class FuzzTests(ITestOutputHelper output)
     public void No_input_causes_a_crash_a_hang_excess_memory_use_or_a_misreading(string name)
     {
         FuzzTarget target = Targets.All.Single(target => target.Name == name);
-        var fresh = (ulong)Random.Shared.NextInt64();
-        output.WriteLine($"fresh seed {fresh} ({name})");
         using var watch = new HangWatch(hanging => Environment.FailFast(
             $"{hanging.Target.Name}: input {hanging.Number} of seed {hanging.Seed} does not end"));
         long inputs = Math.Max(target.LeastInputs, Inputs * target.Weight / 10);
-        foreach (ulong seed in (ulong[])[1, fresh])
+        foreach (ulong seed in (ulong[])[1, 2 + (ulong)Effort.Seed])
         {
             FuzzResult result = FuzzRun.Run(target, seed, 0, inputs, watch);
             Assert.True(result.Finding is null, result.Finding?.ToString());
             Assert.True(result.Accepted > 0 && result.Refused > 0 || name == "line-reader",
-                $"{name}: {result.Accepted} accepted, {result.Refused} refused: this proves little");
+                $"{name}, seed {seed}: {result.Accepted} accepted, {result.Refused} refused: this proves little");
         }
     }
 

@@ -1,57 +1,58 @@
 using Orleans.Raft.Core;
+using Xunit.Abstractions;
 
 namespace Orleans.Raft.Mutations;
 
 /// <summary>Deliberate bugs in grain state. The simulator must find most of them.</summary>
-public sealed class GrainStateMutations
+public sealed class GrainStateMutations(ITestOutputHelper output)
 {
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_write_that_misses_a_new_index() => Mutation.IsFound(
-        FaultPoint.WriteIgnoresGuard, "the simulator finds", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.WriteIgnoresGuard, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_build_that_indexes_an_outdated_state() => Mutation.IsFound(
-        FaultPoint.BuildIgnoresVersion, "the simulator finds", Mutation.Simulate(firstSeed: 4));
+        FaultPoint.BuildIgnoresVersion, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_duplicate_that_is_written_during_a_build() => Mutation.IsFound(
-        FaultPoint.ClaimDuringBuild, "the simulator finds", Mutation.Simulate(firstSeed: 3));
+        FaultPoint.ClaimDuringBuild, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_state_that_expires_by_a_corrected_rule() => Mutation.IsFound(
-        FaultPoint.ExpiryByFormerRule, "the simulator finds", Mutation.Simulate(firstSeed: 4));
+        FaultPoint.ExpiryByFormerRule, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_sweep_that_removes_the_chunks_of_a_moved_state() => Mutation.IsFound(
-        FaultPoint.SweepIgnoresMarker, "the simulator finds", Mutation.Simulate(firstSeed: 32));
+        FaultPoint.SweepIgnoresMarker, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_query_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
-        FaultPoint.QuerySkipsMovedStates, "the simulator finds", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.QuerySkipsMovedStates, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_count_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
-        FaultPoint.CountIgnoresMovedStates, "count", Mutation.Simulate(firstSeed: 3));
+        FaultPoint.CountIgnoresMovedStates, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_reverse_page_that_misses_a_state_whose_value_has_changed() => Mutation.IsFound(
-        FaultPoint.TopIgnoresMovedStates, "the simulator finds", Mutation.Simulate(firstSeed: 4));
+        FaultPoint.TopIgnoresMovedStates, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_torn_commit_of_several_states() => Mutation.IsFound(
-        FaultPoint.StatesCommittedApart, "a commit is torn", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.StatesCommittedApart, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_history_that_loses_a_large_version() => Mutation.IsFound(
-        FaultPoint.HistoryLosesChunks, "the history of the state", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.HistoryLosesChunks, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_new_feed_that_sends_an_outdated_state() => Mutation.IsFound(
-        FaultPoint.FeedSendsOutdatedState, "the feed", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.FeedSendsOutdatedState, output);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_events_that_are_appended_again_after_a_lost_answer() => Mutation.IsFound(
-        FaultPoint.AppendForgetsLostAnswer, "its writer was told to repeat it", Mutation.Simulate(firstSeed: 1));
+        FaultPoint.AppendForgetsLostAnswer, output);
 
     [Fact]
     public void Detects_a_cleared_state_that_returns_from_a_kept_row() => Mutation.IsFound(

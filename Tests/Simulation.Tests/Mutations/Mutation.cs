@@ -1,6 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Simulator;
-using Orleans.Raft.Testing;
+using Xunit.Abstractions;
 
 namespace Orleans.Raft.Mutations;
 
@@ -22,14 +22,11 @@ internal static class Mutation
             $"{bug} should be found as '{finding}', not as {found}");
     }
 
-    /// <summary>A scenario in which the simulator, with the application that reaches the bug, looks for it.</summary>
-    /// <param name="firstSeed">Finds the bug. If a change to the store outdates it, the test only takes longer.</param>
-    public static Action<FaultPoints> Simulate(ulong firstSeed) => faults =>
+    /// <summary>The simulator must find the violation that the bug's pin names, in a run that passes without the bug.</summary>
+    public static void IsFound(FaultPoint bug, ITestOutputHelper output)
     {
-        // The hunt repeats its run without the bug by itself.
-        if (Enum.GetValues<FaultPoint>().Where(faults.Has).ToArray() is not [var bug]) return;
-        var options = new SimulationOptions { Bug = bug, Storage = SimulatedStorage.Disks, Duration = TimeSpan.FromSeconds(12) };
-        if (BugHunt.Find(BugHunt.WithWorkFor(bug, options), firstSeed, seeds: 200, workers: 1) is { } found)
-            Assert.Fail($"With {found.Options.Arguments}, the simulator finds that {found.Violations[0]}");
-    };
+        SimulationResult? found = PinFile.Open().Of(bug).Hunt(Pin.SearchLimit, output.WriteLine);
+        Assert.True(found is not null, $"{bug} was not found. {PinFile.Advice}");
+        output.WriteLine($"With {found.Options.Arguments}, the simulator finds that {found.Violations[0]}");
+    }
 }

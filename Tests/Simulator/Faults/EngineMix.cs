@@ -16,7 +16,7 @@ internal sealed class EngineMix(SimulationOptions options)
     /// <summary>Two of three nodes begin on disk, and every fourth restart converts.</summary>
     public StoreEngine? Draw(NodeName node)
     {
-        if (!options.MixesEngines) return options.Engine;
+        if (options.EngineUsed != EngineLayout.Mixed) return options.EngineUsed == EngineLayout.Disk ? StoreEngine.Disk : StoreEngine.Memory;
         bool isKnown = _engines.TryGetValue(node, out StoreEngine engine);
         if (!isKnown) engine = _random.Next(3) == 0 ? StoreEngine.Memory : StoreEngine.Disk;
         else if (_random.Next(4) == 0) engine = engine == StoreEngine.Disk ? StoreEngine.Memory : StoreEngine.Disk;

@@ -163,7 +163,7 @@ public enum FaultKind
 
     /// <summary>
     /// The platform stops one, two or all nodes in order, and starts them again with their disks. This kind and the
-    /// following ones occur only in the runs of <see cref="SimulationOptions.PlaysPlatform"/>.
+    /// following ones occur only in runs with <see cref="Features.Platform"/>.
     /// </summary>
     Stop,
 

@@ -101,8 +101,8 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
     {
         FaultKind[] round =
         [
-            .. options.Faults.Where(kind => IsAsked(kind) && (options.PlaysPlatform || kind < FaultKind.Stop)),
-            .. options.Faults.Where(kind => options.PlaysPlatform && kind >= FaultKind.Stop),
+            .. options.Faults.Where(kind => IsAsked(kind) && (options.Has(Features.Platform) || kind < FaultKind.Stop)),
+            .. options.Faults.Where(kind => options.Has(Features.Platform) && kind >= FaultKind.Stop),
             .. s_often.Where(options.Faults.Contains),
         ];
         if (round.Length == 0) return;
@@ -115,8 +115,8 @@ public sealed record FaultSchedule(FaultMix Mix, IReadOnlyList<Fault> Faults, bo
         }
     }
 
-    /// <summary>The command-line name of a fault kind, such as <c>power-loss</c> for <c>PowerLoss</c>.</summary>
-    public static string NameOf(FaultKind kind)
+    /// <summary>The command-line name of a fault or feature, such as <c>power-loss</c> for <c>PowerLoss</c>.</summary>
+    public static string NameOf<T>(T kind) where T : Enum
     {
         var name = new StringBuilder();
         foreach (char letter in kind.ToString())

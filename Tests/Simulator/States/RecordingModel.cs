@@ -13,9 +13,6 @@ internal sealed class RecordingModel(StateWorld world)
 
     private static readonly FeedStream s_stream = new("shop", nameof(Person), Queue: 0);
 
-    private static readonly Recorder[] s_recorders =
-        [new(nameof(Person), Feed: null) { Keep = TimeSpan.FromDays(1) }, new(nameof(Person), s_stream) { SendsExisting = true }];
-
     private readonly Dictionary<string, List<Acknowledged>> _versions = StateWorld.Addresses.ToDictionary(state => state.Path, _ => new List<Acknowledged>());
     private readonly Dictionary<string, List<FeedEvent>> _events = StateWorld.Addresses.ToDictionary(state => state.Path, _ => new List<FeedEvent>());
     private readonly List<(StateAddress State, long Version, Person? Value)> _published = [];
@@ -24,6 +21,12 @@ internal sealed class RecordingModel(StateWorld world)
 
     public static IEnumerable<string> SplitKeys =>
         [Outbox, Outbox + "8", .. StateWorld.Addresses.Select(state => state.Path + "/history/")];
+
+    /// <summary>The feed's stream, if real readers deliver it to <see cref="Take"/>. Otherwise this model empties the outbox.</summary>
+    public FeedStream? Delivered { get; set; }
+
+    private Recorder[] Recorders =>
+        [new(nameof(Person), Feed: null) { Keep = TimeSpan.FromDays(1) }, new(nameof(Person), Delivered ?? s_stream) { SendsExisting = true }];
 
     private static string Outbox => s_stream.KeysIn(StateWorld.Service).Outbox;
 
@@ -34,16 +37,16 @@ internal sealed class RecordingModel(StateWorld world)
     {
         await rows.Layout.RequireMovedAsync(default);
         var keeper = new RecorderKeeper(rows);
-        await keeper.AddAsync(s_recorders, world.Kinds, default);
+        await keeper.AddAsync(Recorders, world.Kinds, default);
         string[] kinds = world.Kinds;
         await keeper.CoverAsync(nameof(Person), kinds, default);
         _recordedKinds.UnionWith(kinds);
     }
 
-    public static async Task SendExistingAsync(StateRows rows, bool resends)
+    public async Task SendExistingAsync(StateRows rows, bool resends)
     {
         var keeper = new RecorderKeeper(rows);
-        if (resends) await keeper.ResendAsync(s_recorders[1], default);
+        if (resends) await keeper.ResendAsync(Recorders[1], default);
         while (ExistingStates.FindDue(rows, await keeper.FinishAsync(default)) is { } due) await due.TrySendPageAsync(default);
     }
 
@@ -87,19 +90,25 @@ internal sealed class RecordingModel(StateWorld world)
         world.Count("past moments");
     }
 
+    /// <summary>Notes an event when it first arrives.</summary>
+    public void Take(FeedEvent change)
+    {
+        List<FeedEvent> earlier = _events[change.State.Path];
+        if (earlier is [.., var last] && last.Version > change.Version)
+            world.Violation($"the feed has the version {change.Version} of the state {change.State} after {last.Version}");
+        if (change.Cause != FeedCause.Existing && earlier.Exists(other => (other.Version, other.Cause) == (change.Version, change.Cause)))
+            world.Violation($"the feed has the version {change.Version} of the state {change.State} twice");
+        earlier.Add(change);
+        world.Count(change.Cause == FeedCause.Existing ? "existing states" : "feed events");
+    }
+
     /// <summary>Takes the events out of the outbox, as the queue's reader does.</summary>
     public async Task ConsumeAsync(StateRows rows)
     {
+        if (Delivered is not null) return;
         KeyValueEntry[] found = await rows.Store.ScanAsync(KeyRange.Prefix(Outbox)).ToArrayAsync();
         foreach (KeyValueEntry row in found.Where(row => _seenRows.Add(ProviderKeys.Describe(row.Key))))
-        {
-            var change = FeedEvent.Decode(EventRow.Decode(row.Key, row.Value).Events.Single());
-            List<FeedEvent> earlier = _events[change.State.Path];
-            if (earlier is [.., var last] && last.Version > change.Version)
-                world.Violation($"the feed has the version {change.Version} of the state {change.State} after {last.Version}");
-            earlier.Add(change);
-            world.Count(change.Cause == FeedCause.Existing ? "existing states" : "feed events");
-        }
+            Take(FeedEvent.Decode(EventRow.Decode(row.Key, row.Value).Events.Single()));
         if (found is not []) await found.Aggregate(new WritePlan(), (plan, row) => plan.Delete(row.Key, Reason.Feed)).CommitAsync(rows.Store, default);
     }
 

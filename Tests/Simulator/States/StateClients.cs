@@ -13,7 +13,7 @@ internal sealed class StateClients(StateWorld world, Random random)
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork = ["state reads", "state writes", "large states", "taken values",
         "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries",
-        "counts", "reversed pages", .. EventGrain.AllWork, .. RecordingModel.AllWork, .. OrderGrain.AllWork];
+        "state counts", "reversed pages", .. EventGrain.AllWork, .. RecordingModel.AllWork, .. OrderGrain.AllWork];
 
     private static readonly int[] s_rules = [0, 1, 1, 5];
 
@@ -44,7 +44,7 @@ internal sealed class StateClients(StateWorld world, Random random)
             .. Enumerable.Range(0, Leaderboard.Players).Select(player => Repeat(150, () => _leaderboard.MoveAsync(player))),
             Repeat(300, _order.CallAsync),
             Repeat(1500, () => AnySilo().TryAsync(world.Recording.AddAsync), (end - start) * random.NextDouble()),
-            Job(600, rows => RecordingModel.SendExistingAsync(rows, resends: random.Next(2) == 0)), Job(100, world.Recording.ConsumeAsync),
+            Job(600, rows => world.Recording.SendExistingAsync(rows, resends: random.Next(2) == 0)), Job(100, world.Recording.ConsumeAsync),
             .. Enumerable.Range(0, EventGrain.Rivals).Select(rival => Repeat(200, () => _events.CallAsync(rival))),
         ];
     }
@@ -64,19 +64,22 @@ internal sealed class StateClients(StateWorld world, Random random)
         await Task.Delay(TimeSpan.FromSeconds(3), Time);
         await RequireAsync(MoveAsync, rows => AddAsync(rows, Person.ByTeam), rows => AddAsync(rows, Person.ByEmail),
             BuildAsync, ResolveMarksAsync, CheckIndexesAsync, GiveDeadlinesAsync, world.Recording.AddAsync,
-            rows => RecordingModel.SendExistingAsync(rows, resends: false), _order.ReadAsync);
+            rows => world.Recording.SendExistingAsync(rows, resends: false), _order.ReadAsync);
         await Task.Delay(TimeSpan.FromSeconds(6), Time);
         await RequireAsync([ExpireAsync, .. world.Grains.Select(Func<StateRows, Task> (grain) => grain.ReadAsync), async rows =>
         {
             await using ClusterImage image = await ClusterImage.TakeAsync((KvClient)rows.Store);
             CheckImage(await image.ReadAsync().ToArrayAsync());
-        }, world.Recording.CheckFeedAsync]);
+        }]);
         await _events.CheckEndAsync();
         foreach (SimulatedGrain grain in world.Grains.Where(grain => grain.Known?.LifeMilliseconds > 0))
             world.Violation($"the state {grain.Address} never expires: {grain.Known}");
         foreach (StoredIndex index in world.Silos[0].Rows.Catalog.Known.Indexes.Where(one => one.Stage != IndexStage.Ready))
             world.Violation($"the index '{index.Shape.Name}' is {index.Stage} in the end");
     }
+
+    /// <inheritdoc cref="RecordingModel.CheckFeedAsync"/>
+    public Task CheckFeedAsync() => RequireAsync(world.Recording.CheckFeedAsync);
 
     /// <summary>A few messages are always lost, so a step may need several attempts.</summary>
     private async Task RequireAsync(params Func<StateRows, Task>[] steps)

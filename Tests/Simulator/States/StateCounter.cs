@@ -45,7 +45,7 @@ internal sealed class StateCounter(StateWorld world, Random random)
         int least = had.Values.Count(all => all.TrueForAll(person => Stays(values, person)));
         int most = had.Values.Count(all => all.Exists(person => Matches(values, person)));
         if (count < least || count > most) world.Violation($"{least} to {most} states have matched during a count, which says {count}");
-        world.Count("counts");
+        world.Count("state counts");
     }
 
     private void CheckHighest(QueryPage<FoundState<Person>> page, ValueRange values, Dictionary<SimulatedGrain, List<Person?>> had)

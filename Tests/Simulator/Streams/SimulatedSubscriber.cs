@@ -5,10 +5,12 @@ using Orleans.Streams;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>An explicit subscription that resumes without a token. It has outages, and refuses a few events.</summary>
-internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, Random random)
+/// <param name="feed">Checks the events if the stream is a feed. Its subscriber is there from the start, and refuses nothing.</param>
+internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, Random random, RecordingModel? feed = null) : IFeedDecoder
 {
     private readonly HashSet<int> _taken = [];
     private readonly HashSet<int> _refused = [];
+    private readonly HashSet<EventPosition> _changes = [];
     private readonly int _refusesEvery = random.Next(2) == 0 ? int.MaxValue : 23;
     private EventPosition _newest;
     private TimeSpan _downUntil;
@@ -19,7 +21,7 @@ internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, 
     public PubSubSubscriptionState Subscription { get; } = new(GuidId.GetGuidId(world.Runtime.NewId()),
         new QualifiedStreamId(StreamWorld.Provider, stream.ToId()), GrainId.Create("subscriber", $"{world.Runtime.NextRandom()}"));
 
-    public bool IsSubscribed { get; private set; }
+    public bool IsSubscribed { get; private set; } = feed is not null;
 
     public bool IsChanging { get; private set; }
 
@@ -47,10 +49,17 @@ internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, 
         await world.PauseAsync(random.Next(20) == 0 ? 400 : 20);
         if (!IsHealed && random.Next(80) == 0) _downUntil = world.Now + TimeSpan.FromMilliseconds(random.Next(6000));
         if (world.Now < _downUntil) throw new TimeoutException();
-        foreach ((int number, StreamSequenceToken token) in batch.GetEvents<int>())
-            Take(world.Ledger.Events[number], ((StreamToken)token).Position);
+        if (batch is EventBatch { HasChanges: true } changes) await changes.DecodeChangesAsync(this);
+        foreach ((object item, StreamSequenceToken token) in batch.GetEvents<object>())
+        {
+            EventPosition position = ((StreamToken)token).Position;
+            if (feed is null) Take(world.Ledger.Events[(int)item], position);
+            else if (_changes.Add(position)) feed.Take((FeedEvent)item);
+        }
         if (random.Next(30) == 0) throw new TimeoutException();
     }
+
+    public Task<object> DecodeAsync(byte[] stored, CancellationToken token) => Task.FromResult<object>(FeedEvent.Decode(stored));
 
     private void Take(SimulatedEvent one, EventPosition position)
     {

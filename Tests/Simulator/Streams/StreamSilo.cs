@@ -25,10 +25,11 @@ internal sealed class StreamSilo : ILoggerFactory, ILogger
         ServiceProvider services = new ServiceCollection()
             .AddSingleton<IKeyValueStore>(Client).AddSingleton(world.Runtime).AddSingleton(s_serializer)
             .AddSingleton<ILoggerFactory>(this)
-            .Configure<ClusterOptions>(options => options.ServiceId = StreamWorld.Service)
+            .Configure<ClusterOptions>(options => options.ServiceId = world.Layout.Service)
             .Configure<OrleansRaftStreamOptions>(StreamWorld.Provider, world.Configure)
             .BuildServiceProvider();
-        Publisher = new Publisher(services, StreamWorld.Provider);
+        // A run has so few events that its index fits the small rows of a store with states.
+        Publisher = new Publisher(services, StreamWorld.Provider) { LeastValueBytes = StateWorld.MaxValueBytes };
         Rows = new StateRows(Client, StreamWorld.Service, () => Task.FromResult(true), new(Client, world.Runtime));
     }
 

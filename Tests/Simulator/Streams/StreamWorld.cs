@@ -24,7 +24,6 @@ internal sealed class StreamWorld
     private const int QueueCount = 2;
 
     private static readonly StreamName[] s_streams = [.. Enumerable.Range(0, 4).Select(key => new StreamName("s", $"{key}"))];
-    private static readonly StreamKeys s_keys = new(Service, Provider);
     private static readonly StateAddress[] s_states = [.. Enumerable.Range(0, 3)
         .Select(key => new StateAddress(new(Service, "Default", "order", "s"), $"{key}") { OldHash = (uint)key })];
 
@@ -36,23 +35,33 @@ internal sealed class StreamWorld
     private readonly StagingGrain[] _grains;
     private readonly (TimeSpan Retention, long MostBytes, int CacheBytes) _limits;
 
-    public StreamWorld(StoreCluster cluster, ClientProcesses processes, FaultPoints faults, Random random, Action<string> violation)
+    /// <param name="feed">The states' feed, which gets a stream and a subscriber here; null in a run without states.</param>
+    public StreamWorld(
+        StoreCluster cluster, ClientProcesses processes, FaultPoints faults, Random random, Action<string> violation, RecordingModel? feed)
     {
         (_cluster, _random, Violation, Ledger) = (cluster, random, violation, new EventLedger(violation));
         Runtime = new ProviderRuntime(cluster.Time, cluster.Scheduler, random.NextInt64) { Faults = faults };
-        _limits = (TimeSpan.FromSeconds(random.Next(3)), random.Next(4) == 0 ? 2000 : 1 << 20, random.Next(3) * 200);
+        Layout = LayoutOf(feed is not null);
+        // A feed is compared with its states, so it must lose nothing.
+        _limits = (TimeSpan.FromSeconds(random.Next(3)), random.Next(4) == 0 && feed is null ? 2000 : 1 << 20, random.Next(3) * 200);
         _processes = Array.ConvertAll(_silos, _ => processes.Start());
         Subscribers = [.. s_streams.Concat(s_streams[..3]).Select(stream => new SimulatedSubscriber(this, stream, NewRandom()))];
         _grains = Array.ConvertAll(s_states, address => new StagingGrain(this, address, NewRandom()));
+        if (feed is null) return;
+        StreamName changes = FeedStream.NameOf(nameof(Person));
+        feed.Delivered = new FeedStream(Provider, nameof(Person), new Queues(Layout, mostRowBytes: 0).NumberOf(changes));
+        Subscribers = [new(this, changes, NewRandom(), feed), .. Subscribers];
     }
 
     /// <summary>Keys at which a split parts the rows that change together.</summary>
-    public static IEnumerable<string> SplitKeys =>
+    public static IEnumerable<string> SplitKeys(bool hasFeed) =>
     [
         .. s_states.Select(address => ProviderKeys.Describe(address.RowKey)),
-        .. Enumerable.Range(0, QueueCount).Select(s_keys.Queue).SelectMany(keys =>
+        .. Enumerable.Range(0, QueueCount).Select(LayoutOf(hasFeed).Keys.Queue).SelectMany(keys =>
             new[] { keys.DeadLetters, keys.Events, keys.Outbox, ProviderKeys.Describe(keys.Reader) }),
     ];
+
+    public StreamLayout Layout { get; }
 
     public ProviderRuntime Runtime { get; }
 
@@ -118,11 +127,14 @@ internal sealed class StreamWorld
         for (int queue = 0; queue < QueueCount; queue++)
         {
             await StopAsync(_agents[queue]);
-            byte[] key = s_keys.Queue(queue).Reader;
+            byte[] key = Layout.Keys.Queue(queue).Reader;
             await RequireAsync(async silo => Count("removed events",
                 Math.Sign(ReaderRecord.Decode(key, (await silo.Rows.Records.ReadAsync(key, default))!.Value!.Value).Removed.Bytes)));
         }
     }
+
+    /// <summary>A feed goes to the queues of its states' service.</summary>
+    private static StreamLayout LayoutOf(bool hasFeed) => new(hasFeed ? StateWorld.Service : Service, Provider, QueueCount);
 
     private static bool IsDrained(StreamQueueStatus[] queues) =>
         queues.Length > 0 && Array.TrueForAll(queues, queue => queue is { RowsBehind: 0, WaitingStreams: 0, DeadLetters: 0 });
@@ -159,6 +171,7 @@ internal sealed class StreamWorld
     /// <summary>Some subscribers come late, and one of them leaves again.</summary>
     private async Task SubscribeAsync(SimulatedSubscriber subscriber, int number, TimeSpan end)
     {
+        if (subscriber.IsSubscribed) return;
         Func<Task> announce = () =>
             RequireAsync(silo => silo.Publisher.PublishAsync(new EventRow(subscriber.Stream, Runtime.Now, [], [])));
         if (number > 2) await PauseAsync((int)(end - Now).TotalMilliseconds / 2);
