@@ -73,7 +73,7 @@ public class ReplayTests
     [InlineData(7, SimulatedStorage.Databases)]
     public void A_seed_gives_the_same_run_with_random_or_explicit_storage(ulong seed, SimulatedStorage drawn)
     {
-        var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(5) };
+        var options = new SimulationOptions { Seed = seed, Duration = TimeSpan.FromSeconds(8) };
         Assert.Equal(drawn, options.StorageUsed);
         SimulationOptions run = options with { Duration = TimeSpan.FromSeconds(Effort.Of(1, thorough: 5)) };
         ulong trace = Simulator.Simulation.Run(run).TraceHash;
