@@ -20,7 +20,7 @@ public sealed class PinTests
         var pin = new Pin(SimulatorCommand.ReadRun("--seconds 0.1 --nodes 3 --groups 1 --features none --bug TornTailKept"), "no such finding");
         List<string> told = [];
         Assert.Null(pin.Hunt(pin.Options.Duration, told.Add));
-        Assert.Matches("^seed 1 no longer finds TornTailKept.* --renew-pins$", Assert.Single(told));
+        Assert.Matches("^Warning: seed 1 no longer finds TornTailKept.* --renew-pins$", Assert.Single(told));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]

@@ -21,7 +21,7 @@ internal sealed record Coverage(string Name, Features Workload, string[] Wanted)
     {
         List<SimulationResult> runs = pins.ConvertAll(pin => run(pin.Options));
         if (Unseen(runs) is [_, ..] unseen)
-            tell($"seeds for {Name} no longer show {string.Join(", ", unseen)}, so up to {MostSeeds} more are tried. {PinFile.Advice}");
+            tell($"Warning: the seeds for {Name} no longer show {string.Join(", ", unseen)}, so up to {MostSeeds} more are tried. {PinFile.Advice}");
         for (ulong seed = 1; seed <= MostSeeds && Unseen(runs) is not []; seed++)
         {
             SimulationOptions next = Options with { Seed = seed };

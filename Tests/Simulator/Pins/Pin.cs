@@ -13,7 +13,7 @@ internal sealed record Pin(SimulationOptions Options, string Purpose)
     {
         if (BugHunt.Find(Options, Options.Seed, seeds: 1, workers: 1, Purpose) is { } found) return found;
         int seeds = (int)(limit / Options.Duration);
-        tell($"seed {Options.Seed} no longer finds {Options.Bug}, so up to {seeds} more are tried. {PinFile.Advice}");
+        tell($"Warning: seed {Options.Seed} no longer finds {Options.Bug}, so up to {seeds} more are tried. {PinFile.Advice}");
         return BugHunt.Find(Options, Options.Seed + 1, seeds, workers: 1, Purpose);
     }
 }
