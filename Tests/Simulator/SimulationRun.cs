@@ -6,7 +6,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>Runs many seeds, one per processor, and reports each as it ends. Fifty or more seeds must show every kind
-/// of fault, call and situation, and one merge per seed on average. Fifty with a feature must show all its work.</summary>
+/// of fault, call and situation, and one merge per seed on average. Fifty with a workload must show all its work.</summary>
 public sealed class SimulationRun(SimulationOptions options, bool isVerbose, TextWriter output)
 {
     private const int ShrinkingRuns = 40;
@@ -55,7 +55,8 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
         .. options.Faults.Except(_faults.Keys)
             .Where(kind => _storages.Any(storage => FaultSchedule.IsOf(storage, kind)) && (_hadPlatform || kind < FaultKind.Stop))
             .Select(FaultSchedule.NameOf),
-        .. _transactions.Where(count => count.Value == 0 && _runsThatCount[count.Key] >= Math.Min(_run, SeedsThatSeeAll)).Select(count => count.Key)
+        .. _transactions.Where(count => count.Value == 0).Select(count => count.Key)
+            .Where(work => Coverage.Faults.Wanted.Contains(work) || _runsThatCount[work] >= Math.Min(_run, SeedsThatSeeAll))
             .Except(options.Faults.Contains(FaultKind.InterruptedCommit) ? [] : Situations.All),
     ];
 
