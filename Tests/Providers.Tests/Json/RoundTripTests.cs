@@ -9,6 +9,7 @@ namespace Orleans.Raft.Providers.Tests;
 /// <summary>Compares the default format with Orleans' binary serializer and with version 0.3.0, on random states.
 /// FUZZ_INPUTS sets the number of seeds.</summary>
 [Collection(nameof(SharedCluster))]
+[Trait(Tier.Name, Tier.All)]
 public sealed class RoundTripTests(SharedCluster cluster)
 {
     private static int Seeds =>
