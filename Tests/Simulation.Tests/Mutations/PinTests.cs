@@ -1,8 +1,7 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.Mutations;
 using Orleans.Raft.Simulator;
 
-namespace Orleans.Raft.Simulation.Tests;
+namespace Orleans.Raft.Mutations;
 
 public sealed class PinTests
 {
