@@ -45,7 +45,7 @@ internal sealed class SimulatorCommand
         "The only features of the run, with commas, or none.", [.. Enum.GetValues<Features>().Select(FaultSchedule.NameOf)]);
     private readonly Dictionary<Features, Option<bool?>> _flags = SimulationOptions.EachFeature.ToDictionary(feature => feature,
         feature => new Option<bool?>($"--{FaultSchedule.NameOf(feature)}") { Description = "Always use this feature; with =false, never." });
-    private readonly Option<bool> _renewPins = new("--renew-pins") { Description = "Replace the stale seeds in Pins/pins.txt." };
+    private readonly Option<bool> _renewPins = new("--renew-pins") { Description = "Replace the stale seeds in pins.txt." };
 
     public SimulatorCommand()
     {

@@ -14,7 +14,7 @@ internal sealed class PinFile(string path)
     /// <summary>Opens the file of the repository in which this program was built.</summary>
     public static PinFile Open()
     {
-        const string Name = "Tests/Simulator/Pins/pins.txt";
+        const string Name = "Tests/Simulator/pins.txt";
         for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
             if (Path.Combine(folder.FullName, Name) is var file && File.Exists(file)) return new(file);
         throw new FileNotFoundException($"No folder above {AppContext.BaseDirectory} has {Name}.");
