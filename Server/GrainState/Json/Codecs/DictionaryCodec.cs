@@ -10,6 +10,7 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
     : CollectionCodec<KeyValuePair<TKey, TValue>>(contract.UnderlyingType, named, codecs, build) where TKey : notnull
 {
     private readonly KeyNames<TKey> _names = new();
+    private readonly FormerNames? _former = codecs.Classes.NamesOfKeys(typeof(TKey));
 
     private Codec Key => field ??= Codecs.Of(typeof(TKey));
 
@@ -45,7 +46,7 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
                 ReadPairs(reader, ref json, pairs);
                 continue;
             }
-            TKey key = keys is TKey[] exact && i < exact.Length ? exact[i] : _names.Parse(name);
+            TKey key = keys is TKey[] exact && i < exact.Length ? exact[i] : ParseKey(reader, name);
             Put(pairs, key, reader.ReadItem<TValue>(ref json, Value));
         }
         return End(reader, head, pairs, comparer);
@@ -55,6 +56,18 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
     {
         if (pairs is IDictionary<TKey, TValue> dictionary) dictionary[key] = value;
         else pairs.Add(new(key, value));
+    }
+
+    private TKey ParseKey(StateReader reader, string name)
+    {
+        try
+        {
+            return _names.Parse(name);
+        }
+        catch (Newtonsoft.Json.JsonException) when (_former is not null)
+        {
+            return _names.Parse(reader.RenameKey(_former, name));
+        }
     }
 
     private void WriteNamed(StateWriter writer, List<KeyValuePair<TKey, TValue>> pairs, string[] names)
