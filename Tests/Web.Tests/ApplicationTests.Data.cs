@@ -38,7 +38,7 @@ public sealed partial class ApplicationTests
     [InlineData("""{ "Count": 7, "$defaults": "Count" }""", """{ "Count": 7 }""", "True 7 1 n 1")]
     [InlineData("""{"$defaults":"Count","Count":7}""", """{"Count":7}""", "True 7 1 n 1")]
     [InlineData("""{"Note":null,"Limit":null,"Wait":"00:00:00"}""",
-        """{"Note":null,"Limit":null,"Wait":"00:00:00","$defaults":"Wait,$null,Note,Limit"}""", "True 5   0")]
+        """{"Note":null,"Limit":null,"Wait":"00:00:00","$defaults":"Note,Limit,Wait"}""", "True 5   0")]
     [InlineData("""{"Parts":[{"Count":0}],"Sums":{"Count":0},"Gone":9007199254740993}""",
         """{"Parts":[{"Count":0,"$defaults":"Count"}],"Sums":{"Count":0},"Gone":9007199254740993}""", "True 5 1 n 1")]
     public async Task An_edited_value_wins_over_the_list_of_defaults(string edited, string stored, string read)

@@ -104,8 +104,8 @@ export function entriesOf(owner) {
     }
     if (hasAnyNames && !isExact) return [{ name, owner, value }];
     if (name === "$defaults" && textOf(value) !== undefined) {
-      const names = (textOf(value) ?? "").split(",").filter((one) => one && one !== "$null");
-      return names.filter((one) => !memberOf(owner, one)).map((one) => /** @type {Entry} */ ({ name: one, owner }));
+      const names = (textOf(value) ?? "").split(",").filter((one) => one && !memberOf(owner, one));
+      return names.map((one) => /** @type {Entry} */ ({ name: one, owner }));
     }
     return name.startsWith("$exact:") || isExact ? [] : [{ name, owner, value }];
   });

@@ -77,7 +77,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         MemberRenamer.NoteClasses(Codecs, json, declared);
         try
         {
-            Codecs.Json.Read(json, declared, isTrial: true);
+            Codecs.Json.Read(json, declared);
             return json;
         }
         catch (Exception failure)

@@ -19,14 +19,6 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     private readonly JsonSilo _silo = new(cluster.Silo);
 
     [Fact]
-    public async Task A_rollback_reads_the_renamed_member_and_not_the_getter_that_it_left_behind()
-    {
-        await SaveOwnAsync<Box<string>>();
-        await SaveOtherAsync(typeof(Box<>), (0, "FullName"));
-        Assert.Equal("Ada King", (await ReadAsync<Box<string>>("""{"FullName":"Ada King","Value":"Ada"}""")).Value);
-    }
-
-    [Fact]
     public async Task A_member_keeps_its_value_under_a_name_that_another_build_stores_later()
     {
         await SaveOwnAsync<Box<string>>();
@@ -86,7 +78,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await cluster.Store.PutAsync(key, new ClassRow("", [(0, "Before")]).Encode());
         await cluster.Silo.GetRequiredService<IGrainStorage>()
             .WriteStateAsync("s", GrainId.Create("renamed", "1"), new GrainState<Renamed>(new()));
-        Assert.Equal([(0, "Before"), (0, "After"), (0, ClassRow.Zero), (ClassRow.OwnName, typeof(Renamed).FullName!)],
+        Assert.Equal([(0, "Before"), (0, "After"), (ClassRow.OwnName, typeof(Renamed).FullName!)],
             ClassRow.Decode("", key, (await cluster.Store.GetAsync(key))!.Value).Names);
     }
 
@@ -119,7 +111,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public async Task A_value_that_only_equals_the_default_follows_its_member()
     {
         await SaveOtherAsync(typeof(Box<>), (0, "Price"));
-        string json = _silo.Write(new Box<decimal> { Value = 0.00m }).Replace("Value", "Price", StringComparison.Ordinal);
+        string json = _silo.Write(new Box<decimal> { Value = 0.00m }).Replace("Value\"", "Price\"", StringComparison.Ordinal);
         Assert.Equal(2, (await ReadAsync<Box<decimal>>(json)).Value.Scale);
     }
 

@@ -2,7 +2,6 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Providers.Tests.Shapes;
-using Orleans.Raft.Testing;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -102,8 +101,7 @@ public sealed class RoundTripTests(SharedCluster cluster)
             bool mayAdd = expected.Contains("[,]");
             // Json.NET adds ".0" to a whole decimal.
             (string written, string usual) = expected.Contains("Decimal") ? (Whole(ours), Whole(old)) : (ours, old);
-            // Json.NET does not write the members of a struct's default.
-            if (before == expected && !ours.Contains("\"$exact:", StringComparison.Ordinal)
+            if (before == expected
                 && !(mayAdd ? written.StartsWith(usual[..^1], StringComparison.Ordinal) : written == usual))
                 return $"has other bytes:\n    {ours}\n    {old}";
             if (Fails(before)) return null;

@@ -6,22 +6,16 @@ namespace Orleans.Raft.Server;
 internal sealed class ClassMembers
 {
     private readonly JsonObjectContract _contract;
+    private readonly Dictionary<string, MemberCodec> _byName;
 
     public ClassMembers(JsonObjectContract contract, StateCodecs codecs, ObjectMaker maker)
     {
         _contract = contract;
         All = [.. contract.Properties.Where(member => !member.Ignored && member.ValueProvider is not DefaultsMember)
             .Select(member => MemberCodec.Create(contract, member, codecs))];
-        foreach ((int index, MemberCodec member) in All.Index())
-        {
-            member.Index = index;
-            member.InitialComparer = new(() => maker.NewBlank(maker.NewArguments(), out _) is { } blank
-                && member.Access.Peek(blank) is { } initial ? Comparers.OwnOf(initial) : null);
-        }
+        foreach (MemberCodec member in All) member.InitialComparer = new(() => maker.InitialComparerOf(member));
         Computed = Array.FindAll(All, member => member.IsComputed);
-        Serialized = Array.FindAll(All, member => member is { IsComputed: false, Access: { IsSerialized: true, CanAssign: true } });
-        Others = [.. All.Except(Serialized)];
-        (RunCode, Former) = (Array.Exists(All, member => member.Access.RunsCode), codecs.Classes.NamesOf(contract));
+        (_byName, Former) = (All.ToDictionary(member => member.Name), codecs.Classes.NamesOf(contract));
     }
 
     /// <summary>In the order in which they are written.</summary>
@@ -29,25 +23,7 @@ internal sealed class ClassMembers
 
     public MemberCodec[] Computed { get; }
 
-    /// <summary>The members that Orleans serializes.</summary>
-    public MemberCodec[] Serialized { get; }
-
-    public MemberCodec[] Others { get; }
-
-    /// <inheritdoc cref="StateMember.RunsCode"/>
-    public bool RunCode { get; }
-
     public FormerNames Former { get; }
-
-    /// <inheritdoc cref="Codec.Snapshot"/>
-    public Action Snapshot(object target)
-    {
-        object?[] values = Array.ConvertAll(Serialized, member => member.Access.Peek(target));
-        return () =>
-        {
-            for (int i = 0; i < values.Length; i++) Serialized[i].Restore(target, values[i]);
-        };
-    }
 
     /// <summary>Finds the member that has exactly this name.</summary>
     /// <param name="next">Where the search begins; it moves behind the member.</param>
@@ -70,5 +46,14 @@ internal sealed class ClassMembers
         JsonProperty? match = _contract.Properties.GetClosestMatchProperty(name);
         member = Array.Find(All, one => one.Property == match);
         return match is not null || name.StartsWith('$');
+    }
+
+    /// <param name="member">The member that has the name's id; null if none has.</param>
+    /// <returns>False until the name has been looked up.</returns>
+    public bool TryFindRenamed(string name, out MemberCodec? member)
+    {
+        bool isKnown = Former.TryFind(name, out string? present);
+        member = present is null ? null : _byName.GetValueOrDefault(present);
+        return isKnown;
     }
 }

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Orleans.Raft.Server;
 
 /// <summary>Writes and reads the values of one type. It is made once, from Json.NET's contract for the type.</summary>
-/// <remarks>Invariant: if Json.NET can read back its own JSON of a value, it reads the same from a codec's JSON, whose
-/// extra members it skips. Silos of earlier versions read with Json.NET.</remarks>
+/// <remarks>Invariant: if Json.NET can read a value back, a codec writes the same bytes as Json.NET. Silos of earlier
+/// versions read with Json.NET.</remarks>
 internal abstract class Codec(Type type, StateCodecs codecs)
 {
     public Type Type => type;
@@ -22,9 +22,6 @@ internal abstract class Codec(Type type, StateCodecs codecs)
     /// <summary>Whether a stored <c>$type</c> may choose this codec. If not, Json.NET and its binder decide.</summary>
     public virtual bool MayBeNamed => true;
 
-    /// <summary>The codec that writes a value member by member, if one does.</summary>
-    public virtual ObjectCodec? ByMembers => null;
-
     protected StateCodecs Codecs => codecs;
 
     /// <summary>The type that <c>$type</c> names.</summary>
@@ -36,9 +33,6 @@ internal abstract class Codec(Type type, StateCodecs codecs)
 
     /// <summary>Whether stored contents can be read into this value.</summary>
     public virtual bool CanFill(object existing) => false;
-
-    /// <returns>A step that gives the object its present members or items again.</returns>
-    public virtual Action? Snapshot(object value) => ByMembers?.Members.Snapshot(value);
 
     /// <param name="declared">The codec of the member or item that holds the value.</param>
     public abstract void Write(StateWriter writer, object value, Codec declared);

@@ -25,18 +25,6 @@ internal abstract class CollectionCodec<T>(
 
     public override bool CanFill(object existing) => Grows && existing is ICollection<T> { IsReadOnly: false };
 
-    public override Action? Snapshot(object value)
-    {
-        if (value is not (ICollection<T> items and (T[] or ICollection<T> { IsReadOnly: false }))) return null;
-        T[] stored = [.. items];
-        return items is T[] array ? () => stored.CopyTo(array, 0) : () =>
-        {
-            if (items.SequenceEqual(stored)) return;
-            items.Clear();
-            Array.ForEach(stored, items.Add);
-        };
-    }
-
     /// <summary>Keeps the comparer unless the member's initial value has it, and the keys if they are given.</summary>
     protected void KeepKeys(StateWriter writer, object collection, Array? keys, int offset)
     {

@@ -26,14 +26,15 @@ internal static class ContractRules
     {
         Type type = contract.CreatedType;
         if (type.IsAssignableTo(typeof(ITuple))) return true;
-        if (!MemberIds.IsMarked(type) && binary.Knows(type)) return false;
+        bool isMarked = type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
+        if (!isMarked && binary.Knows(type)) return false;
         string[] needed = [.. MemberIds.Levels(type).SelectMany(level =>
-            MemberIds.IsMarked(level)
+            level.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
                 ? MemberIds.Of(level).Select(member => member.Name)
                 : level.GetFields(StateContracts.Declared).Select(field => MemberIds.NameOf(field)))];
         return needed.Distinct().Count() == needed.Length && needed.All(name =>
             contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
-            && (member.Ignored || (member.Readable && (DefaultsMember.CanName(member) || ParameterOf(contract, member) >= 0))));
+            && (member.Ignored || (member.Readable && (member.Writable || ParameterOf(contract, member) >= 0))));
     }
 
     /// <summary>The position of the constructor's parameter that gets the member's value, or -1.</summary>
@@ -43,25 +44,8 @@ internal static class ContractRules
             ? contract.CreatorParameters.IndexOf(match)
             : -1;
 
-    /// <summary>Like Json.NET, this also passes a private member to the parameter that has its name.</summary>
-    public static int ArgumentOf(JsonObjectContract contract, JsonProperty member) =>
-        ParameterOf(contract, member) is var position && position < 0 && !FillsParameters(contract)
-            && contract.CreatorParameters.GetClosestMatchProperty(member.UnderlyingName!) is { } match
-            ? contract.CreatorParameters.IndexOf(match)
-            : position;
-
-    /// <summary>A parameter inherits its member's <c>[DefaultValue]</c>, which has no effect there.</summary>
-    public static bool IsPlainParameter(JsonProperty parameter) => parameter.Converter is null
-        && (IsPlain(parameter) || parameter is { DefaultValue: not null, DefaultValueHandling: null, Required: Required.Default });
-
-    /// <summary>Whether version 0.4.0 reads the class without Json.NET too.</summary>
-    public static bool NeedsNoTrial(JsonObjectContract contract) => FillsParameters(contract)
-        && contract.Properties.All(member =>
-            (member.Writable || !DefaultsMember.CanName(member) || ParameterOf(contract, member) >= 0)
-            && (contract.UnderlyingType == contract.CreatedType || !StateContracts.IsHidden(member.PropertyName!)));
-
     /// <summary>Whether each parameter of the constructor can take the value of one member.</summary>
-    private static bool FillsParameters(JsonObjectContract contract) => !StateContracts.UsesParameters(contract)
+    public static bool FillsParameters(JsonObjectContract contract) => !StateContracts.UsesParameters(contract)
         || contract.CreatorParameters.Index().All(parameter => IsPlain(parameter.Item)
             && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray()
                 is [{ Ignored: false } member]

@@ -10,7 +10,6 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
     : CollectionCodec<KeyValuePair<TKey, TValue>>(contract.UnderlyingType, named, codecs, build) where TKey : notnull
 {
     private readonly KeyNames<TKey> _names = new();
-    private readonly FormerNames? _former = codecs.Classes.NamesOfKeys(typeof(TKey));
 
     private Codec Key => field ??= Codecs.Of(typeof(TKey));
 
@@ -46,7 +45,7 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
                 ReadPairs(reader, ref json, pairs);
                 continue;
             }
-            TKey key = keys is TKey[] exact && i < exact.Length ? exact[i] : ParseKey(reader, name);
+            TKey key = keys is TKey[] exact && i < exact.Length ? exact[i] : _names.Parse(name);
             Put(pairs, key, reader.ReadItem<TValue>(ref json, Value));
         }
         return End(reader, head, pairs, comparer);
@@ -56,18 +55,6 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
     {
         if (pairs is IDictionary<TKey, TValue> dictionary) dictionary[key] = value;
         else pairs.Add(new(key, value));
-    }
-
-    private TKey ParseKey(StateReader reader, string name)
-    {
-        try
-        {
-            return _names.Parse(name);
-        }
-        catch (Newtonsoft.Json.JsonException) when (_former is not null)
-        {
-            return _names.Parse(reader.RenameKey(_former, name));
-        }
     }
 
     private void WriteNamed(StateWriter writer, List<KeyValuePair<TKey, TValue>> pairs, string[] names)

@@ -6,7 +6,7 @@ using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. Up to 0.4.0 a reader ignores a stored zero,
+/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. A reader ignores a stored zero,
 /// false or null that the list does not name, and any other value that it does name. Only the class tells which values
 /// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>. All other bytes stay.
 /// </summary>
@@ -35,22 +35,6 @@ internal sealed class EditedDefaults(StateCodecs codecs)
         return output.Written.ToArray();
     }
 
-    private static bool CanBeNull(Type type) => !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
-
-    private static string[] NamesAfterEdit(string[] listed, List<StoredValue> values)
-    {
-        int marker = Array.IndexOf(listed, DefaultsMember.Nulls);
-        // A list of 0.4.0 gets no $null, because it is not known on which side its names belong.
-        if (marker < 0 && listed is not []) return Update(listed, value => value.IsDefault);
-        string[] zeros = Update(listed.Take(marker), value => value is { IsDefault: true, IsNullable: false });
-        string[] nulls = Update(listed.Skip(marker + 1), value => value is { IsDefault: true, IsNullable: true });
-        return nulls is [] && (marker < 0 || zeros is []) ? zeros : [.. zeros, DefaultsMember.Nulls, .. nulls];
-
-        string[] Update(IEnumerable<string> names, Func<StoredValue, bool> belongs) =>
-            [.. names.Where(name => !values.Exists(value => value.Name == name && !belongs(value)))
-                .Union(values.Where(belongs).Select(value => value.Name))];
-    }
-
     private JsonContract? ContractOf(Type? type) => codecs.Classes.ContractOf(type ?? typeof(object));
 
     private void Visit(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonContract? contract)
@@ -69,7 +53,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
 
     private void VisitObject(ref Utf8JsonReader json, ReadOnlySpan<byte> state, JsonContract? contract)
     {
-        List<StoredValue> values = [];
+        List<(string Name, bool IsDefault)> values = [];
         List<Range> places = [];
         ReadOnlySpan<byte> whole = state[(int)json.TokenStartIndex..];
         (int position, string listed) = (-1, "");
@@ -90,7 +74,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
                     bool isConverted = (member.Converter ?? member.ItemConverter ?? owner.ItemConverter) is not null;
                     inner = isConverted ? null : ContractOf(declared);
                     if (member.Writable && IsDefault(json, state, member, declared) is { } isDefault)
-                        values.Add(new(listedAs, isDefault, CanBeNull(declared)));
+                        values.Add((listedAs, isDefault));
                 }
             }
             Visit(ref json, state, inner);
@@ -101,9 +85,11 @@ internal sealed class EditedDefaults(StateCodecs codecs)
 
     /// <param name="places">Where each member of the object stands, with its name.</param>
     /// <param name="position">That of <c>$defaults</c> among them; negative if there is none.</param>
-    private void Relist(List<Range> places, int position, string listed, List<StoredValue> values)
+    private void Relist(List<Range> places, int position, string listed, List<(string Name, bool IsDefault)> values)
     {
-        string names = string.Join(',', NamesAfterEdit(listed.Split(',', StringSplitOptions.RemoveEmptyEntries), values));
+        string names = string.Join(',', listed.Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Where(name => !values.Contains((name, false)))
+            .Union(values.Where(value => value.IsDefault).Select(value => value.Name)));
         if (names == listed || values is []) return;
         byte[] member = [.. "\"$defaults\":"u8, .. JsonOutput.Quote(names)];
         _edits.Add(position < 0 ? (places[^1].End..places[^1].End, [(byte)',', .. member])
@@ -128,7 +114,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
     private bool? IsDefault(Utf8JsonReader json, ReadOnlySpan<byte> state, JsonProperty member, Type declared)
     {
         bool isNull = json.TokenType == JsonTokenType.Null;
-        if (CanBeNull(declared)) return isNull;
+        if (!declared.IsValueType || Nullable.GetUnderlyingType(declared) is not null) return isNull;
         if (isNull && member.Converter is null) return true;
         int start = (int)json.TokenStartIndex;
         json.Skip();
@@ -149,6 +135,4 @@ internal sealed class EditedDefaults(StateCodecs codecs)
             return null;
         }
     }
-
-    private readonly record struct StoredValue(string Name, bool IsDefault, bool IsNullable);
 }

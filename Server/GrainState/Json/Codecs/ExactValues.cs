@@ -14,9 +14,6 @@ internal enum ExactKind
 
     /// <summary>The list is the same object as an earlier one.</summary>
     Same,
-
-    /// <summary>A <see cref="Value"/> that only version 0.4.0 needs. It is stored as one, with a fifth item.</summary>
-    Rollback,
 }
 
 /// <summary>What JSON loses of the value at <paramref name="Offset"/>.</summary>
@@ -26,12 +23,6 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
     /// <summary>While the state is written: the <c>$id</c>s inside a whole value, after the first and up to the last.
     /// </summary>
     public (int After, int Last) Ids { get; init; }
-
-    /// <summary>While the state is written: the end of the offsets that the references inside the value have.</summary>
-    public int End { get; init; } = Offset + 1;
-
-    /// <summary>Whether the JSON can stand in for the binary copy, although with a loss.</summary>
-    public bool IsOptional { get; init; } = Kind == ExactKind.Value;
 }
 
 /// <summary>
@@ -40,8 +31,6 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
 /// </summary>
 internal static class ExactValues
 {
-    private const int ItemsOfRollback = 5;
-
     /// <param name="output">A whole state, which is an object.</param>
     public static void Append(JsonOutput output, List<ExactValue> values)
     {
@@ -56,11 +45,11 @@ internal static class ExactValues
             output.Add(',');
             output.AddFormatted(ChecksumAt(json, value.Offset));
             output.Add(',');
-            output.AddString($"{(value.Kind == ExactKind.Rollback ? ExactKind.Value : value.Kind)}");
+            output.AddString($"{value.Kind}");
             output.Add(',');
             if (value.Kind == ExactKind.Same) output.AddString(paths[value.SameAs]);
             else output.AddBase64(value.Data);
-            output.Add(value.Kind == ExactKind.Rollback ? ",\"0.4.0\"]"u8 : "]"u8);
+            output.Add(']');
         }
         output.Add("]}"u8);
     }
@@ -88,7 +77,7 @@ internal static class ExactValues
         Dictionary<int, ExactValue> found = [];
         try
         {
-            foreach (JsonElement entry in entries.EnumerateArray().Where(entry => entry.GetArrayLength() != ItemsOfRollback))
+            foreach (JsonElement entry in entries.EnumerateArray())
             {
                 var kind = Enum.Parse<ExactKind>(entry[2].GetString()!);
                 foreach (int offset in offsets[entry[0].GetString()!])

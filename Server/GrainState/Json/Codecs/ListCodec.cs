@@ -24,7 +24,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
         }
         int offset = writer.Output.Length;
         bool isTracked = _isMutable && !writer.IsComputed && value is not Array { Length: 0 };
-        bool isFirst = isTracked && writer.Lists.TryAdd(value, new(offset, writer.FieldOwner, IsOpen: true));
+        bool isFirst = isTracked && writer.Lists.TryAdd(value, new(offset, writer.Owner, IsOpen: true));
         if (isTracked && !isFirst && !WriteAgain(writer, value)) return;
         KeepKeys(writer, value, keys: null, offset);
         JsonOutput output = writer.Output;
@@ -38,7 +38,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
             writer.Write(item, Item);
         }
         output.Add("]}"u8);
-        if (isFirst) writer.Lists[value] = new(offset, writer.FieldOwner, IsOpen: false);
+        if (isFirst) writer.Lists[value] = new(offset, writer.Owner, IsOpen: false);
     }
 
     public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing)
@@ -57,7 +57,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
     {
         WrittenList first = writer.Lists[list];
         if (first.IsOpen && !(Grows && writer.CanKeep)) throw writer.Refuse(list, "It contains itself.");
-        writer.KeepSame(list, writer.Output.Length);
+        writer.KeepSame(first, writer.Output.Length);
         if (first.IsOpen) writer.Output.Add("{\"$type\":\"$same\"}"u8);
         return !first.IsOpen;
     }

@@ -1,4 +1,5 @@
 using System.Linq.Expressions;
+using System.Reflection;
 using System.Text;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -8,8 +9,8 @@ namespace Orleans.Raft.Server;
 /// <summary>One member of a class.</summary>
 internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
 {
-    /// <summary>Begins the name of an extra member that holds a value like <c>0.00m</c>, in Orleans' binary format,
-    /// or the members of a struct. Json.NET leaves such a value out, because it equals the default.</summary>
+    /// <summary>Begins the name of an extra member that holds a value like <c>0.00m</c>, in Orleans' binary format.
+    /// Json.NET leaves such a value out, because it equals the default.</summary>
     public const string ExactPrefix = "$exact:";
 
     public JsonProperty Property => property;
@@ -18,39 +19,19 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
 
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(property.PropertyName!);
 
-    /// <summary>The name as it stands in <c>$defaults</c>, between two commas.</summary>
-    public byte[] Listed { get; } = JsonOutput.Quote($",{property.PropertyName},")[1..^1];
-
-    public int Index { get; set; }
-
-    public StateMember Access { get; } = (StateMember)property.ValueProvider!;
-
-    /// <summary>The default of the member's type, were it not nullable.</summary>
-    public object? Zero { get; } = DefaultsMember.ZeroOf(property.PropertyType!);
-
-    public object? Default { get; } = property.PropertyType!.IsValueType ? Activator.CreateInstance(property.PropertyType) : null;
-
-    /// <summary>Whether another build may have meant other values by the struct's default.</summary>
-    public bool HasVagueDefault { get; } = StructValues.HasVagueDefault(property.PropertyType!);
-
-    /// <summary>A converter may write null to leave a value out.</summary>
-    public bool TakesNull => Default is null && property.Converter is null && Declared is not ConvertedCodec;
+    /// <summary>The name as it stands between quotes.</summary>
+    public byte[] EscapedName { get; } = JsonOutput.Quote(property.PropertyName!)[1..^1];
 
     public Codec Declared => field ??= codecs.Of(property.PropertyType!);
 
-    /// <summary>The position of the constructor's parameter that gets the member's value, or -1.</summary>
-    public int Parameter { get; } = ContractRules.ArgumentOf(owner, property);
-
-    public Type? ParameterType => field ??= Parameter < 0 ? null : owner.CreatorParameters[Parameter].PropertyType;
+    /// <inheritdoc cref="ContractRules.ParameterOf"/>
+    public int Parameter { get; } = ContractRules.ParameterOf(owner, property);
 
     /// <summary>Whether no setter or constructor takes the stored value.</summary>
-    public bool IsFixed { get; } = !property.Writable && ContractRules.ArgumentOf(owner, property) < 0;
-
-    /// <summary>Whether the member gets no stored value, not even through its field.</summary>
-    public bool IsComputed => IsFixed && !Access.IsRestored;
+    public bool IsComputed => !property.Writable && Parameter < 0;
 
     /// <summary>Whether Json.NET gives the member's value an <c>$id</c>.</summary>
-    public bool HasId { get; } = DefaultsMember.CanName(property) || owner.CreatorParameters.Contains(property.PropertyName!);
+    public bool HasId { get; } = property.Writable || owner.CreatorParameters.Contains(property.PropertyName!);
 
     /// <summary>The comparer of the member's initial value.</summary>
     public Lazy<object?> InitialComparer { get; set; } = null!;
@@ -63,18 +44,13 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
     /// <returns>Whether <c>$defaults</c> is to name the member.</returns>
     public abstract bool Write(StateWriter writer, object target);
 
-    /// <summary>Reads a value that is one token and needs no conversion; null for any other.</summary>
-    public abstract object? ReadLeaf(ref System.Text.Json.Utf8JsonReader json);
+    /// <summary>Sets a stored value, unless Json.NET ignores it.</summary>
+    public abstract void Set(object target, object? value);
 
-    /// <summary>Whether the member has exactly this value.</summary>
-    public abstract bool Holds(object target, object? value);
+    public abstract void SetDefault(object target);
 
-    /// <summary>Undoes a change. A setter may have copied an object, so only its plain values can be compared.</summary>
-    public void Restore(object target, object? value)
-    {
-        if ((value is null ? Default is null : !Access.RunsCode || value is ValueType or string) && !Holds(target, value))
-            Access.Assign(target, value);
-    }
+    /// <summary>Whether a value equals the default of the member's type, but can be told from it.</summary>
+    public abstract bool IsAlmostDefault(object? value);
 
     public override string ToString() => $"{owner.CreatedType}.{property.UnderlyingName}";
 }
@@ -84,16 +60,13 @@ internal sealed class MemberCodec<T> : MemberCodec
     private readonly T _default = typeof(T).IsValueType ? Activator.CreateInstance<T>() : default!;
     private readonly byte[] _label;
     private readonly Func<object, T>? _get;
-    private readonly LeafCodec<T>? _leaf;
     private readonly bool _omitsDefault;
-    private readonly bool _isOwn = MemberIds.IsOwn(typeof(T));
 
     public MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
         : base(owner, property, codecs)
     {
-        _label = [.. ",\""u8, .. Listed[1..^1], .. "\":"u8];
-        _get = property.Readable ? CompileGetter() : null;
-        _leaf = property.Converter is null ? Declared as LeafCodec<T> : null;
+        _label = [.. ",\""u8, .. EscapedName, .. "\":"u8];
+        _get = property.Readable ? CompileGetter(property) : null;
         // Json.NET compares a character with the number zero, which it never equals.
         _omitsDefault = (property.DefaultValueHandling != DefaultValueHandling.Include && typeof(T) != typeof(char))
             || (_default is null && property.NullValueHandling != NullValueHandling.Include);
@@ -107,40 +80,40 @@ internal sealed class MemberCodec<T> : MemberCodec
         if (isDefault && _omitsDefault)
         {
             if (!IsExactDefault(value)) KeepAlmostDefault(writer, value!);
-            else if (default(T) is not null && _isOwn && Declared.ByMembers is { } members) KeepMembers(writer, value!, members);
-            return Property.Writable || Access.IsRestored;
+            return Property.Writable;
         }
         writer.Output.Add(_label);
-        if (_leaf is not null && value is not null) _leaf.Write(writer.Output, value);
-        else if (Property.Converter is { } converter && value is not null)
+        if (Property.Converter is { } converter && value is not null)
             writer.WriteByJsonNet(value, typeof(T), converter);
+        else if (Declared is LeafCodec<T> leaf && value is not null) leaf.Write(writer.Output, value);
         else WriteNested(writer, target, value);
         return isDefault && Property.Writable;
     }
 
-    public override object? ReadLeaf(ref System.Text.Json.Utf8JsonReader json) =>
-        _leaf is not null && _leaf.TryRead(ref json, out T value) ? value : null;
-
-    public override bool Holds(object target, object? value)
+    public override void Set(object target, object? value)
     {
-        try
-        {
-            return _get is not null && _get(target) is var held && (typeof(T).IsValueType
-                ? EqualityComparer<T>.Default.Equals(held, (T)value!) && StructValues.AreSame(held, (T)value!)
-                : held is string text ? text == value as string : (object?)held == value);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            // A getter may refuse to run before the member is set.
-            return false;
-        }
+        if (!_omitsDefault || (value is not null && !(value is T typed && IsDefault(typed) && IsExactDefault(typed))))
+            Property.ValueProvider!.SetValue(target, value);
     }
 
-    private Func<object, T> CompileGetter()
+    public override void SetDefault(object target)
     {
+        // The setter may refuse null, so it is called only if needed.
+        if (Property.Writable && _get is not null && _get(target) is var value
+            && !(IsDefault(value) && IsExactDefault(value))) Property.ValueProvider!.SetValue(target, _default);
+    }
+
+    public override bool IsAlmostDefault(object? value) =>
+        default(T) is not null && value is T typed && IsDefault(typed) && !IsExactDefault(typed);
+
+    private static Func<object, T> CompileGetter(JsonProperty property)
+    {
+        Type owner = property.DeclaringType!;
+        MemberInfo member = owner.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property,
+            StateContracts.Declared).First(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
         ParameterExpression target = Expression.Parameter(typeof(object));
-        Expression? instance = Access.IsStatic ? null : Expression.Convert(target, Property.DeclaringType!);
-        return Expression.Lambda<Func<object, T>>(Expression.MakeMemberAccess(instance, Access.Info), target).Compile();
+        return Expression.Lambda<Func<object, T>>(
+            Expression.MakeMemberAccess(Expression.Convert(target, owner), member), target).Compile();
     }
 
     private bool IsDefault(T value) =>
@@ -148,20 +121,6 @@ internal sealed class MemberCodec<T> : MemberCodec
 
     /// <param name="value">Equals the default.</param>
     private bool IsExactDefault(T value) => default(T) is null || StructValues.AreSame(value, _default);
-
-    /// <summary>A later build of a struct may have another default.</summary>
-    private void KeepMembers(StateWriter writer, object value, ObjectCodec codec)
-    {
-        if (IsComputed || writer.IsComputed || Property.Converter is not null) return;
-        WriteExactName(writer.Output);
-        codec.WriteDefault(writer, value);
-    }
-
-    private void WriteExactName(JsonOutput output)
-    {
-        output.Add(",\"$exact:"u8);
-        output.Add(_label.AsSpan(2));
-    }
 
     private void KeepAlmostDefault(StateWriter writer, object value)
     {
@@ -173,7 +132,9 @@ internal sealed class MemberCodec<T> : MemberCodec
             writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
             return;
         }
-        WriteExactName(writer.Output);
+        writer.Output.Add(',');
+        writer.Output.AddString(ExactPrefix + Name);
+        writer.Output.Add(':');
         writer.Output.AddBase64(exact);
     }
 

@@ -75,15 +75,10 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
             (string name, Range place) = (StateReader.TextOf(ref json)!, PlaceOf(ref json));
             json.Read();
             JsonContract? inner = null;
-            if (name == "$type" && StateReader.TextOf(ref json) is { } type) contract = VisitType(ref json, type, contract);
+            if (name == "$type" && StateReader.TextOf(ref json) is { } type) contract = codecs.Classes.ContractOf(type);
             else if (name == "$values") inner = contract;
             else if (contract is JsonDictionaryContract { ItemConverter: null } dictionary)
-            {
                 inner = codecs.Classes.ContractOf(dictionary.DictionaryValueType ?? typeof(object));
-                if (codecs.Classes.NamesOfKeys(dictionary.DictionaryKeyType) is { } keys && !name.StartsWith('$')
-                    && !Enum.TryParse(dictionary.DictionaryKeyType!, name, ignoreCase: true, out _) && reader is not null)
-                    _edits.Add((place, reader.RenameKey(keys, name)));
-            }
             else if (contract is JsonObjectContract members && members.CreatedType != typeof(object))
             {
                 if (name == "$defaults") VisitDefaults(ref json, whole, members);
@@ -91,15 +86,6 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
             }
             Visit(ref json, text, inner);
         }
-    }
-
-    private JsonContract? VisitType(ref Utf8JsonReader json, string name, JsonContract? declared)
-    {
-        JsonContract? named = codecs.Classes.ContractOf(name);
-        if (named is null || declared is null || named.UnderlyingType.IsAssignableTo(declared.UnderlyingType)
-            || !StateCodecs.IsAlike(named.UnderlyingType, declared.UnderlyingType)) return named;
-        _edits.Add((PlaceOf(ref json), codecs.Of(declared.UnderlyingType).Name.Text));
-        return declared;
     }
 
     /// <returns>The contract of the member's value; null if Json.NET does not read it by one.</returns>
@@ -113,33 +99,12 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
             _edits.Add((place, renamed.PropertyName!));
             Renamed.Add((owner.CreatedType, name));
         }
-        else if (IsStaleGetter(whole, owner, member, name))
-        {
-            _edits.Add((place, $"${name}"));
-            return null;
-        }
         else if (member is null && reader is not null && owner.ExtensionDataSetter is null && !name.StartsWith('$'))
         {
             codecs.Log.Drops(owner.CreatedType, name);
         }
         return (renamed ?? member) is { Ignored: false, Converter: null, ItemConverter: null, PropertyType: { } type }
             && owner.ItemConverter is null ? codecs.Classes.ContractOf(type) : null;
-    }
-
-    /// <summary>Json.NET parses a getter's stored value, and fails if the getter has got another type.</summary>
-    private bool IsStaleGetter(ReadOnlySpan<byte> whole, JsonObjectContract owner, JsonProperty? member, string name)
-    {
-        if (reader is null || member is not { Writable: false, ValueProvider: StateMember { CanAssign: false }, Converter: null }
-            || member.Required != Newtonsoft.Json.Required.Default || ContractRules.ArgumentOf(owner, member) >= 0
-            || owner is not { ExtensionDataSetter: null, MissingMemberHandling: null, ItemRequired: null } || !codecs.IsCompiled
-            || codecs.Classes.ContractOf(member.PropertyType!) is not { } declared
-            || StateReader.FindMember(whole, name) is not (> 0 and int offset)) return false;
-        ReadOnlySpan<byte> value = whole[offset..];
-        if (declared is JsonPrimitiveContract || value[0] != '{') return value[0] != '[';
-        if (StateReader.FindMember(value, "$type") is not (> 0 and int at)) return StateReader.FindMember(value, "$ref") > 0;
-        Utf8JsonReader json = StateReader.Open(value[at..]);
-        return codecs.Classes.ContractOf(StateReader.TextOf(ref json) ?? "")?.UnderlyingType is { } stored
-            && !stored.IsAssignableTo(declared.UnderlyingType) && !StateCodecs.IsAlike(stored, declared.UnderlyingType);
     }
 
     private void VisitDefaults(ref Utf8JsonReader json, ReadOnlySpan<byte> whole, JsonObjectContract owner)
@@ -151,33 +116,25 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
             if (TryFindRenamed(whole, owner, names[i], out JsonProperty? renamed) && renamed is not null)
                 names[i] = renamed.PropertyName!;
         }
-        if (reader is not null && !names.Contains(DefaultsMember.Nulls))
-        {
-            string[] zeros = Array.FindAll(names, name => owner.Properties.GetClosestMatchProperty(name) is { } member
-                && reader.WasZero(codecs.Classes.NamesOf(owner), member));
-            if (zeros is not []) names = [.. zeros, DefaultsMember.Nulls, .. names.Except(zeros)];
-        }
         if (string.Join(',', names) is var present && present != stored) _edits.Add((PlaceOf(ref json), present));
     }
 
-    /// <summary>A name that the class can still set wins over the id, unless that has moved to a private field.</summary>
+    /// <summary>A name that the class can still set wins over the id. A getter that is left behind does not.</summary>
     /// <param name="renamed">Null also if the object has the id's present name too.</param>
     /// <returns>False if the name must be looked up first.</returns>
     private bool TryFindRenamed(ReadOnlySpan<byte> whole, JsonObjectContract owner, string name, out JsonProperty? renamed)
     {
         renamed = null;
         FormerNames names = codecs.Classes.NamesOf(owner);
-        JsonProperty? own = owner.Properties.GetClosestMatchProperty(name);
-        bool canSet = own is { Writable: true, Ignored: false } || owner.CreatorParameters.GetClosestMatchProperty(name) is not null;
-        if (reader is null || name.StartsWith('$') || StateContracts.IsSerialized(own)
-            || (canSet && !owner.Properties.Any(StateContracts.IsPrivate))) return true;
-        foreach (JsonProperty member in owner.Properties.Where(member => own is not null && StateContracts.IsSerialized(member)))
-            if (StateReader.FindMember(whole, member.PropertyName!) is null) reader.TryRefresh(names, member.PropertyName!);
-        if (!reader.TryFind(names, name, out string? present)) return false;
+        if (reader is null || name.StartsWith('$') || owner.CreatorParameters.GetClosestMatchProperty(name) is not null
+            || owner.Properties.GetClosestMatchProperty(name) is { Writable: true } or { Ignored: true }) return true;
+        if (!names.TryFind(name, out string? present))
+        {
+            reader.AddUnknown(new(names, name));
+            return false;
+        }
         if (present is not null && StateReader.FindMember(whole, present) is null)
             renamed = owner.Properties.GetClosestMatchProperty(present);
-        if (canSet && !StateContracts.IsPrivate(renamed) && (own is not null || renamed?.UnderlyingName != name))
-            renamed = null;
         return true;
     }
 }

@@ -8,9 +8,7 @@ namespace Orleans.Raft.Server;
 /// The codec of every other type. Json.NET writes the value, and a trial read shows whether it comes back. If it does
 /// not, Orleans' binary format keeps it.
 /// </summary>
-/// <param name="readBy">Null if only Json.NET can read the value.</param>
-internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, ObjectCodec? readBy = null)
-    : Codec(contract.UnderlyingType, codecs)
+internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : Codec(contract.UnderlyingType, codecs)
 {
     // With Json.NET's rarer attributes, the application says itself what is stored.
     private readonly bool _mayBeBinary =
@@ -19,10 +17,6 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
     public override bool IgnoresOtherMembers => contract
         is JsonObjectContract { InternalConverter: null, ExtensionDataSetter: null, MissingMemberHandling: null }
         or JsonISerializableContract;
-
-    public override ObjectCodec? ByMembers => readBy is { HoldsAll: true } ? readBy : null;
-
-    public override bool MayBeNamed => Name.Refusal is null;
 
     public override bool IsFreeForm => contract is JsonLinqContract || contract.InternalConverter is not null;
 
@@ -47,8 +41,8 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
                 return;
             }
             MemberRenamer.NoteClasses(codecs, json, declared.Type);
-            if (Loses(codecs, value, (copy, json), declared.Type, mayBeBinary, out byte[]? bytes))
-                writer.Keep(ExactKind.Value, bytes, $"JSON does not hold all of a {value.GetType()}");
+            if (!value.GetType().IsValueType || !StructValues.HaveSameFields(value, copy))
+                KeepLoss(writer, value, copy, json, declared.Type, mayBeBinary);
         }
         writer.WriteByJsonNet(value, declared.Type);
     }
@@ -72,7 +66,6 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {
-        if (TryWriteMembers(writer, value, declared)) return;
         int offset = writer.Output.Length;
         if (!_mayBeBinary && !writer.IsComputed)
             Codecs.Log.LeavesToJsonNet(Type, "it uses rarer features of Json.NET, such as Required or [JsonExtensionData]");
@@ -81,9 +74,6 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
         if (contract is JsonArrayContract && value is ICollection and not (ValueType or IList { IsReadOnly: true })
             && !writer.IsReferenced(writer, value)) writer.NoteList(value, offset);
     }
-
-    public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing) =>
-        readBy?.Read(reader, ref json, head, existing);
 
     public override bool TryReadPlain(ref Utf8JsonReader json, out object? value)
     {
@@ -96,42 +86,19 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
         return value is not null && IsPlain(value);
     }
 
-    /// <summary>Version 0.4.0 reads the class with Json.NET, so it gets a binary copy where that would go wrong.</summary>
-    /// <returns>False if there is no room for the copy.</returns>
-    private bool TryWriteMembers(StateWriter writer, object value, Codec declared)
+    private static void KeepLoss(
+        StateWriter writer, object value, object? copy, byte[] json, Type declared, bool mayBeBinary)
     {
-        if (readBy is not { HoldsAll: true } || !readBy.CanStandFor(declared)) return false;
-        (bool wasChecked, bool isReadable, int offset, int lastId) = (writer.IsChecked, false, writer.Output.Length, writer.LastId);
-        byte[]? bytes = null;
-        if (!wasChecked && !writer.IsComputed && !writer.IsReferenced(writer, value))
-        {
-            isReadable = TryCopy(Codecs.Json, value, declared.Type, out byte[] json, out object? copy) is null;
-            if (isReadable) Loses(Codecs, value, (copy, json), declared.Type, mayBeBinary: true, out bytes);
-            else if (!writer.CanKeep || (bytes = Codecs.Binary.TryWrite(value, out _)) is null) return false;
-        }
-        writer.IsChecked = true;
-        readBy.Write(writer, value, declared);
-        writer.IsChecked = wasChecked;
-        if (bytes is not null && writer.CanKeep) writer.KeepForRollback(bytes, offset, lastId, isOptional: isReadable);
-        return true;
-    }
-
-    /// <param name="better">The value in the binary format, if that loses less.</param>
-    private static bool Loses(StateCodecs codecs, object value, (object?, byte[]) trial, Type declared, bool mayBeBinary,
-        out byte[]? better)
-    {
-        ((object? copy, byte[] json), better) = (trial, null);
-        if (value is ValueType && StructValues.HaveSameFields(value, copy)) return false;
+        StateCodecs codecs = writer.Codecs;
         byte[]? bytes = mayBeBinary ? codecs.Binary.TryWrite(value) : null;
         bool isSame = copy?.GetType() == value.GetType() && (bytes is null
             ? IsWrittenAs(copy)
             : bytes.AsSpan().SequenceEqual(codecs.Binary.TryWrite(copy)));
-        if (isSame) return false;
+        if (isSame) return;
         // The binary format has only the members with [Id], so it may lose more than the JSON does.
         bool isBetter = bytes is not null && codecs.Binary.TryWrite(value, out object? exact) is not null
             && (IsWrittenAs(exact) || copy?.GetType() != value.GetType() || !IsWrittenAs(copy));
-        better = isBetter ? bytes : null;
-        return true;
+        writer.Keep(ExactKind.Value, isBetter ? bytes : null, $"JSON does not hold all of a {value.GetType()}");
 
         bool IsWrittenAs(object? other) =>
             Attempt(() => codecs.Json.Write(other, declared), out byte[]? text) is null
@@ -143,7 +110,7 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs, Obj
     {
         string? failure = Attempt(() => net.Write(value, declared), out byte[]? text);
         (json, copy) = (text!, null);
-        return failure ?? Attempt(() => net.Read(text, declared, isTrial: true), out copy);
+        return failure ?? Attempt(() => net.Read(text, declared), out copy);
     }
 
     private static string? Attempt<T>(Func<T> work, out T? result)

@@ -19,10 +19,10 @@ internal sealed class StateCodecs
     public StateCodecs(IServiceProvider services)
     {
         _types = services.GetRequiredService<TypeResolver>();
-        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
-        Json = new(services, Log);
+        Json = new(services);
         IsCompiled = Json.IsUsual;
         Binary = new(services.GetRequiredService<Serializer>());
+        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
         Names = new(services, Log);
         Classes = new(Json.Settings, Names);
     }
@@ -51,13 +51,10 @@ internal sealed class StateCodecs
         if (!_byName.TryGetValue(name, out Codec? codec))
         {
             Type? type = TypeName.Bind(name, Json.Settings, out _) ?? Resolve(name);
-            if (type is null || type.ContainsGenericParameters) return null;
-            if (!type.IsAssignableTo(declared.Type)) return IsAlike(type, declared.Type) ? declared : null;
+            if (type is null || type.ContainsGenericParameters || !type.IsAssignableTo(declared.Type)) return null;
             _byName[name] = codec = Of(type);
         }
-        if (declared.Type.IsValueType || !codec.Type.IsAssignableTo(declared.Type))
-            return IsAlike(codec.Type, declared.Type) ? declared : null;
-        return codec.MayBeNamed && codec.CanStandFor(declared) ? codec : null;
+        return codec.MayBeNamed && codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
     }
 
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.
@@ -67,13 +64,6 @@ internal sealed class StateCodecs
         await foreach ((string name, string alias) in Names.ListRenamesAsync(token))
             if ((Resolve(alias) ?? Json.Aliases.GetValueOrDefault(alias)) is { } type) Json.Aliases.TryAdd(name, type);
     }
-
-    /// <summary>Orleans does not store a declared type, so a <c>List&lt;int&gt;</c> can become a <c>long[]</c>.</summary>
-    public static bool IsAlike(Type stored, Type declared) => KindOf(stored) == KindOf(declared);
-
-    private static Type KindOf(Type type) => Nullable.GetUnderlyingType(type) is { } inner ? KindOf(inner)
-        : type.IsSZArray && type != typeof(byte[]) ? typeof(List<>)
-        : type.IsGenericType ? type.GetGenericTypeDefinition() : type;
 
     private Type? Resolve(string name)
     {
@@ -100,6 +90,7 @@ internal sealed class StateCodecs
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>))
             return (Codec)Activator.CreateInstance(typeof(PairCodec<,>)
                 .MakeGenericType(type.GenericTypeArguments), this)!;
-        return LeafCodecs.Create(inner, this) ?? CollectionCodecs.Create(contract, this) ?? ObjectCodec.Create(contract, this);
+        return LeafCodecs.Create(inner, this) ?? CollectionCodecs.Create(contract, this)
+            ?? ObjectCodec.Create(contract, this) ?? new OpaqueCodec(contract, this);
     }
 }

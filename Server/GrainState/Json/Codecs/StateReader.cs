@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
-using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 using JsonSerializationException = Newtonsoft.Json.JsonSerializationException;
 
 namespace Orleans.Raft.Server;
@@ -15,37 +14,16 @@ namespace Orleans.Raft.Server;
 /// <remarks>A method that reads a value begins on its first token, and ends on its last.</remarks>
 internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> stored) : IReferenceResolver
 {
-    // No member's name begins so. Looking such a name up reads the class's rows again, once for each member.
-    private const string LackingPrefix = "$lacks:";
-
     private readonly Dictionary<int, object> _objects = [];
     private readonly HashSet<object> _collections = new(ReferenceEqualityComparer.Instance);
     private Dictionary<int, object>? _lists;
     private Dictionary<int, ExactValue>? _exact;
     private HashSet<UnknownName>? _unknown;
 
-    // A second copy of the state's objects, to tell which of their parts are shared.
-    private StateReader? _twin;
-    private Codec _root = null!;
-
-    // The values of _objects, once one has been searched for.
-    private HashSet<object>? _numbered;
-
     // Where the present Utf8JsonReader begins. It is above zero while an earlier value is read again.
     private int _origin;
 
     public StateCodecs Codecs => codecs;
-
-    public bool IsTwin { get; private init; }
-
-    /// <summary>Why an object is incomplete, if one is.</summary>
-    public Exception? Failure { get; set; }
-
-    /// <summary>The innermost member that is being read.</summary>
-    public MemberCodec? Member { get; set; }
-
-    /// <summary>While the arguments of a constructor are read: all objects in them.</summary>
-    public List<object>? InArguments { get; set; }
 
     /// <summary>The stored names that their classes lack, and that this silo has not looked up yet.</summary>
     public UnknownName[] Unknown => _unknown is null ? [] : [.. _unknown];
@@ -63,7 +41,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         {
             _exact = ExactValues.Find(stored.Span);
             Utf8JsonReader json = Open(stored.Span);
-            object? state = Read(ref json, _root = codecs.OfRoot(declared));
+            object? state = Read(ref json, codecs.OfRoot(declared));
             json.Read();
             return state;
         }
@@ -71,10 +49,6 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         {
             // Json.NET accepts more, such as the comments of an edit by hand.
             return ReadWholeByJsonNet(declared);
-        }
-        catch (Exception failure) when (Member is not null && ObjectReader.IsMismatch(failure))
-        {
-            throw new JsonSerializationException($"'{Member}' cannot take its stored value. {failure.Message}", failure);
         }
     }
 
@@ -84,11 +58,6 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     public object? Read(ref Utf8JsonReader json, Codec declared, object? existing = null)
     {
         int start = OffsetOf(ref json);
-        if (_origin > 0 && _lists?.GetValueOrDefault(start) is { } known && declared.Type.IsInstanceOfType(known))
-        {
-            json.Skip();
-            return Track(known, start);
-        }
         ExactValue? exact = _exact?.GetValueOrDefault(start);
         if (exact is { Kind: not ExactKind.Keys } && ValueOf(exact, declared) is { } value
             && declared.Type.IsInstanceOfType(value))
@@ -105,15 +74,13 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         int depth = json.CurrentDepth;
         object? read = ReadObject(ref json, declared, new ValueHead(start, 0, exact), existing);
         while (json.CurrentDepth > depth) json.Read();
-        // The member that held the list first may be gone, or be read later.
-        if (exact is { Kind: ExactKind.Same } && read is not null) _lists?.TryAdd(exact.SameAs, read);
         return Track(read ?? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing), start);
     }
 
     /// <summary>Reads a value that was skipped.</summary>
     public object? ReadAt(int offset, Codec declared, object? existing = null, JsonConverter? converter = null)
     {
-        (int outer, _origin, var inArguments) = (_origin, offset, InArguments);
+        (int outer, _origin) = (_origin, offset);
         try
         {
             Utf8JsonReader json = Open(stored.Span[offset..]);
@@ -123,7 +90,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
         finally
         {
-            (_origin, InArguments) = (outer, inArguments);
+            _origin = outer;
         }
     }
 
@@ -150,7 +117,6 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <summary>Lets later references find an object.</summary>
     public void Add(ValueHead head, object value)
     {
-        _numbered?.Add(value);
         if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && _origin == 0 && !value.GetType().IsValueType
             && value is not System.Collections.IEnumerable)
             throw new JsonSerializationException($"Two stored objects have the $id {head.Id}.");
@@ -181,57 +147,13 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
     }
 
-    public bool HasExact(int offset) => _exact?.ContainsKey(offset) == true;
+    public bool HasRead(object collection) => _collections.Contains(collection);
 
-    public bool HasContents(int offset) =>
-        stored.Span[offset] is (byte)'{' or (byte)'[' && !stored.Span[offset..].StartsWith("{\"$ref\""u8);
+    public void AddUnknown(UnknownName name) => (_unknown ??= []).Add(name);
 
-    public int? FindMember(ValueHead head, string name) => FindMember(stored.Span[head.Start..], name);
-
-    /// <summary>Whether a member's value is its owner's alone: it was not read, and a second owner has another.</summary>
-    /// <exception cref="InvalidDataException">The second owner cannot be made.</exception>
-    public bool MayFill(object value, object owner, MemberCodec member, ObjectCodec codec, ValueHead head)
-    {
-        if (HasRead(value) || !codecs.Of(value.GetType()).CanFill(value) || member.Access.Peek(owner) != value) return false;
-        if (!member.IsComputed || ObjectMaker.IsPaired(owner)) return member.Access.Owns(owner, value);
-        // What a getter returns may depend on the stored members, so the second owner needs them too.
-        if (_twin is null) (_twin = new(codecs, stored) { IsTwin = true, _exact = _exact }).TryReadAt(0, _root);
-        if (!member.Access.TryMatch(owner, _twin.TryReadAt(head.Start, codec), value, out object? other)) return false;
-        if (other is null && _twin.Failure is { } failure) throw member.Access.Undecided(owner, failure);
-        // A complete twin lacks only what callbacks and getters derive from other members.
-        if (other is null) codecs.Log.Drops(codec.Type, member.Name);
-        if (other is null || _twin.HasRead(other)) return false;
-        if (value is not System.Collections.IEnumerable) ObjectMaker.Pair(value, other);
-        return true;
-    }
-
-    /// <inheritdoc cref="FormerNames.TryFind"/>
-    public bool TryFind(FormerNames names, string name, out string? present)
-    {
-        if (names.TryFind(name, out present)) return true;
-        (_unknown ??= []).Add(new(names, name));
-        return false;
-    }
-
-    /// <summary>A member that a state lacks may have a name that another build has stored since the last lookup.</summary>
-    public bool TryRefresh(FormerNames names, string lacking) => TryFind(names, LackingPrefix + lacking, out _);
-
-    /// <returns>The steps that undo a constructor's changes to its arguments.</returns>
-    public List<Action> SnapshotArguments(object target) => [.. InArguments!.Where(part => part != target)
-        .Select(part => codecs.Of(part.GetType()).Snapshot(part)).OfType<Action>()];
-
-    public string RenameKey(FormerNames names, string key) => string.Join(", ",
-        key.Split(", ").Select(flag => TryFind(names, flag, out string? present) ? present ?? flag : flag));
-
-    /// <summary>Up to 0.4.0, <c>$defaults</c> does not say whether a member that is now nullable was zero.</summary>
-    public bool WasZero(FormerNames names, JsonProperty member)
-    {
-        if (Nullable.GetUnderlyingType(member.PropertyType!) is null || !TryFind(names, ClassRow.Zero, out _)) return false;
-        // Even a known former type leaves a guess: 0.4.0 may have stored a null during a rollback.
-        bool wasZero = names.WasZero(member.PropertyName!);
-        codecs.Log.Guesses($"{member.DeclaringType}.{member.UnderlyingName}", wasZero ? "zero or false" : "null");
-        return wasZero;
-    }
+    /// <inheritdoc cref="FindMember(ReadOnlySpan{byte}, string)"/>
+    public int? FindMember(ValueHead head, string name) =>
+        FindMember(stored.Span[head.Start..], name) is var offset && offset > 0 ? head.Start + offset : offset;
 
     /// <summary>Finds the value of a stored object's member.</summary>
     /// <returns>Its offset; zero if <c>$defaults</c> names it; null if the object lacks it.</returns>
@@ -264,11 +186,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     object IReferenceResolver.ResolveReference(object context, string reference) =>
         Resolve(IdOf(reference), codecs.Of(typeof(object)))!;
 
-    void IReferenceResolver.AddReference(object context, string reference, object value)
-    {
+    void IReferenceResolver.AddReference(object context, string reference, object value) =>
         _objects[IdOf(reference)] = value;
-        _numbered?.Add(value);
-    }
 
     string IReferenceResolver.GetReference(object context, object value) => throw new NotSupportedException();
 
@@ -293,25 +212,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     private ReadOnlySpan<byte> TextFrom(int start, ref Utf8JsonReader json) =>
         stored.Span[start..(_origin + (int)json.BytesConsumed)];
 
-    private bool HasRead(object value) => _collections.Contains(value) || (value is not System.Collections.IEnumerable
-        && (_numbered ??= new(_objects.Values, ReferenceEqualityComparer.Instance)).Contains(value));
-
-    private object? TryReadAt(int offset, Codec declared)
-    {
-        try
-        {
-            return ReadAt(offset, declared);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            Failure = failure;
-            return null;
-        }
-    }
-
     private object? Track(object? value, int start)
     {
-        if (InArguments is not null && value is not (null or ValueType)) InArguments.Add(value);
         if (value is System.Collections.ICollection) AddCollection(new ValueHead(start, Id: 0, Exact: null), value);
         return value;
     }
@@ -343,7 +245,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (!declared.IsFreeForm && IsAt(ref json, "$id"u8))
         {
             head = head with { Id = ReadId(ref json) };
-            if ((_origin > 0 || IsTwin) && _objects.TryGetValue(head.Id, out object? known)) return known;
+            if (_origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
             json.Read();
         }
         Codec? codec = declared;

@@ -39,16 +39,8 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>The object that has <see cref="Member"/>.</summary>
     public object? Owner { get; set; }
 
-    /// <summary>The owner, if the member is a property in front of one of its fields.</summary>
-    public object? FieldOwner => Member is { Access: { IsSerialized: false } and ({ RunsCode: true } or { CanAssign: false }) }
-        ? Owner
-        : null;
-
     /// <summary>Whether this is inside a computed member, which need not read back.</summary>
     public bool IsComputed { get; set; }
-
-    /// <summary>Whether this is inside a value that has had its trial read.</summary>
-    public bool IsChecked { get; set; }
 
     /// <summary>Whether the state is an object, and so can have the member <c>$exact</c>.</summary>
     public bool CanKeep { get; private set; }
@@ -59,8 +51,6 @@ internal sealed class StateWriter : IReferenceResolver
     public int MemberDepth { get; set; }
 
     public int Depth => _depth;
-
-    public int LastId => _ids.Count;
 
     private string Place => Member is null ? $"{_root}" : $"{Member}";
 
@@ -132,15 +122,16 @@ internal sealed class StateWriter : IReferenceResolver
             Output.Add('}');
             return false;
         }
-        bool hasId = !IsAtMember || Member!.HasId;
-        if (hasId)
+        Output.Add('{');
+        if (!IsAtMember || Member!.HasId)
         {
             _ids.Add(value, _ids.Count + 1);
             if (IsComputed) _inComputed.TryAdd(value, false);
-            Output.Add("{\"$id\":\""u8);
-            Output.AddFormatted(_ids.Count);
+            Output.Add("\"$id\":"u8);
+            Output.AddQuoted(_ids.Count);
+            Output.Add(',');
         }
-        Output.Add(hasId ? "\",\"$type\":"u8 : "{\"$type\":"u8);
+        Output.Add("\"$type\":"u8);
         Output.Add(codec.Name.Quoted);
         return true;
     }
@@ -168,26 +159,19 @@ internal sealed class StateWriter : IReferenceResolver
         else Codecs.Log.Loses(Place, loss);
     }
 
-    /// <summary>Keeps a binary copy of the value that has just been written.</summary>
-    /// <param name="after">The last <c>$id</c> before the value.</param>
-    public void KeepForRollback(byte[] data, int offset, int after, bool isOptional) => _exact.Add(
-        new(ExactKind.Rollback, data, offset, SameAs: 0) { Ids = (after, LastId), End = Output.Length, IsOptional = isOptional });
-
     /// <summary>Keeps that the list at an offset is the same object as an earlier one.</summary>
-    public void KeepSame(object list, int offset)
+    public void KeepSame(WrittenList first, int offset)
     {
-        WrittenList first = Lists[list];
         // A private field with [Id] is often the same list as the public property in front of it.
-        bool isField = !first.IsOpen && IsAtMember && first.Owner == Owner && StateContracts.IsHidden(Member!.Name);
-        Lists[list] = first with { Offset = isField ? offset : first.Offset, Owner = null };
-        if (!isField) Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
+        if (!first.IsOpen && IsAtMember && first.Owner == Owner && Member!.Name.StartsWith('#')) return;
+        Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
     }
 
     /// <summary>Tracks a mutable list that has been written in one piece.</summary>
     public void NoteList(object list, int offset)
     {
-        if (!IsComputed && list is not Array { Length: 0 } && !Lists.TryAdd(list, new(offset, FieldOwner, IsOpen: false)))
-            KeepSame(list, offset);
+        if (!IsComputed && list is not Array { Length: 0 } && !Lists.TryAdd(list, new(offset, Owner, IsOpen: false)))
+            KeepSame(Lists[list], offset);
     }
 
     public ArgumentException Refuse(object value, string reason) =>
@@ -233,14 +217,10 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>A binary copy would part its value from the objects that it shares with the rest of the state.</summary>
     private void AppendExact()
     {
-        _exact.RemoveAll(value => value.Kind == ExactKind.Rollback && Splits(value));
-        if (_exact.RemoveAll(value => value.Kind == ExactKind.Value && Splits(value)) > 0)
+        if (_exact.RemoveAll(value => value.Kind == ExactKind.Value && _references.Exists(reference =>
+            (reference.Offset == value.Offset) != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last))) > 0)
             Codecs.Log.Loses($"{_root}", "JSON may not hold all of a value that shares an object with another");
         if (_exact.Count > 0) ExactValues.Append(Output, _exact);
-
-        bool Splits(ExactValue value) => value.IsOptional && _references.Exists(reference =>
-            (reference.Offset >= value.Offset && reference.Offset < value.End)
-            != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last));
     }
 }
 

@@ -21,12 +21,6 @@ internal static class StructValues
         _ => Equals(one, other),
     };
 
-    /// <summary>Whether the type is a struct of the application with initial values or nullable members.</summary>
-    public static bool HasVagueDefault(Type declared) =>
-        (Nullable.GetUnderlyingType(declared) ?? declared) is { IsValueType: true } type && MemberIds.IsOwn(type)
-        && (type.GetConstructor([]) is not null || Array.Exists(type.GetFields(StateContracts.Declared),
-            field => Nullable.GetUnderlyingType(field.FieldType) is not null || HasVagueDefault(field.FieldType)));
-
     private static ReadOnlySpan<byte> BytesOf<T>(ref T value) =>
         MemoryMarshal.CreateReadOnlySpan(ref Unsafe.As<T, byte>(ref value), Unsafe.SizeOf<T>());
 }

@@ -7,18 +7,11 @@ namespace Orleans.Raft.Server;
 internal static class Comparers
 {
     private static readonly ConcurrentDictionary<Type, (PropertyInfo Property, object? Default)?> s_kinds = new();
-    private static readonly ConcurrentDictionary<(Type, Type), ConstructorInfo?> s_constructors = new();
 
     /// <returns>Null for the default comparer, and for a collection that has none.</returns>
     public static object? OwnOf(object collection) =>
         s_kinds.GetOrAdd(collection.GetType(), Find) is var (property, usual)
         && property.GetValue(collection) is var comparer && comparer != usual ? comparer : null;
-
-    /// <summary>A new collection with the value's comparer; null unless it has one of its own.</summary>
-    public static object? EmptyLike(object value) => value is System.Collections.IEnumerable && OwnOf(value) is { } comparer
-        ? s_constructors.GetOrAdd((value.GetType(), comparer.GetType()), key => key.Item1.GetConstructor([key.Item2]))
-            ?.Invoke([comparer])
-        : null;
 
     private static (PropertyInfo, object?)? Find(Type type)
     {

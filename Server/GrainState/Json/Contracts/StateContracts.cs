@@ -2,7 +2,6 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Metadata;
@@ -31,23 +30,6 @@ internal sealed class StateContracts : DefaultContractResolver
         SerializeCompilerGeneratedMembers = settings.SerializeCompilerGeneratedMembers;
     }
 
-    /// <summary>Is told of a constructor that throws. If null, constructors decide what is read, as up to 0.4.0.</summary>
-    public Action<Type, Exception>? SkipsConstructor { get; init; }
-
-    /// <summary>Whether to read as 0.4.0 does, which calls every setter and misses a nullable struct's private members.
-    /// </summary>
-    public bool IsTrial { get; init; }
-
-    /// <summary>Whether a stored zero or false is assigned, although the settings ignore it.</summary>
-    public bool ReadsDefaults { get; init; }
-
-    /// <summary>Whether a stored name is that of a private member.</summary>
-    public static bool IsHidden(string name) => name.StartsWith('#');
-
-    public static bool IsSerialized(JsonProperty? member) => member?.ValueProvider is StateMember { IsSerialized: true };
-
-    public static bool IsPrivate(JsonProperty? member) => member?.ValueProvider is StateMember { IsPublic: false };
-
     /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
@@ -67,7 +49,7 @@ internal sealed class StateContracts : DefaultContractResolver
         JsonObjectContract contract = base.CreateObjectContract(objectType);
         List<JsonProperty> members = [.. contract.Properties];
         bool storesAll = contract.MemberSerialization == MemberSerialization.OptOut;
-        foreach (MemberInfo hidden in storesAll ? HiddenMembers(IsTrial ? objectType : contract.CreatedType) : [])
+        foreach (MemberInfo hidden in storesAll ? HiddenMembers(objectType) : [])
         {
             if (members.Exists(member => member.UnderlyingName == hidden.Name)) continue;
             JsonProperty member = CreateProperty(hidden, contract.MemberSerialization);
@@ -75,11 +57,8 @@ internal sealed class StateContracts : DefaultContractResolver
             (member.PropertyName, member.Readable) = ($"#{hidden.Name}", true);
             members.Add(member);
         }
-        var maker = new ObjectMaker(contract);
-        foreach (JsonProperty member in members.Where(member => !member.Ignored)) Complete(member, maker);
-        if (maker.UsesParameters && (IsTrial || SkipsConstructor is not null))
-            contract.OverrideCreator = arguments => maker.ConstructAndAssign(arguments, IsTrial);
-        if (SkipsConstructor is { } warn) LetStoredValuesWin(contract, members, maker, warn);
+        bool usesParameters = UsesParameters(contract);
+        foreach (JsonProperty member in members.Where(member => !member.Ignored)) Complete(member, usesParameters);
         contract.Properties.Clear();
         // An object is written in full where it first occurs. That must not be in a computed member, which is skipped
         // when the state is read.
@@ -108,19 +87,6 @@ internal sealed class StateContracts : DefaultContractResolver
         return contract;
     }
 
-    private static void LetStoredValuesWin(
-        JsonObjectContract contract, List<JsonProperty> members, ObjectMaker maker, Action<Type, Exception> warn)
-    {
-        Type type = contract.CreatedType;
-        if (maker.UsesParameters) contract.OnDeserializedCallbacks.Insert(0, (made, _) => maker.Finish(made, warn));
-        else if (!type.IsAbstract && MemberIds.IsMarked(type))
-            contract.DefaultCreator ??= () => RuntimeHelpers.GetUninitializedObject(type);
-        StateMember[] stored = [.. members.Select(member => member.ValueProvider).OfType<StateMember>()];
-        if (!Array.Exists(stored, member => member.RunsCode)) return;
-        foreach (StateMember member in stored.Where(member => member is { IsSerialized: true, RunsCode: false }))
-            contract.OnDeserializedCallbacks.Insert(0, member.KeepAssigned());
-    }
-
     private static void RemoveInitialItems(object collection)
     {
         if (!StateMember.HasItems(collection)) return;
@@ -143,20 +109,28 @@ internal sealed class StateContracts : DefaultContractResolver
                 .Where(member => !member.Name.StartsWith('<'))
                 .Concat(HiddenMembers(type.BaseType));
 
-    private void Complete(JsonProperty member, ObjectMaker maker)
+    private void Complete(JsonProperty member, bool usesParameters)
     {
-        var access = new StateMember(member, maker, _reads, IsTrial);
-        member.ValueProvider = access;
-        Type type = member.PropertyType!;
+        Action<object, object?>? setter = member.Writable ? null : FindSetter(member);
+        if (_reads)
+            member.ValueProvider = new StateMember(member.ValueProvider!, member.Writable, setter, usesParameters);
+        member.Writable |= setter is not null;
+        // DefaultsMember restores only zero, false and null.
+        if (member.DefaultValue is not null) member.DefaultValueHandling ??= DefaultValueHandling.Include;
+    }
+
+    /// <summary>Finds a way to set a member without a public setter; null if there is none.</summary>
+    private Action<object, object?>? FindSetter(JsonProperty member)
+    {
+        (Type owner, Type type, string name) = (member.DeclaringType!, member.PropertyType!, member.UnderlyingName!);
         bool isConverted = member.Converter is not null || _converters.Any(converter => converter.CanConvert(type))
             || type.IsDefined(typeof(JsonConverterAttribute)) || type == typeof(Version);
+        if (!isConverted && !CanCreate(type)) return null;
+        if (owner.GetField(name, Declared) is { } field) return field.SetValue;
+        if (owner.GetProperty(name, Declared) is { CanWrite: true } property) return property.SetValue;
         // An abstract member without a setter usually holds a constant, such as a comparer.
-        bool isConstant = access.Info is PropertyInfo { CanWrite: false } && type.IsAbstract
-            && !type.IsAssignableTo(typeof(IEnumerable));
-        member.Writable |= access.CanAssign && (isConverted || (CanCreate(type) && !isConstant)
-            || (access.IsSerialized && SkipsConstructor is not null && MemberIds.IsMarked(type)));
-        // DefaultsMember restores only zero, false and null.
-        if (member.DefaultValue is not null || ReadsDefaults) member.DefaultValueHandling ??= DefaultValueHandling.Include;
+        if (!isConverted && type.IsAbstract && !type.IsAssignableTo(typeof(IEnumerable))) return null;
+        return owner.GetField($"<{name}>k__BackingField", Declared) is { } backing ? backing.SetValue : null;
     }
 
     /// <summary>Whether Json.NET can make a value for a member of this type. The JSON names the class of a value whose

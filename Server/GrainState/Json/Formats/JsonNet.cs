@@ -22,14 +22,12 @@ internal sealed class JsonNet
 
     private readonly JsonSerializerSettings _writes;
     private readonly JsonSerializerSettings _reads;
-    private readonly JsonSerializerSettings _trials;
 
-    public JsonNet(IServiceProvider services, StateJsonLog log)
+    public JsonNet(IServiceProvider services)
     {
         Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
-        (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true, isTrial: true));
-        _reads = Copy(services, reads: true, log);
-        Settings = JsonSerializer.CreateDefault(Copy(services, reads: true));
+        (_writes, _reads) = (Copy(services, reads: false), Copy(services, reads: true));
+        Settings = JsonSerializer.CreateDefault(_reads);
     }
 
     /// <summary>The classes for the stored names that this build does not have.</summary>
@@ -72,14 +70,13 @@ internal sealed class JsonNet
     }
 
     /// <param name="existing">The member's initial value, if that is to be filled.</param>
-    /// <param name="isTrial">Lets constructors decide, which shows what a rollback to 0.4.0 would read.</param>
     /// <inheritdoc cref="Write"/>
     public object? Read(ReadOnlySpan<byte> json, Type declared, IReferenceResolver? references = null,
-        JsonConverter? converter = null, object? existing = null, bool isTrial = false)
+        JsonConverter? converter = null, object? existing = null)
     {
         string text = Encoding.UTF8.GetString(json);
         if (string.IsNullOrWhiteSpace(text)) return null;
-        JsonSerializer serializer = Create(isTrial ? _trials : _reads, references);
+        JsonSerializer serializer = Create(_reads, references);
         bool fills = existing is not null && converter is not { CanRead: true };
         using var reader = new JsonTextReader(new StringReader(fills ? $"{{\"Value\":{text}}}" : text));
         reader.MaxDepth = serializer.MaxDepth;
@@ -113,7 +110,7 @@ internal sealed class JsonNet
     }
 
     /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
-    private JsonSerializerSettings Copy(IServiceProvider services, bool reads, StateJsonLog? log = null, bool isTrial = false)
+    private JsonSerializerSettings Copy(IServiceProvider services, bool reads)
     {
         var settings = new JsonSerializerSettings(
             services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
@@ -127,20 +124,24 @@ internal sealed class JsonNet
         if (own.GetType() == typeof(DefaultContractResolver)
             || own.GetType() == typeof(CamelCasePropertyNamesContractResolver))
         {
-            settings.ContractResolver = new StateContracts((DefaultContractResolver)own, settings.Converters, reads)
-            {
-                IsTrial = isTrial,
-                SkipsConstructor = log is null ? null : log.SkipsConstructor,
-                ReadsDefaults = log is not null && settings.DefaultValueHandling == DefaultValueHandling.Ignore,
-            };
+            settings.ContractResolver = new StateContracts((DefaultContractResolver)own, settings.Converters, reads);
         }
         return settings;
+    }
+
+    private interface IHolder
+    {
+        object? Value { get; }
     }
 
     /// <summary>Json.NET fills an existing value only if it is a member of an object.</summary>
     private sealed class Holder<T>(T value) : IHolder
     {
-        public T Value { get; set; } = value;
+        private Holder() : this(default!)
+        {
+        }
+
+        public T Value { get; private set; } = value;
 
         object? IHolder.Value => Value;
     }

@@ -35,8 +35,6 @@ internal sealed class JsonOutput
         Length++;
     }
 
-    public void Replace(int offset, char ascii) => _bytes[offset] = (byte)ascii;
-
     public void AddFormatted<T>(T value, string? format = null) where T : IUtf8SpanFormattable
     {
         value.TryFormat(Room(LongestNumber), out int written, format, CultureInfo.InvariantCulture);

@@ -28,16 +28,6 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         if (_logged.TryAdd((type, "$Json.NET"), true)) LogLeavesToJsonNet(logger, type, reason);
     }
 
-    public void SkipsConstructor(Type type, Exception failure)
-    {
-        if (_logged.TryAdd((type, "$new"), true)) LogSkipsConstructor(logger, type, failure.Message);
-    }
-
-    public void Guesses(string member, string value)
-    {
-        if (_logged.TryAdd((member, value), true)) LogGuesses(logger, member, value);
-    }
-
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
 
     [LoggerMessage(520, LogLevel.Warning, "'{Member}' is stored, but will not read back exactly: {Loss}. See 'The "
@@ -51,14 +41,6 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
     [LoggerMessage(522, LogLevel.Warning, "The names of a class's members are not stored, so a member that is renamed "
         + "later loses its value. {Reason}")]
     private static partial void LogCannotSave(ILogger logger, string reason);
-
-    [LoggerMessage(523, LogLevel.Warning, "The constructor of {Class} throws for a stored state. The stored members have "
-        + "their values, but others may lack their initial ones. Add a constructor without parameters. {Reason}")]
-    private static partial void LogSkipsConstructor(ILogger logger, Type @class, string reason);
-
-    [LoggerMessage(524, LogLevel.Warning, "A stored state says that '{Member}' has its default, but not which. It reads as "
-        + "{Value}. If the member's type has changed since that write, as from int to int?, check its values.")]
-    private static partial void LogGuesses(ILogger logger, string member, string value);
 
     [LoggerMessage(560, LogLevel.Warning, "{Class} is written by Json.NET, because {Reason}. It may not read back exactly: "
         + "0.00m becomes 0m, 5m becomes 5.0m, a list that occurs twice becomes two lists, and a number in an object member "

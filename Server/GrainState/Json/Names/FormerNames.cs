@@ -16,12 +16,12 @@ internal sealed class FormerNames
     private readonly bool _takesAnyName;
     private volatile ClassRow[] _stored = [];
 
-    public FormerNames(JsonContract contract, MemberNames names)
+    public FormerNames(JsonObjectContract contract, MemberNames names)
     {
-        (Rows, _takesAnyName) = (ClassRow.Of(contract), contract is JsonObjectContract { ExtensionDataSetter: not null });
+        (Rows, _takesAnyName) = (MemberIds.RowsOf(contract), contract.ExtensionDataSetter is not null);
         foreach (ClassRow row in Rows)
         {
-            foreach ((int id, string name) in row.Names.Where(one => one.Id != ClassRow.OwnName && !IsKind(one.Name)))
+            foreach ((int id, string name) in row.Names.Where(one => one.Id != ClassRow.OwnName))
                 _byId[(row.Class, id)] = name;
             names.Add(row);
         }
@@ -44,19 +44,8 @@ internal sealed class FormerNames
     public void Settle(string name, ClassRow[] stored)
     {
         _stored = stored;
-        foreach (string known in stored.SelectMany(row => row.Names).Select(one => one.Name))
-            _settled.TryUpdate(known, Find(known, stored), null);
         if (!TryFind(name, out _)) _settled[name] = Find(name, stored);
     }
-
-    /// <summary>Whether the member could not be null when its type was first stored. Needs an earlier lookup.</summary>
-    public bool WasZero(string present) => _stored.Any(row => Array.Find(row.Names,
-        one => IsKind(one.Name) && _byId.GetValueOrDefault((row.Class, one.Id)) == present).Name == ClassRow.Zero);
-
-    public bool IsNewer(string name, string other) =>
-        _stored.Any(row => row.Names.SkipWhile(one => one.Name != other).Any(one => one.Name == name));
-
-    private static bool IsKind(string name) => name is ClassRow.Zero or DefaultsMember.Nulls;
 
     private string? Find(string name, ClassRow[] stored) => stored
         .SelectMany(row => row.Names.Where(one => one.Name == name).TakeLast(1).Select(one => (row.Class, one.Id)))

@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Newtonsoft.Json.Serialization;
 using Orleans.Metadata;
 
 namespace Orleans.Raft.Server;
@@ -7,12 +8,6 @@ namespace Orleans.Raft.Server;
 /// <summary>Finds the ids that Orleans gives to members. Each class of a hierarchy has ids of its own.</summary>
 internal static class MemberIds
 {
-    /// <summary>Whether the type is the application's, and not one of .NET or Orleans.</summary>
-    public static bool IsOwn(Type type) => !type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
-        && !$"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
-
-    public static bool IsMarked(Type type) => type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
-
     /// <summary>The class and its base classes.</summary>
     public static IEnumerable<Type> Levels(Type? type)
     {
@@ -39,6 +34,11 @@ internal static class MemberIds
             .Select(parameter => (-1 - parameter.Position, parameter.Name!)));
     }
 
+    /// <summary>The names that the ids have in JSON, for each of the application's classes in the hierarchy.</summary>
+    public static ClassRow[] RowsOf(JsonObjectContract contract) => [.. Levels(contract.CreatedType)
+        .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
+        .Select(level => RowOf(level, contract)).Where(row => row.Names.Length > 0)];
+
     /// <summary>Orleans stores the parameters of a record unless the attribute says otherwise.</summary>
     private static ParameterInfo[] ParametersOf(Type level) =>
         level.CustomAttributes.Any(attribute => attribute.AttributeType == typeof(GenerateSerializerAttribute)
@@ -50,4 +50,17 @@ internal static class MemberIds
             ? Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
                 && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? []
             : [];
+
+    private static ClassRow RowOf(Type level, JsonObjectContract contract)
+    {
+        string name = (level.IsGenericType ? level.GetGenericTypeDefinition() : level).FullName!;
+        string[] aliases = [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
+        return new ClassRow(aliases.FirstOrDefault(name), [.. Of(level).SelectMany(member => contract.Properties
+            .Where(property => !property.Ignored && property.UnderlyingName == member.Name).Take(1)
+            .Select(property => (member.Id, property.PropertyName!))),
+            .. aliases.Take(1).Where(alias => alias != name).Select(_ => (ClassRow.OwnName, name))])
+        {
+            OtherClasses = aliases is [] ? [] : [name, .. aliases.Skip(1)],
+        };
+    }
 }
