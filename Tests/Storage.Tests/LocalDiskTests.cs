@@ -11,7 +11,7 @@ public sealed class LocalDiskTests : IDisposable
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
 
     private readonly string _directory =
-        Path.Combine(Path.GetTempPath(), "orleans-raft-storage-tests", Path.GetRandomFileName());
+        Path.Combine(Path.GetTempPath(), $"orleans-raft-storage-{Path.GetRandomFileName()}");
 
     internal static NodeStorageOptions Options => new()
     {
