@@ -41,7 +41,7 @@ public sealed partial class DocumentTests
         }
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void All_code_named_in_the_safety_rules_exists()
     {
         List<string> missing = [];

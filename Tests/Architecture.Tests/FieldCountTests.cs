@@ -12,7 +12,7 @@ public sealed class FieldCountTests
 {
     private const int MaxFields = 20;
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void No_type_of_the_product_has_more_than_20_fields()
     {
         string[] found =

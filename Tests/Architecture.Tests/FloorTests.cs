@@ -14,7 +14,7 @@ public sealed class FloorTests
 
     public static TheoryData<string> Projects => [.. Repository.ProjectFolders(), .. Repository.TestProjectFolders()];
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Projects))]
     public void No_two_folders_of_a_project_use_each_other(string project)
     {
@@ -23,7 +23,7 @@ public sealed class FloorTests
         Assert.True(found.Length == 0, string.Join(Environment.NewLine, found.Take(10)));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_file_of_the_store_uses_no_higher_folder()
     {
         FolderUses uses = FolderUses.Of("KeyValue");

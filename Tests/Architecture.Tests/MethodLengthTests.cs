@@ -11,7 +11,7 @@ public sealed class MethodLengthTests
 {
     private const int MaxLines = 50;
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void No_method_of_the_product_has_more_than_50_lines()
     {
         string[] found =

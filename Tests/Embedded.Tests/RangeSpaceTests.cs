@@ -9,7 +9,7 @@ public sealed class RangeSpaceTests
     private const int Rows = 12_000;
     private const int RowBytes = 1000;
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_space_of_a_deleted_range_comes_back_without_further_writes_and_its_rows_stay_deleted()
     {
         await using var temporary = new TemporaryCluster();

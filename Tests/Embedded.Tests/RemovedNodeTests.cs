@@ -15,7 +15,7 @@ public sealed class RemovedNodeTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _temporary.DisposeAsync();
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_cluster_starts_again_without_the_folder_of_a_node_that_was_removed()
     {
         EmbeddedCluster cluster = await StartAndRemoveAsync();

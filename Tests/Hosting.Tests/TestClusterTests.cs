@@ -10,7 +10,7 @@ namespace Orleans.Raft.Hosting.Tests;
 
 public sealed class TestClusterTests
 {
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_silos_of_an_in_process_cluster_keep_their_data_when_all_are_killed()
     {
         var builder = new InProcessTestClusterBuilder(3);

@@ -24,7 +24,7 @@ public class ReplayTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(Features.Streams)]
     [InlineData(~Features.None)]
     public void The_printed_arguments_give_the_same_run(Features with)

@@ -90,7 +90,7 @@ public sealed class CheckpointTests
         Assert.Equal(("1", "2"), (stage.Cluster.Get(stage.Client, "a"), stage.Cluster.Get(stage.Client, "b")));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void An_installation_that_is_interrupted_anywhere_leaves_no_rows_behind()
     {
         var stage = new EngineStage(nodes: 3);

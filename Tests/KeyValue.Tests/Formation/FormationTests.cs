@@ -366,7 +366,7 @@ public class FormationTests
         cluster.RunUntil(() => cluster.Nodes[late].Formed.IsCompletedSuccessfully, Seconds(5), "it is told");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_crash_at_any_disk_operation_during_formation_still_gives_exactly_one_cluster()
     {
         long operations = OperationsToForm(1);

@@ -76,7 +76,7 @@ public sealed class MitShardTests
         Expect(cluster, client, "b");
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(0, 0)]
     [InlineData(0.1, 0)]
     [InlineData(0, 1)]

@@ -153,7 +153,7 @@ public sealed class MergeClusterTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Crashes))]
     public void A_crash_after_any_step_loses_nothing_and_the_merge_goes_on_or_is_undone(string whose, int after)
     {
@@ -190,21 +190,21 @@ public sealed class MergeClusterTests
         else RequireEqual(cluster, First);
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Seeds))]
     public void Splits_and_merges_under_load_lose_and_duplicate_nothing(ulong seed) => RunLoad(seed, (_, _) => { });
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Seeds))]
     public void Splits_and_merges_under_load_lose_nothing_on_an_unreliable_network(ulong seed) =>
         RunLoad(seed, Disturbances.Loss(0.05));
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Seeds))]
     public void Splits_and_merges_under_load_lose_nothing_during_partitions(ulong seed) =>
         RunLoad(seed, Disturbances.Part);
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Seeds))]
     public void Splits_and_merges_under_load_lose_nothing_while_nodes_crash(ulong seed) =>
         RunLoad(seed, Disturbances.Crash);

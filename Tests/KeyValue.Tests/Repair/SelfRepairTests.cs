@@ -107,7 +107,7 @@ public sealed class SelfRepairTests
         stage.Cluster.RunUntil(() => stage.IsWhole, Seconds(50), "every group is whole");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_node_whose_replicas_cannot_move_in_time_names_their_groups_and_keeps_its_data_valid()
     {
         var stage = new PlatformStage(nodes: 5);

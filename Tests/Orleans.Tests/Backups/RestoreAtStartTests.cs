@@ -50,7 +50,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         }
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_client_is_told_how_far_the_restore_is_and_connects_after_it()
     {
         IHost first = await StartAsync("first", Place);
@@ -85,7 +85,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         await silo;
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_source_that_cannot_be_read_stops_the_start_until_it_is_corrected()
     {
         string key = _silos.DirectoryOf("key");
@@ -127,7 +127,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Null(await second.Get<IKeyValueStore>().ReadAsync("early"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_silo_without_a_source_that_starts_beside_silos_with_one_never_serves_the_empty_store()
     {
         IHost first = await StartAsync("first", Place);
@@ -144,7 +144,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Equal("1", (await restored[0].Get<IKeyValueStore>().ReadAsync("a"))?.Text);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task No_restore_begins_while_another_silo_serves_the_empty_store()
     {
         IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, 3).Select(number => StartOfThreeAsync(number, null)));
@@ -154,7 +154,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Null((await BackupRecords.Restore.ReadAsync(hosts[1].Get<IKeyValueStore>(), default)).Record);
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData("RestoreFrom")]
     [InlineData("Follow")]
     public async Task A_store_is_not_filled_while_a_silo_without_data_serves_it(string setting)

@@ -35,7 +35,7 @@ public sealed class RestoreOutageTests : IAsyncLifetime
         Assert.Equal("1", await (await _silos.ConnectAsync(_seeds[..2])).Get<IKeyValueStore>().GetTextAsync(Key));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_silo_serves_nothing_of_an_interrupted_restore()
     {
         IHost[] hosts = await StartAllAsync();

@@ -113,7 +113,7 @@ public sealed class StandbyTests : IAsyncLifetime
         Assert.Equal(("1", "2"), ((await again.Store().ReadAsync("a"))?.Text, (await again.Store().ReadAsync("b"))?.Text));
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_cluster_that_was_down_during_the_promotion_does_not_serve_again(bool isStillContinuous)
@@ -129,7 +129,7 @@ public sealed class StandbyTests : IAsyncLifetime
         await AssertClosedAsync(first, "a standby was promoted");
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_silo_without_continuous_backups_closes_when_another_retires_the_store(bool hasDestination)

@@ -27,7 +27,7 @@ public sealed class LinearizabilityTests(SharedFailingCluster shared, ITestOutpu
         await CheckWhileKillingAsync(options, "silos");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_history_of_a_busy_client_is_linearizable_while_a_leaders_silo_is_killed_and_restarted()
     {
         ClusterStatus status = await _cluster.Administration.GetStatusAsync();

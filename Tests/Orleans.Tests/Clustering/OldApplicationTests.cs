@@ -40,7 +40,7 @@ public sealed class OldApplicationTests : IAsyncLifetime
         await RequireRowsAsync(silo);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_data_directory_of_the_second_release_keeps_its_rows_through_conversions()
     {
         List<(string Key, string Value, long Version, bool Expires)>? first = null;

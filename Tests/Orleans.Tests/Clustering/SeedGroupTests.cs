@@ -34,7 +34,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
         Assert.Equal("two", await _seeds.Connect(moved).GetTextAsync("key"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_client_keeps_working_while_most_seeds_are_replaced()
     {
         SeedGroup[] seeds = await _seeds.StartAllAsync(_ports);
@@ -84,7 +84,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
         Assert.Equal("old", await _seeds.Connect(late[0].Links).GetTextAsync("key"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_seed_of_another_cluster_is_refused()
     {
         await (await _seeds.StartAsync("b", _ports[1], _ports[1])).DisposeAsync();

@@ -19,7 +19,7 @@ public sealed class FailureTests(SharedFailingCluster shared, ITestOutputHelper 
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Tests the health of nodes and recoveries through a gateway.</summary>
 public sealed class RepairTests
 {
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_last_slot_continues_alone_and_its_silo_survives_the_return_of_the_lost_databases()
     {
         await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 1);

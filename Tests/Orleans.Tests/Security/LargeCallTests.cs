@@ -114,7 +114,7 @@ public sealed class LargeCallTests : IDisposable
         await RaftTestCluster.WaitAsync("all memory is returned", () => memory.HeldBytes == 0);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task While_many_replies_are_unread_only_large_results_are_refused()
     {
         await using var silos = new ApplicationSilos();

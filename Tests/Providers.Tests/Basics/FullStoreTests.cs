@@ -12,7 +12,7 @@ namespace Orleans.Raft.Providers.Tests;
 /// <summary>The providers on a store whose memory is full.</summary>
 public sealed class FullStoreTests
 {
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_application_can_still_read_lock_and_clear(bool hasTransactionalStorage)

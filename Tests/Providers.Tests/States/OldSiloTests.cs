@@ -23,7 +23,7 @@ public sealed class OldSiloTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task An_old_silo_gets_errors_instead_of_empty_states()
     {
         _evicts = false;

@@ -24,7 +24,7 @@ public sealed class SubscriptionTests : IAsyncLifetime
 
     private IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_subscription_whose_answer_was_lost_gets_all_events_after_it_is_resumed(bool isPubSubOld)
@@ -45,7 +45,7 @@ public sealed class SubscriptionTests : IAsyncLifetime
         Assert.Equal([1, 2, 3], (await subscriber.UntilAsync(3)).Except([0]));
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Streams_whose_subscriptions_cannot_be_read_wait_alone_and_lose_nothing(bool hangs)
