@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;
 
@@ -43,10 +44,12 @@ public sealed class RepairTests : IAsyncLifetime
         while ((await _temporary.Cluster.AdministerAsync(new ListGroupsRequest())).Groups[0].Descriptor.Replicas
             .Count(replica => replica.Role == ReplicaRole.Voter) < 3) await Task.Delay(20, deadline.Token);
         Assert.Equal("OK\nnew\nkept\n", await RunAsync("kill node-3\nget a\nget b"));
-        Assert.Matches(@"^(health node-[12] version=\d\S+ disk_free_bytes=\d+ disk_reserve_bytes=\d+ " +
+        // The controller may still report the repair, for example that of the meta group.
+        string health = await RunAsync("status --health");
+        Assert.True(Regex.IsMatch(health, @"^(health node-[12] version=\d\S+ disk_free_bytes=\d+ disk_reserve_bytes=\d+ " +
             @"slowest_flush_ms=\d+\.\d clock_offset_ms=0 certificate_end=" +
             @"( memory_limit_bytes=\d+ memory_room_bytes=\d+)? engine_disk_bytes=\d+ cache_bytes=\d+ " +
-            @"cache_hits=\d+ cache_misses=\d+ slows_writes=no\n){2}$", await RunAsync("status --health"));
+            @"cache_hits=\d+ cache_misses=\d+ slows_writes=no\n){2}(work node-[12] what=repair .*\n)?$"), health);
     }
 
     private string FolderOf(string node) => Path.Combine(_temporary.Directory, node);
