@@ -56,7 +56,7 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
         Type[] marked = [.. services.GetOptions<Serialization.Configuration.TypeManifestOptions>().Serializers
             .SelectMany(codec => codec.GetInterfaces()).SelectMany(kind => kind.GenericTypeArguments)
             .Where(type => !type.ContainsGenericParameters && IsOwn(type.Assembly)
-                && type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)).Distinct()];
+                && MemberIds.IsMarked(type)).Distinct()];
         IEnumerable<Type> journaled = grains.SelectMany(MemberIds.Levels)
             .Where(level => level.Namespace == "Orleans.EventSourcing").SelectMany(level => level.GenericTypeArguments);
         foreach (Type state in DeclaredState.FindAll(services).Select(state => state.StateClass).Concat(journaled))
@@ -68,15 +68,15 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
     {
         if (depth > 32 || type.ContainsGenericParameters || !_seen.Add(type)) return;
         IEnumerable<Type> parts = type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments;
-        if (IsOwn(type.Assembly) && type.Namespace?.StartsWith("System", StringComparison.Ordinal) != true)
-            parts = parts.Concat(marked.Where(type.IsAssignableFrom));
-        if (type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
+        if (MemberIds.IsOwn(type)) parts = parts.Concat(marked.Where(type.IsAssignableFrom));
+        if (MemberIds.IsMarked(type)
             && Codecs.Json.Settings.ContractResolver.ResolveContract(type) is JsonObjectContract contract)
         {
-            Array.ForEach(MemberIds.RowsOf(contract), Codecs.Names.Add);
+            Array.ForEach(ClassRow.Of(contract), Codecs.Names.Add);
             parts = parts.Concat(contract.Properties.Where(member => !member.Ignored)
                 .Select(member => member.PropertyType!));
         }
+        if (type.GenericTypeArguments is [{ IsEnum: true } key, _]) Codecs.Classes.NamesOfKeys(key);
         foreach (Type part in parts) Add(part, marked, depth + 1);
     }
 }

@@ -76,7 +76,8 @@ export function itemsOf(value) {
 
 /** The value inside the wrapper of bytes, of a JsonElement or of Orleans' binary format. @param {Value} value */
 export const wrappedIn = (value) =>
-  headOf(value, "$type") && value.members.length === 2 ? memberOf(value, "$value")?.value : undefined;
+  (headOf(value, "$type") === "$binary" ? memberOf(value, "$json")?.value : undefined) ??
+  (headOf(value, "$type") && value.members.length === 2 ? memberOf(value, "$value")?.value : undefined);
 
 /** @param {Value} value */
 export const isDictionary = (value) =>
@@ -104,8 +105,8 @@ export function entriesOf(owner) {
     }
     if (hasAnyNames && !isExact) return [{ name, owner, value }];
     if (name === "$defaults" && textOf(value) !== undefined) {
-      const names = (textOf(value) ?? "").split(",").filter((one) => one && !memberOf(owner, one));
-      return names.map((one) => /** @type {Entry} */ ({ name: one, owner }));
+      const names = (textOf(value) ?? "").split(",").filter((one) => one && one !== "$null");
+      return names.filter((one) => !memberOf(owner, one)).map((one) => /** @type {Entry} */ ({ name: one, owner }));
     }
     return name.startsWith("$exact:") || isExact ? [] : [{ name, owner, value }];
   });

@@ -57,7 +57,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         }
         catch (Exception) when (reader.Unknown.Length > 0)
         {
-            // A constructor may have missed the value of a renamed member. Any other failure comes again.
+            // An object may have lacked the value of a renamed member. Any other failure comes again.
         }
         catch (Exception failure) when (mayLackClass && failure.GetBaseException() is MissingClassException)
         {
@@ -77,7 +77,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         MemberRenamer.NoteClasses(Codecs, json, declared);
         try
         {
-            Codecs.Json.Read(json, declared);
+            Codecs.Json.Read(json, declared, isTrial: true);
             return json;
         }
         catch (Exception failure)

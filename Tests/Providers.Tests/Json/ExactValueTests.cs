@@ -11,7 +11,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
     private readonly JsonSilo _silo = new(cluster.Silo);
 
     [Fact]
-    public void A_state_that_only_Json_NET_handles_keeps_its_exact_value() =>
+    public void A_state_with_an_unmatched_parameter_keeps_its_exact_value() =>
         Assert.Equal(1.5m, _silo.Copy(new Odd(0) { Value = 1.5m }).Value);
 
     [Fact]
@@ -20,7 +20,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
         var shared = new Odd(0);
         Odd[] copy = _silo.Copy(new Box<Odd[]> { Value = [shared, new Odd(0) { Value = 1.5m, Other = shared }] }).Value!;
         Assert.Same(copy[0], copy[1].Other);
-        Assert.Contains("shares an object", Assert.Single(_silo.Warnings));
+        Assert.Equal(1.5m, copy[1].Value);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
             Assert.Equal(partOf(value), partOf(_silo.Copy(new Box<T> { Value = value }).Value!));
             Assert.Equal(partOf(value), partOf(_silo.Copy<List<Positional<T>>>([new(value, null)])[0].Value));
             Assert.Equal(default, _silo.ReadOld<Box<T>>(_silo.Write(new Box<T> { Value = value })).Value);
-            Assert.Equal(_silo.WriteOld(new Box<T>()), _silo.Write(new Box<T>()));
+            if (value is not Labelled) Assert.Equal(_silo.WriteOld(new Box<T>()), _silo.Write(new Box<T>()));
         }
     }
 
@@ -84,7 +84,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
     [Fact]
     public void An_edit_by_hand_wins_over_a_value_that_only_equals_the_default() => Assert.Equal(5, _silo.Read<Till>(
-        _silo.Write(new Till()).Replace("\"$defaults\":\"Cash\"", "\"Cash\":5", StringComparison.Ordinal)).Cash);
+        _silo.Write(new Till()).Replace("\"$defaults\":\"Cash,$null\"", "\"Cash\":5", StringComparison.Ordinal)).Cash);
 
     [Fact]
     public void A_value_that_only_equals_the_default_and_cannot_be_kept_is_logged_once()

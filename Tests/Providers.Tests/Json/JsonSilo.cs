@@ -27,8 +27,8 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         _options = new() { JsonSerializerSettings = settings };
         var resolver = (DefaultContractResolver?)settings.ContractResolver ?? new();
         _oldWrites =
-            new(settings) { ContractResolver = new StateContracts(resolver, settings.Converters, reads: false) };
-        _oldReads = new(settings) { ContractResolver = new StateContracts(resolver, settings.Converters, reads: true) };
+            new(settings) { ContractResolver = new StateContracts(resolver, settings, reads: false) };
+        _oldReads = new(settings) { ContractResolver = new StateContracts(resolver, settings, reads: true) };
     }
 
     public string Service { get; }

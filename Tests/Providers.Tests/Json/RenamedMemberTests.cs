@@ -19,6 +19,14 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     private readonly JsonSilo _silo = new(cluster.Silo);
 
     [Fact]
+    public async Task A_rollback_reads_the_renamed_member_and_not_the_getter_that_it_left_behind()
+    {
+        await SaveOwnAsync<Box<string>>();
+        await SaveOtherAsync(typeof(Box<>), (0, "FullName"));
+        Assert.Equal("Ada King", (await ReadAsync<Box<string>>("""{"FullName":"Ada King","Value":"Ada"}""")).Value);
+    }
+
+    [Fact]
     public async Task A_member_keeps_its_value_under_a_name_that_another_build_stores_later()
     {
         await SaveOwnAsync<Box<string>>();
@@ -62,12 +70,20 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_name_that_gets_another_id_is_logged()
+    {
+        await SaveOtherAsync(typeof(Box<>), (0, "Value"), (2, "Number"));
+        await SaveOwnAsync<Box<int>>();
+        Assert.Contains(".Number' had another id", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
     public async Task A_member_that_is_gone_or_has_another_type_is_logged_once()
     {
         await SaveOtherAsync(typeof(Box<>), (1, "Label"), (2, "Gone"));
         for (int i = 0; i < 2; i++) Assert.Equal(7, (await ReadAsync<Box<int>>("""{"Label":"x","Gone":1}""")).Number);
         Assert.Collection(_silo.Warnings,
-            first => Assert.Contains("'Label'", first), next => Assert.Contains("'Gone'", next));
+            first => Assert.Contains("'Gone'", first), next => Assert.Contains("'Label'", next));
     }
 
     [Fact]
@@ -78,7 +94,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await cluster.Store.PutAsync(key, new ClassRow("", [(0, "Before")]).Encode());
         await cluster.Silo.GetRequiredService<IGrainStorage>()
             .WriteStateAsync("s", GrainId.Create("renamed", "1"), new GrainState<Renamed>(new()));
-        Assert.Equal([(0, "Before"), (0, "After"), (ClassRow.OwnName, typeof(Renamed).FullName!)],
+        Assert.Equal([(0, "Before"), (0, "After"), (0, ClassRow.Zero), (ClassRow.OwnName, typeof(Renamed).FullName!)],
             ClassRow.Decode("", key, (await cluster.Store.GetAsync(key))!.Value).Names);
     }
 
@@ -111,7 +127,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public async Task A_value_that_only_equals_the_default_follows_its_member()
     {
         await SaveOtherAsync(typeof(Box<>), (0, "Price"));
-        string json = _silo.Write(new Box<decimal> { Value = 0.00m }).Replace("Value\"", "Price\"", StringComparison.Ordinal);
+        string json = _silo.Write(new Box<decimal> { Value = 0.00m }).Replace("Value", "Price", StringComparison.Ordinal);
         Assert.Equal(2, (await ReadAsync<Box<decimal>>(json)).Value.Scale);
     }
 

@@ -101,7 +101,8 @@ public sealed class RoundTripTests(SharedCluster cluster)
             bool mayAdd = expected.Contains("[,]");
             // Json.NET adds ".0" to a whole decimal.
             (string written, string usual) = expected.Contains("Decimal") ? (Whole(ours), Whole(old)) : (ours, old);
-            if (before == expected
+            // Json.NET does not write the members of a struct that is zero.
+            if (before == expected && !ours.Contains("\"$exact:", StringComparison.Ordinal)
                 && !(mayAdd ? written.StartsWith(usual[..^1], StringComparison.Ordinal) : written == usual))
                 return $"has other bytes:\n    {ours}\n    {old}";
             if (Fails(before)) return null;

@@ -15,8 +15,10 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
     }
 
     /// <summary>Reads a value in Orleans' binary format, from the value of its <c>$type</c>.</summary>
-    public static object? ReadValue(ref Utf8JsonReader json, BinaryValues binary) =>
-        json.Read() && ReadBytes(ref json) is { } bytes ? binary.Read(bytes) : null;
+    public static object? ReadValue(ref Utf8JsonReader json, StateReader reader, Codec declared) =>
+        !json.Read() || ReadBytes(ref json) is not { } bytes ? null
+        : json.Read() && json.ValueSpan.SequenceEqual("$json"u8) && json.Read() ? reader.Read(ref json, declared)
+        : reader.Codecs.Binary.Read(bytes);
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {

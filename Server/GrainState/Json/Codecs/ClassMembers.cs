@@ -6,22 +6,26 @@ namespace Orleans.Raft.Server;
 internal sealed class ClassMembers
 {
     private readonly JsonObjectContract _contract;
-    private readonly Dictionary<string, MemberCodec> _byName;
 
-    public ClassMembers(JsonObjectContract contract, StateCodecs codecs, ObjectMaker maker)
+    public ClassMembers(JsonObjectContract contract, StateCodecs codecs)
     {
         _contract = contract;
-        All = [.. contract.Properties.Where(member => !member.Ignored && member.ValueProvider is not DefaultsMember)
+        All = [.. contract.Properties.Where(member => member.ValueProvider is StateMember)
             .Select(member => MemberCodec.Create(contract, member, codecs))];
-        foreach (MemberCodec member in All) member.InitialComparer = new(() => maker.InitialComparerOf(member));
-        Computed = Array.FindAll(All, member => member.IsComputed);
-        (_byName, Former) = (All.ToDictionary(member => member.Name), codecs.Classes.NamesOf(contract));
+        foreach ((int index, MemberCodec member) in All.Index()) member.Index = index;
+        Former = codecs.Classes.NamesOf(contract);
+        InOrderOfAssignment = [.. All.OrderBy(member => (!member.Access.CanAssign, member.Access.IsFacade))];
+        Unserialized = [.. contract.Properties.Select(member => member.PropertyName!).Except([.. Former.Present, "$defaults"])];
     }
 
     /// <summary>In the order in which they are written.</summary>
     public MemberCodec[] All { get; }
 
-    public MemberCodec[] Computed { get; }
+    /// <summary>Facades and getters come last, because they may use the other members.</summary>
+    public MemberCodec[] InOrderOfAssignment { get; }
+
+    /// <summary>The names that have no id in this build.</summary>
+    public string[] Unserialized { get; }
 
     public FormerNames Former { get; }
 
@@ -46,14 +50,5 @@ internal sealed class ClassMembers
         JsonProperty? match = _contract.Properties.GetClosestMatchProperty(name);
         member = Array.Find(All, one => one.Property == match);
         return match is not null || name.StartsWith('$');
-    }
-
-    /// <param name="member">The member that has the name's id; null if none has.</param>
-    /// <returns>False until the name has been looked up.</returns>
-    public bool TryFindRenamed(string name, out MemberCodec? member)
-    {
-        bool isKnown = Former.TryFind(name, out string? present);
-        member = present is null ? null : _byName.GetValueOrDefault(present);
-        return isKnown;
     }
 }

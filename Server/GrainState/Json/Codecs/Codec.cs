@@ -31,9 +31,6 @@ internal abstract class Codec(Type type, StateCodecs codecs)
     /// class only if Orleans allows it.</summary>
     public virtual bool CanStandFor(Codec declared) => NamedType == declared.Type || Name.Refusal is null;
 
-    /// <summary>Whether stored contents can be read into this value.</summary>
-    public virtual bool CanFill(object existing) => false;
-
     /// <param name="declared">The codec of the member or item that holds the value.</param>
     public abstract void Write(StateWriter writer, object value, Codec declared);
 

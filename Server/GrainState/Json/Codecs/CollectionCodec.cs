@@ -23,8 +23,6 @@ internal abstract class CollectionCodec<T>(
         base.CanStandFor(declared)
         || (_isFramework && _arguments is not [] && _arguments.SequenceEqual(declared.Type.GenericTypeArguments));
 
-    public override bool CanFill(object existing) => Grows && existing is ICollection<T> { IsReadOnly: false };
-
     /// <summary>Keeps the comparer unless the member's initial value has it, and the keys if they are given.</summary>
     protected void KeepKeys(StateWriter writer, object collection, Array? keys, int offset)
     {

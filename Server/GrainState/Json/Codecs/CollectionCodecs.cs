@@ -89,6 +89,7 @@ internal static class CollectionCodecs
     private static DictionaryCodec<TKey, TValue>? OfDictionary<TKey, TValue>(JsonContract contract, StateCodecs codecs)
         where TKey : notnull
     {
+        codecs.Classes.NamesOfKeys(typeof(TKey));
         Type type = contract.UnderlyingType;
         Type named =
             type.IsAssignableTo(typeof(FrozenDictionary<TKey, TValue>)) ? typeof(FrozenDictionary<TKey, TValue>) : type;

@@ -22,35 +22,41 @@ internal static class ContractRules
         });
 
     /// <summary>Whether the JSON has everything that Orleans' binary serializer would store.</summary>
-    public static bool HoldsAll(JsonObjectContract contract, BinaryValues binary)
+    public static bool HoldsAll(JsonObjectContract contract, BinaryValues binary, Predicate<StateMember> isSet)
     {
         Type type = contract.CreatedType;
         if (type.IsAssignableTo(typeof(ITuple))) return true;
-        bool isMarked = type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
+        bool isMarked = MemberIds.IsMarked(type);
         if (!isMarked && binary.Knows(type)) return false;
         string[] needed = [.. MemberIds.Levels(type).SelectMany(level =>
-            level.IsDefined(typeof(GenerateSerializerAttribute), inherit: false)
+            MemberIds.IsMarked(level)
                 ? MemberIds.Of(level).Select(member => member.Name)
                 : level.GetFields(StateContracts.Declared).Select(field => MemberIds.NameOf(field)))];
         return needed.Distinct().Count() == needed.Length && needed.All(name =>
             contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
-            && (member.Ignored || (member.Readable && (member.Writable || ParameterOf(contract, member) >= 0))));
+            && (member.Ignored || (member.Readable
+                && (isSet((StateMember)member.ValueProvider!) || ParameterOf(contract, member) >= 0))));
     }
 
-    /// <summary>The position of the constructor's parameter that gets the member's value, or -1.</summary>
-    public static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
+    /// <summary>The position of the constructor's parameter with the member's name in JSON, or -1.</summary>
+    private static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
         StateContracts.UsesParameters(contract)
             && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
             ? contract.CreatorParameters.IndexOf(match)
             : -1;
 
     /// <summary>Whether each parameter of the constructor can take the value of one member.</summary>
-    public static bool FillsParameters(JsonObjectContract contract) => !StateContracts.UsesParameters(contract)
-        || contract.CreatorParameters.Index().All(parameter => IsPlain(parameter.Item)
-            && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray()
-                is [{ Ignored: false } member]
-            && member.PropertyType!.IsAssignableTo(parameter.Item.PropertyType)
-            && member.Converter?.GetType() == parameter.Item.Converter?.GetType());
+    /// <param name="mayLackMember">Whether a parameter may also match no member.</param>
+    public static bool FillsParameters(JsonObjectContract contract, bool mayLackMember) =>
+        !StateContracts.UsesParameters(contract) || contract.CreatorParameters.Index().All(parameter =>
+            (IsPlain(parameter.Item) || (mayLackMember && parameter.Item is { DefaultValue: { }, DefaultValueHandling: null }))
+            && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray() switch
+            {
+                [] or [{ Ignored: true }] => mayLackMember && parameter.Item.Converter is null,
+                [var member] => member.PropertyType!.IsAssignableTo(parameter.Item.PropertyType)
+                    && member.Converter?.GetType() == parameter.Item.Converter?.GetType(),
+                _ => false,
+            });
 
     private static bool IsPlain(JsonProperty member) => member.Ignored || (member is
     {

@@ -14,8 +14,6 @@ internal sealed class ConvertedCodec(Type type, StateCodecs codecs, JsonConverte
 
     public override bool CanStandFor(Codec declared) => true;
 
-    public override bool CanFill(object existing) => !IsOrleans && !Type.IsValueType;
-
     public override void Write(StateWriter writer, object value, Codec declared)
     {
         // The JSON of a converter names no type, so only a member of the converter's own type reads it.

@@ -6,8 +6,8 @@ using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. A reader ignores a stored zero,
-/// false or null that the list does not name, and any other value that it does name. Only the class tells which values
+/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. Version 0.4.0 ignores a stored
+/// zero, false or null that the list does not name, and any other value that it does name. Only the class tells which values
 /// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>. All other bytes stay.
 /// </summary>
 internal sealed class EditedDefaults(StateCodecs codecs)
@@ -73,7 +73,8 @@ internal sealed class EditedDefaults(StateCodecs codecs)
                 {
                     bool isConverted = (member.Converter ?? member.ItemConverter ?? owner.ItemConverter) is not null;
                     inner = isConverted ? null : ContractOf(declared);
-                    if (member.Writable && IsDefault(json, state, member, declared) is { } isDefault)
+                    if (member.ValueProvider is StateMember { CanAssign: true }
+                        && IsDefault(json, state, member, declared) is { } isDefault)
                         values.Add((listedAs, isDefault));
                 }
             }
@@ -93,7 +94,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
         if (names == listed || values is []) return;
         byte[] member = [.. "\"$defaults\":"u8, .. JsonOutput.Quote(names)];
         _edits.Add(position < 0 ? (places[^1].End..places[^1].End, [(byte)',', .. member])
-            : names != "" ? (places[position], member)
+            : names is not ("" or DefaultsMember.Nulls) ? (places[position], member)
             : position > 0 ? (places[position - 1].End..places[position].End, [])
             : (places[0].Start..places[1].Start, []));
     }
@@ -103,7 +104,7 @@ internal sealed class EditedDefaults(StateCodecs codecs)
     private (JsonProperty? Member, string? Name) Find(JsonObjectContract owner, string name, ReadOnlySpan<byte> whole)
     {
         JsonProperty? member = owner.Properties.GetClosestMatchProperty(name);
-        return member is not ({ Writable: true } or { Ignored: true })
+        return member is not ({ ValueProvider: StateMember { CanAssign: true } } or { Ignored: true })
             && codecs.Classes.NamesOf(owner).TryFind(name, out string? present) && present is not null
             && StateReader.FindMember(whole, present) is null
                 ? (owner.Properties.GetClosestMatchProperty(present), name)

@@ -23,11 +23,17 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
     /// <summary>While the state is written: the <c>$id</c>s inside a whole value, after the first and up to the last.
     /// </summary>
     public (int After, int Last) Ids { get; init; }
+
+    /// <summary>Where the value ends, if the entry is only for 0.4.0; otherwise zero.</summary>
+    public int End { get; init; }
+
+    public bool IsForRollback => End > 0;
 }
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
-/// An entry applies only while the JSON at its path has that checksum, so an edit by hand wins.
+/// An entry applies only while the JSON at its path has that checksum, so an edit by hand wins. One with a fifth
+/// item is only for 0.4.0.
 /// </summary>
 internal static class ExactValues
 {
@@ -49,7 +55,7 @@ internal static class ExactValues
             output.Add(',');
             if (value.Kind == ExactKind.Same) output.AddString(paths[value.SameAs]);
             else output.AddBase64(value.Data);
-            output.Add(']');
+            output.Add(value.IsForRollback ? ",\"0.4.0\"]"u8 : "]"u8);
         }
         output.Add("]}"u8);
     }
@@ -77,7 +83,7 @@ internal static class ExactValues
         Dictionary<int, ExactValue> found = [];
         try
         {
-            foreach (JsonElement entry in entries.EnumerateArray())
+            foreach (JsonElement entry in entries.EnumerateArray().Where(entry => entry.GetArrayLength() != 5))
             {
                 var kind = Enum.Parse<ExactKind>(entry[2].GetString()!);
                 foreach (int offset in offsets[entry[0].GetString()!])

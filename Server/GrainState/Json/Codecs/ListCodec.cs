@@ -23,10 +23,10 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
             return;
         }
         int offset = writer.Output.Length;
-        bool isTracked = _isMutable && !writer.IsComputed && value is not Array { Length: 0 };
-        bool isFirst = isTracked && writer.Lists.TryAdd(value, new(offset, writer.Owner, IsOpen: true));
+        bool isTracked = _isMutable && writer.Tracks(value);
+        bool isFirst = isTracked && writer.Lists.TryAdd(value, new(offset, IsOpen: true));
         if (isTracked && !isFirst && !WriteAgain(writer, value)) return;
-        KeepKeys(writer, value, keys: null, offset);
+        if (isFirst || !isTracked) KeepKeys(writer, value, keys: null, offset);
         JsonOutput output = writer.Output;
         output.Add("{\"$type\":"u8);
         output.Add(Name.Quoted);
@@ -38,7 +38,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
             writer.Write(item, Item);
         }
         output.Add("]}"u8);
-        if (isFirst) writer.Lists[value] = new(offset, writer.Owner, IsOpen: false);
+        if (isFirst) writer.Lists[value] = new(offset, IsOpen: false);
     }
 
     public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing)

@@ -15,6 +15,15 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
 
     public JsonProperty Property => property;
 
+    public StateMember Access { get; } = (StateMember)property.ValueProvider!;
+
+    /// <summary>The position in <see cref="ClassMembers.All"/>.</summary>
+    public int Index { get; set; }
+
+    /// <summary>Whether the member is likely to stand in front of a private one with <c>[Id]</c>.</summary>
+    public bool RepeatsHidden { get; } = property.ValueProvider is StateMember { IsFacade: true }
+        && owner.Properties.Any(other => other.ValueProvider is StateMember { IsHidden: true });
+
     public string Name => property.PropertyName!;
 
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(property.PropertyName!);
@@ -24,17 +33,18 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
 
     public Codec Declared => field ??= codecs.Of(property.PropertyType!);
 
-    /// <inheritdoc cref="ContractRules.ParameterOf"/>
-    public int Parameter { get; } = ContractRules.ParameterOf(owner, property);
+    /// <inheritdoc cref="ObjectMaker.ParameterOf"/>
+    public int Parameter { get; } = property.ValueProvider is StateMember own ? own.Maker.ParameterOf(own) : -1;
 
     /// <summary>Whether no setter or constructor takes the stored value.</summary>
-    public bool IsComputed => !property.Writable && Parameter < 0;
+    public bool IsComputed => !Access.CanAssign && Parameter < 0;
 
     /// <summary>Whether Json.NET gives the member's value an <c>$id</c>.</summary>
-    public bool HasId { get; } = property.Writable || owner.CreatorParameters.Contains(property.PropertyName!);
+    public bool HasId { get; } =
+        property.ValueProvider is StateMember { CanAssign: true } || owner.CreatorParameters.Contains(property.PropertyName!);
 
     /// <summary>The comparer of the member's initial value.</summary>
-    public Lazy<object?> InitialComparer { get; set; } = null!;
+    public Lazy<object?> InitialComparer => field ??= new(() => Access.Maker.InitialComparerOf(Access));
 
     public static MemberCodec Create(JsonObjectContract owner, JsonProperty property, StateCodecs codecs) =>
         (MemberCodec)Activator.CreateInstance(
@@ -43,14 +53,6 @@ internal abstract class MemberCodec(JsonObjectContract owner, JsonProperty prope
     /// <summary>Writes a comma, the name and the value, unless Json.NET leaves the member out.</summary>
     /// <returns>Whether <c>$defaults</c> is to name the member.</returns>
     public abstract bool Write(StateWriter writer, object target);
-
-    /// <summary>Sets a stored value, unless Json.NET ignores it.</summary>
-    public abstract void Set(object target, object? value);
-
-    public abstract void SetDefault(object target);
-
-    /// <summary>Whether a value equals the default of the member's type, but can be told from it.</summary>
-    public abstract bool IsAlmostDefault(object? value);
 
     public override string ToString() => $"{owner.CreatedType}.{property.UnderlyingName}";
 }
@@ -61,6 +63,10 @@ internal sealed class MemberCodec<T> : MemberCodec
     private readonly byte[] _label;
     private readonly Func<object, T>? _get;
     private readonly bool _omitsDefault;
+
+    // The members of a struct that is zero may become nullable, so the default alone does not tell their values.
+    private readonly bool _hasMembers = default(T) is not (null or Enum) && MemberIds.IsOwn(typeof(T))
+        && MemberIds.IsMarked(typeof(T));
 
     public MemberCodec(JsonObjectContract owner, JsonProperty property, StateCodecs codecs)
         : base(owner, property, codecs)
@@ -79,38 +85,24 @@ internal sealed class MemberCodec<T> : MemberCodec
         bool isDefault = IsDefault(value);
         if (isDefault && _omitsDefault)
         {
-            if (!IsExactDefault(value)) KeepAlmostDefault(writer, value!);
-            return Property.Writable;
+            if (_hasMembers || !IsExactDefault(value)) KeepExact(writer, value);
+            return Access.CanAssign;
         }
         writer.Output.Add(_label);
         if (Property.Converter is { } converter && value is not null)
             writer.WriteByJsonNet(value, typeof(T), converter);
         else if (Declared is LeafCodec<T> leaf && value is not null) leaf.Write(writer.Output, value);
-        else WriteNested(writer, target, value);
-        return isDefault && Property.Writable;
+        else WriteNested(writer, value);
+        return isDefault && Access.CanAssign;
     }
 
-    public override void Set(object target, object? value)
-    {
-        if (!_omitsDefault || (value is not null && !(value is T typed && IsDefault(typed) && IsExactDefault(typed))))
-            Property.ValueProvider!.SetValue(target, value);
-    }
-
-    public override void SetDefault(object target)
-    {
-        // The setter may refuse null, so it is called only if needed.
-        if (Property.Writable && _get is not null && _get(target) is var value
-            && !(IsDefault(value) && IsExactDefault(value))) Property.ValueProvider!.SetValue(target, _default);
-    }
-
-    public override bool IsAlmostDefault(object? value) =>
-        default(T) is not null && value is T typed && IsDefault(typed) && !IsExactDefault(typed);
-
-    private static Func<object, T> CompileGetter(JsonProperty property)
+    private Func<object, T> CompileGetter(JsonProperty property)
     {
         Type owner = property.DeclaringType!;
-        MemberInfo member = owner.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property,
-            StateContracts.Declared).First(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
+        MemberInfo? member = owner.GetMember(property.UnderlyingName!, MemberTypes.Field | MemberTypes.Property,
+            StateContracts.Declared).FirstOrDefault(one => one is not PropertyInfo other || other.GetIndexParameters() is []);
+        // Json.NET also stores a static member that has its attribute.
+        if (member is null) return instance => (T)Access.Get(instance)!;
         ParameterExpression target = Expression.Parameter(typeof(object));
         return Expression.Lambda<Func<object, T>>(
             Expression.MakeMemberAccess(Expression.Convert(target, owner), member), target).Compile();
@@ -122,14 +114,15 @@ internal sealed class MemberCodec<T> : MemberCodec
     /// <param name="value">Equals the default.</param>
     private bool IsExactDefault(T value) => default(T) is null || StructValues.AreSame(value, _default);
 
-    private void KeepAlmostDefault(StateWriter writer, object value)
+    private void KeepExact(StateWriter writer, T value)
     {
         if (IsComputed || writer.IsComputed) return;
         // An application's converter alone decides what is stored.
         if (Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false }
-            || writer.Codecs.Binary.TryWrite(value, out _) is not { } exact)
+            || writer.Codecs.Binary.TryWrite(value!, out _) is not { } exact)
         {
-            writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
+            if (!IsExactDefault(value))
+                writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
             return;
         }
         writer.Output.Add(',');
@@ -138,13 +131,11 @@ internal sealed class MemberCodec<T> : MemberCodec
         writer.Output.AddBase64(exact);
     }
 
-    private void WriteNested(StateWriter writer, object target, object? value)
+    private void WriteNested(StateWriter writer, object? value)
     {
-        (MemberCodec? member, object? owner, int depth, bool isComputed) =
-            (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed);
-        (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed) =
-            (this, target, writer.Depth, isComputed || IsComputed);
+        (MemberCodec? member, int depth, bool isComputed) = (writer.Member, writer.MemberDepth, writer.IsComputed);
+        (writer.Member, writer.MemberDepth, writer.IsComputed) = (this, writer.Depth, isComputed || IsComputed);
         writer.WriteObject(value, Declared);
-        (writer.Member, writer.Owner, writer.MemberDepth, writer.IsComputed) = (member, owner, depth, isComputed);
+        (writer.Member, writer.MemberDepth, writer.IsComputed) = (member, depth, isComputed);
     }
 }

@@ -13,9 +13,6 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
 {
     private readonly List<(Range Place, string Text)> _edits = [];
 
-    /// <summary>The stored members that have got another name.</summary>
-    public List<(Type Class, string Name)> Renamed { get; } = [];
-
     /// <summary>Makes the classes in some JSON known, so that their names are saved before it is stored.</summary>
     public static void NoteClasses(StateCodecs codecs, ReadOnlySpan<byte> json, Type declared) =>
         new MemberRenamer(codecs, reader: null).Rename(json, declared);
@@ -25,9 +22,7 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
     {
         try
         {
-            var json = new Utf8JsonReader(text,
-                new() { MaxDepth = JsonNet.MaxDepth, CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-            json.Read();
+            Utf8JsonReader json = StateReader.Open(text);
             Visit(ref json, text, codecs.Classes.ContractOf(declared));
         }
         catch (JsonException failure)
@@ -75,66 +70,98 @@ internal sealed class MemberRenamer(StateCodecs codecs, StateReader? reader)
             (string name, Range place) = (StateReader.TextOf(ref json)!, PlaceOf(ref json));
             json.Read();
             JsonContract? inner = null;
-            if (name == "$type" && StateReader.TextOf(ref json) is { } type) contract = codecs.Classes.ContractOf(type);
+            if (name == "$type" && StateReader.TextOf(ref json) is { } type) contract = VisitType(ref json, type, contract);
             else if (name == "$values") inner = contract;
             else if (contract is JsonDictionaryContract { ItemConverter: null } dictionary)
-                inner = codecs.Classes.ContractOf(dictionary.DictionaryValueType ?? typeof(object));
+                inner = VisitKey(dictionary, name, place);
             else if (contract is JsonObjectContract members && members.CreatedType != typeof(object))
             {
                 if (name == "$defaults") VisitDefaults(ref json, whole, members);
-                else inner = VisitMember(whole, members, name, place);
+                else inner = VisitMember(whole, members, name, place, text[(int)json.TokenStartIndex..]);
             }
             Visit(ref json, text, inner);
         }
     }
 
+    private JsonContract? VisitType(ref Utf8JsonReader json, string name, JsonContract? declared)
+    {
+        JsonContract? stored = codecs.Classes.ContractOf(name);
+        if (stored is null || declared is null || stored.UnderlyingType.IsAssignableTo(declared.UnderlyingType)
+            || !StoredClasses.MayBecome(stored.UnderlyingType, declared.UnderlyingType)) return stored;
+        _edits.Add((PlaceOf(ref json), new TypeName(declared.UnderlyingType, codecs.Json.Settings).Text));
+        return declared;
+    }
+
+    private JsonContract? VisitKey(JsonDictionaryContract dictionary, string name, Range place)
+    {
+        if (codecs.Classes.NamesOfKeys(dictionary.DictionaryKeyType) is not null && !name.StartsWith('$')
+            && reader?.PresentKeyOf(dictionary.DictionaryKeyType!, name) is { } present) _edits.Add((place, present));
+        return codecs.Classes.ContractOf(dictionary.DictionaryValueType ?? typeof(object));
+    }
+
+    /// <summary>False if the id now belongs to a member of another type.</summary>
+    private bool Fits(ReadOnlySpan<byte> value, JsonProperty member)
+    {
+        Type type = member.PropertyType!;
+        Utf8JsonReader json = StateReader.Open(value);
+        if (json.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
+        {
+            byte[] token = value[..(int)json.BytesConsumed].ToArray();
+            return ApplicationCode.FailureOf(() => codecs.Json.Read(token, type, converter: member.Converter)) is null;
+        }
+        if (member.Converter is not null || StateReader.FindMember(value, "$type") is not int offset) return true;
+        json = StateReader.Open(value[offset..]);
+        return codecs.Classes.ContractOf(StateReader.TextOf(ref json) ?? "")?.UnderlyingType is not { } stored
+            || stored.IsAssignableTo(type) || StoredClasses.MayBecome(stored, type);
+    }
+
     /// <returns>The contract of the member's value; null if Json.NET does not read it by one.</returns>
-    private JsonContract? VisitMember(ReadOnlySpan<byte> whole, JsonObjectContract owner, string name, Range place)
+    private JsonContract? VisitMember(
+        ReadOnlySpan<byte> whole, JsonObjectContract owner, string name, Range place, ReadOnlySpan<byte> value)
     {
         JsonProperty? member = owner.Properties.GetClosestMatchProperty(name)
             ?? owner.CreatorParameters.GetClosestMatchProperty(name);
-        if (!TryFindRenamed(whole, owner, name, out JsonProperty? renamed)) return null;
-        if (renamed is not null)
-        {
-            _edits.Add((place, renamed.PropertyName!));
-            Renamed.Add((owner.CreatedType, name));
-        }
-        else if (member is null && reader is not null && owner.ExtensionDataSetter is null && !name.StartsWith('$'))
-        {
+        JsonProperty? renamed = FindRenamed(whole, owner, name);
+        if (renamed is not null && !Fits(value, renamed)) renamed = member = null;
+        if (renamed is not null) _edits.Add((place, renamed.PropertyName!));
+        else if (member is null && reader is { Unknown: [] } && owner.ExtensionDataSetter is null && !name.StartsWith('$'))
             codecs.Log.Drops(owner.CreatedType, name);
-        }
         return (renamed ?? member) is { Ignored: false, Converter: null, ItemConverter: null, PropertyType: { } type }
             && owner.ItemConverter is null ? codecs.Classes.ContractOf(type) : null;
     }
 
     private void VisitDefaults(ref Utf8JsonReader json, ReadOnlySpan<byte> whole, JsonObjectContract owner)
     {
-        if (StateReader.TextOf(ref json) is not { } stored) return;
+        if (reader is null || StateReader.TextOf(ref json) is not { } stored) return;
+        List<(bool IsZero, string Name)> defaults = [];
         string[] names = stored.Split(',');
-        for (int i = 0; i < names.Length; i++)
+        int nulls = Array.IndexOf(names, DefaultsMember.Nulls);
+        foreach ((int position, string name) in names.Index())
         {
-            if (TryFindRenamed(whole, owner, names[i], out JsonProperty? renamed) && renamed is not null)
-                names[i] = renamed.PropertyName!;
+            if ((FindRenamed(whole, owner, name) ?? owner.Properties.GetClosestMatchProperty(name))
+                is not { ValueProvider: StateMember } member) continue;
+            // A struct that is stored too counts, because its constructor may make another default by now.
+            byte value = StateReader.FindMember(whole, name) is > 0 and int offset ? whole[offset] : default;
+            if (value == '{' && member.DefaultValueHandling is null or Newtonsoft.Json.DefaultValueHandling.Include) continue;
+            bool isZero = value != 'n' && (nulls < 0 ? reader.WasZero(codecs.Classes.NamesOf(owner), member) : position < nulls);
+            defaults.Add((isZero, member.PropertyName!));
         }
-        if (string.Join(',', names) is var present && present != stored) _edits.Add((PlaceOf(ref json), present));
+        string present = DefaultsMember.Join(defaults.ToLookup(one => one.IsZero, one => one.Name));
+        // A name with a comma is left as it is.
+        if (present != stored && !owner.Properties.Any(one => one.PropertyName!.Contains(',')))
+            _edits.Add((PlaceOf(ref json), present));
     }
 
-    /// <summary>A name that the class can still set wins over the id. A getter that is left behind does not.</summary>
-    /// <param name="renamed">Null also if the object has the id's present name too.</param>
-    /// <returns>False if the name must be looked up first.</returns>
-    private bool TryFindRenamed(ReadOnlySpan<byte> whole, JsonObjectContract owner, string name, out JsonProperty? renamed)
+    /// <summary>The member that has the name's id, if the object lacks it. A name that has an id keeps its member.</summary>
+    private JsonProperty? FindRenamed(ReadOnlySpan<byte> whole, JsonObjectContract owner, string name)
     {
-        renamed = null;
         FormerNames names = codecs.Classes.NamesOf(owner);
-        if (reader is null || name.StartsWith('$') || owner.CreatorParameters.GetClosestMatchProperty(name) is not null
-            || owner.Properties.GetClosestMatchProperty(name) is { Writable: true } or { Ignored: true }) return true;
-        if (!names.TryFind(name, out string? present))
+        if (reader is null || name.StartsWith('$') || names.Present.Contains(name, StringComparer.OrdinalIgnoreCase)) return null;
+        foreach (string present in names.Present)
         {
-            reader.AddUnknown(new(names, name));
-            return false;
+            if (StateReader.FindMember(whole, present) is null && reader.PresentNameOf(names, name) == present)
+                return owner.Properties.GetClosestMatchProperty(present);
         }
-        if (present is not null && StateReader.FindMember(whole, present) is null)
-            renamed = owner.Properties.GetClosestMatchProperty(present);
-        return true;
+        return null;
     }
 }

@@ -4,16 +4,16 @@ using Newtonsoft.Json.Serialization;
 namespace Orleans.Raft.Server;
 
 /// <summary>The codec of a class or struct with members.</summary>
-internal sealed class ObjectCodec : Codec
+internal class ObjectCodec : Codec
 {
     private const int MostOnStack = 256;
 
     private readonly Lazy<ClassMembers> _members;
 
-    private ObjectCodec(JsonObjectContract contract, StateCodecs codecs) : base(contract.CreatedType, codecs)
+    protected ObjectCodec(JsonObjectContract contract, StateCodecs codecs) : base(contract.CreatedType, codecs)
     {
-        (Contract, Maker) = (contract, new ObjectMaker(contract));
-        _members = new(() => new ClassMembers(contract, codecs, Maker));
+        (Contract, Maker) = (contract, ((StateContracts)codecs.Json.Settings.ContractResolver).Makers[contract]);
+        _members = new(() => new ClassMembers(contract, codecs));
     }
 
     public JsonObjectContract Contract { get; }
@@ -24,18 +24,19 @@ internal sealed class ObjectCodec : Codec
 
     public override bool IgnoresOtherMembers => true;
 
-    /// <summary>Json.NET names a nullable struct as such.</summary>
-    protected override Type NamedType => Contract.UnderlyingType;
+    /// <summary>Json.NET names a nullable struct as such. Under that name, 0.4.0 reads no private members.</summary>
+    protected override Type NamedType =>
+        Type.IsValueType && Members.All.Any(member => member.Access.IsHidden) ? Type : Contract.UnderlyingType;
 
     /// <returns>Null for a type that this codec would not bring back whole.</returns>
     public static Codec? Create(JsonContract contract, StateCodecs codecs) =>
-        contract is JsonObjectContract { InternalConverter: null, CreatedType: { IsAbstract: false } type } members
-        && type != typeof(object) && !ContractRules.IsCustomized(members) && ContractRules.FillsParameters(members)
-        && ContractRules.HoldsAll(members, codecs.Binary)
-            ? new ObjectCodec(members, codecs)
-            : null;
-
-    public override bool CanFill(object existing) => !Type.IsValueType;
+        contract is not JsonObjectContract { InternalConverter: null, CreatedType: { IsAbstract: false } type } members
+        || type == typeof(object) || ContractRules.IsCustomized(members) ? null
+        : ContractRules.FillsParameters(members, mayLackMember: false)
+            && ContractRules.HoldsAll(members, codecs.Binary, member => member.WasAlwaysAssigned) ? new ObjectCodec(members, codecs)
+        : MemberIds.IsOwn(type) && ContractRules.FillsParameters(members, mayLackMember: true)
+            && ContractRules.HoldsAll(members, codecs.Binary, member => member.CanAssign) ? new GuardedCodec(members, codecs)
+        : null;
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {
@@ -45,15 +46,8 @@ internal sealed class ObjectCodec : Codec
         Span<bool> isDefault =
             members.Length <= MostOnStack ? stackalloc bool[members.Length] : new bool[members.Length];
         for (int i = 0; i < members.Length; i++) isDefault[i] = members[i].Write(writer, value);
-        JsonOutput output = writer.Output;
-        int end = output.Length;
-        for (int i = 0; i < members.Length; i++)
-        {
-            if (!isDefault[i]) continue;
-            output.Add(output.Length == end ? ",\"$defaults\":\""u8 : ","u8);
-            output.Add(members[i].EscapedName);
-        }
-        output.Add(output.Length == end ? "}"u8 : "\"}"u8);
+        if (isDefault.Contains(true)) WriteDefaults(writer.Output, isDefault);
+        writer.Output.Add('}');
         Call(Contract.OnSerializedCallbacks, value);
     }
 
@@ -64,5 +58,24 @@ internal sealed class ObjectCodec : Codec
     public void Call(IList<SerializationCallback> callbacks, object target)
     {
         for (int i = 0; i < callbacks.Count; i++) callbacks[i](target, Codecs.Json.Settings.Context);
+    }
+
+    private void WriteDefaults(JsonOutput output, ReadOnlySpan<bool> isDefault)
+    {
+        output.Add(",\"$defaults\":\""u8);
+        foreach (MemberCodec member in Members.All)
+        {
+            if (!isDefault[member.Index] || !member.Access.DefaultIsZero) continue;
+            output.Add(member.EscapedName);
+            output.Add(',');
+        }
+        output.Add(DefaultsMember.Utf8Nulls);
+        foreach (MemberCodec member in Members.All)
+        {
+            if (!isDefault[member.Index] || member.Access.DefaultIsZero) continue;
+            output.Add(',');
+            output.Add(member.EscapedName);
+        }
+        output.Add('"');
     }
 }

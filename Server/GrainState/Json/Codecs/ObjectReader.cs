@@ -1,30 +1,25 @@
 using System.Text;
 using System.Text.Json;
+using JsonSerializationException = Newtonsoft.Json.JsonSerializationException;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Reads the members of one object.</summary>
+/// <summary>Reads one object: finds each member's stored value, runs the constructor, and assigns the values.</summary>
 internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead head)
 {
+    /// <summary>The source of an exception that already names its member.</summary>
+    private const string NamesMember = nameof(ObjectReader);
+
     private readonly ClassMembers _members = codec.Members;
+    private readonly Found[] _found = new Found[codec.Members.All.Length];
     private object _target = null!;
 
-    // How many of the members that are not computed the stored object has.
-    private int _found;
-
-    // Not null until the constructor has run. The steps that need the object wait in _later meanwhile.
+    // Not null until the constructor has run.
     private object?[]? _arguments;
-    private List<(Step Step, MemberCodec Member, object? Value)>? _later;
 
-    // The members whose stored values only equal their defaults. They are in $defaults too, for version 0.3.0.
-    private List<MemberCodec>? _almostDefault;
-
-    private enum Step
-    {
-        Set,
-        SetDefault,
-        Fill,
-    }
+    /// <summary>A missing class is never skipped: the error tells how to get its value back.</summary>
+    public static bool IsMismatch(Exception failure) =>
+        failure is Newtonsoft.Json.JsonException && failure.GetBaseException() is not MissingClassException;
 
     public object Read(ref Utf8JsonReader json, object? existing)
     {
@@ -36,100 +31,82 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         {
             if (_members.Find(json.ValueSpan, ref next) is { } member) ReadMember(ref json, member);
             else if (json.ValueSpan.SequenceEqual("$defaults"u8)) ReadDefaults(ref json);
-            else ReadOther(ref json);
+            else ReadOther(ref json, StateReader.TextOf(ref json)!);
         }
-        if (_found + _members.Computed.Length < _members.All.Length && _members.Former.Rows is not []) ReadFormerlyStored();
+        if (_members.Unserialized is not [] && LacksSerialized()) FindFormerlySerialized();
+        // The read is repeated after the lookup, so no constructor or callback needs to see half an object.
+        if (reader.Unknown is not []) return _target;
         if (_arguments is not null) Construct();
+        foreach (MemberCodec member in _members.InOrderOfAssignment) Assign(member);
         codec.Call(codec.Contract.OnDeserializedCallbacks, _target);
         return _target;
     }
 
-    /// <summary>A missing class is never skipped: the error tells how to get its value back.</summary>
-    public static bool IsMismatch(Exception failure) =>
-        failure is Newtonsoft.Json.JsonException && failure.GetBaseException() is not MissingClassException;
-
-    private void Construct()
-    {
-        _target = codec.Maker.Construct(_target, _arguments!);
-        _arguments = null;
-        if (codec.Type.IsValueType) reader.Add(head, _target);
-        codec.Call(codec.Contract.OnDeserializingCallbacks, _target);
-        if (_later is null) return;
-        foreach ((Step step, MemberCodec member, object? value) in _later) Do(step, member, value);
-    }
-
-    private void ReadMember(ref Utf8JsonReader json, MemberCodec member)
+    private readonly void ReadMember(ref Utf8JsonReader json, MemberCodec member)
     {
         json.Read();
-        if (member.IsComputed)
+        bool isDue = _arguments is null ? member.Access is { CanAssign: true, IsFacade: false } : member.Parameter >= 0;
+        if (TryFind(member, member.Name, reader.OffsetOf(ref json)) && isDue)
         {
-            if (json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
-                Do(Step.Fill, member, reader.OffsetOf(ref json));
-            json.Skip();
-            return;
+            ReadValue(ref json, member);
+            if (_arguments is null) Assign(member);
         }
-        _found++;
-        if (json.TokenType == JsonTokenType.Null)
-        {
-            if (!member.Property.PropertyType!.IsValueType) Take(member, null);
-            return;
-        }
-        bool mayFill = member.Property.Converter is not null
-            || json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
-        object? existing = mayFill ? InitialOf(member) : null;
-        object? value = member.Property.Converter is { } converter
-            ? reader.ReadByJsonNet(ref json, member.Declared, existing, converter)
-            : reader.Read(ref json, member.Declared, existing);
-        if (existing is null || value != existing) Take(member, value);
+        else json.Skip();
     }
 
-    private void ReadDefaults(ref Utf8JsonReader json)
+    private readonly void ReadDefaults(ref Utf8JsonReader json, string? only = null)
     {
         json.Skip();
         if (json.TokenType != JsonTokenType.String) return;
         ReadOnlySpan<byte> names =
             json.ValueIsEscaped ? Encoding.UTF8.GetBytes(StateReader.TextOf(ref json)!) : json.ValueSpan;
-        int next = 0;
+        (int nulls, int next) = (names.IndexOf(DefaultsMember.Utf8Nulls), 0);
         foreach (Range range in names.Split((byte)','))
         {
+            if (range.Start.Value == nulls) continue;
             MemberCodec? member = _members.Find(names[range], ref next);
-            if (member is null && Encoding.UTF8.GetString(names[range]) is var name && !_members.Has(name, out member))
-                TryFindRenamed(name, out member);
-            else if (member is { IsComputed: true }) TryFindRenamed(member.Name, out member);
-            if (member is null) continue;
-            _found++;
-            if (_almostDefault?.Contains(member) != true) Do(Step.SetDefault, member, null);
+            string name = member?.Name ?? Encoding.UTF8.GetString(names[range]);
+            if (only is not null) member = name == only ? Renamed(name) : null;
+            else if (member is null) member = Named(ref name);
+            // A value beside the name counts. One under another name is a getter's, because those are never listed.
+            if (member is null || _found[member.Index].Name == name || _found[member.Index].Name?[0] == '#') continue;
+            bool isZero = nulls < 0 ? reader.WasZero(_members.Former, member.Property) : range.Start.Value < nulls;
+            _found[member.Index] = new(name, Value: member.Access.DefaultOf(isZero));
         }
     }
 
-    private void ReadOther(ref Utf8JsonReader json)
+    private readonly void ReadOther(ref Utf8JsonReader json, string name)
     {
-        string name = StateReader.TextOf(ref json)!;
-        bool isKnown = _members.Has(name, out MemberCodec? member);
-        if (member is not null)
-        {
-            ReadMember(ref json, member);
-            return;
-        }
         // An edit by hand may have moved them. Json.NET accepts them in any order, but only at the start.
         if (name is "$id" or "$type" or "$values") throw new JsonException($"{name} is not in its usual place.");
         json.Read();
         int offset = reader.OffsetOf(ref json);
-        if (name.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal) && json.TokenType == JsonTokenType.String
-            && json.TryGetBytesFromBase64(out byte[]? exact)) ReadAlmostDefault(name[MemberCodec.ExactPrefix.Length..], exact);
         json.Skip();
-        if (!isKnown && TryFindRenamed(name, out member)) ReadRenamed(name, member, offset);
+        if (name.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal))
+        {
+            name = name[MemberCodec.ExactPrefix.Length..];
+            if (Named(ref name) is { } owner) ReadExact(owner, name, offset);
+            return;
+        }
+        bool isTaken = Named(ref name) is { } member && TryFind(member, name, offset);
+        if (_members.Has(name, out _)) return;
+        if (_arguments is not null && codec.Contract.CreatorParameters.GetClosestMatchProperty(name) is { } parameter)
+        {
+            _arguments[codec.Contract.CreatorParameters.IndexOf(parameter)] =
+                reader.ReadAt(offset, reader.Codecs.Of(parameter.PropertyType!));
+        }
+        else if (!isTaken && reader.Unknown is []) reader.Codecs.Log.Drops(codec.Type, name);
     }
 
-    /// <summary>A value that an edit by hand has given the member wins.</summary>
-    private void ReadAlmostDefault(string name, byte[] exact)
+    private readonly void ReadExact(MemberCodec member, string name, int offset)
     {
-        if (!_members.Has(name, out MemberCodec? member) || member is { IsComputed: true }) TryFindRenamed(name, out member);
-        if (member is null || reader.FindMember(head, name) > 0) return;
+        Utf8JsonReader json = reader.OpenAt(offset);
+        if (_found[member.Index].Name == name || json.TokenType != JsonTokenType.String
+            || !json.TryGetBytesFromBase64(out byte[]? exact)) return;
         try
         {
-            if (reader.Codecs.Binary.Read(exact) is var value && member.Declared.Type.IsInstanceOfType(value))
-                Take(member, value);
+            if (reader.Codecs.Binary.Read(exact) is var value && member.Access.Type.IsInstanceOfType(value))
+                _found[member.Index] = new(name, Value: value);
         }
         catch (InvalidDataException failure)
         {
@@ -137,75 +114,122 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         }
     }
 
-    /// <summary>A member that is renamed often leaves a getter with its old name behind.</summary>
-    private void ReadFormerlyStored()
+    private readonly bool LacksSerialized()
     {
-        foreach (MemberCodec getter in _members.Computed)
+        foreach (MemberCodec member in _members.All)
+            if (member.Access.IsSerialized && _found[member.Index].Name is null) return true;
+        return false;
+    }
+
+    /// <summary>A member that is renamed, or becomes a private field, often leaves a property with its name behind.</summary>
+    private readonly void FindFormerlySerialized()
+    {
+        foreach (string name in _members.Unserialized)
         {
-            if (TryFindRenamed(getter.Name, out MemberCodec? member) && member is not null
-                && reader.FindMember(head, getter.Name) is > 0 and int offset) ReadRenamed(getter.Name, member, offset);
+            if (reader.FindMember(head, name) is not int offset || Renamed(name) is not { } member
+                || _found[member.Index].Name is not null) continue;
+            if (offset > 0) _found[member.Index] = new(name, offset);
+            else if (reader.FindMember(head, MemberCodec.ExactPrefix + name) is int exact) ReadExact(member, name, exact);
+            if (offset > 0) continue;
+            Utf8JsonReader defaults = reader.OpenAt(reader.FindMember(head, "$defaults")!.Value);
+            ReadDefaults(ref defaults, only: name);
         }
     }
 
-    private void ReadRenamed(string name, MemberCodec? member, int offset)
+    /// <param name="name">Becomes the member's own name, if only its case differs.</param>
+    private readonly MemberCodec? Named(ref string name)
     {
-        try
-        {
-            if (member is null || member.IsComputed) reader.Codecs.Log.Drops(codec.Type, name);
-            else Take(member, reader.ReadAt(offset, member.Declared, InitialOf(member), member.Property.Converter));
-        }
-        catch (Exception failure) when (IsMismatch(failure))
-        {
-            // The id now belongs to a member of another type.
-            reader.Codecs.Log.Drops(codec.Type, name);
-        }
+        if (!_members.Has(name, out MemberCodec? member)) return Renamed(name);
+        name = member?.Name ?? name;
+        return member;
     }
 
-    /// <param name="member">Null if the name's id is gone, or if the object also has that id's present name.</param>
-    /// <returns>False if the name must be looked up first.</returns>
-    private readonly bool TryFindRenamed(string name, out MemberCodec? member)
+    private readonly MemberCodec? Renamed(string name) =>
+        reader.PresentNameOf(_members.Former, name) is { } present && _members.Has(present, out MemberCodec? member)
+            ? member
+            : null;
+
+    /// <summary>If an object has two names of one id, one is a getter. Those are public, and are written last.</summary>
+    private readonly bool TryFind(MemberCodec member, string name, int offset)
     {
-        if (!_members.TryFindRenamed(name, out member))
-        {
-            reader.AddUnknown(new(_members.Former, name));
-            return false;
-        }
-        if (member is not null && reader.FindMember(head, member.Name) is not null) member = null;
+        if (_found[member.Index].Name is { } earlier && earlier != name && !name.StartsWith('#')) return false;
+        _found[member.Index] = new(name, offset);
         return true;
     }
 
-    /// <summary>A collection that has been read belongs to another member already, and is not filled again.</summary>
-    private readonly object? InitialOf(MemberCodec member) =>
-        _arguments is null && member.Property.Readable
-            && member.Property.ValueProvider!.GetValue(_target) is { } initial
-        && !reader.HasRead(initial) && reader.Codecs.Of(initial.GetType()).CanFill(initial) ? initial : null;
-
-    private void Take(MemberCodec member, object? value)
+    private void Construct()
     {
-        if (member.IsAlmostDefault(value)) (_almostDefault ??= []).Add(member);
-        if (_arguments is not null && member.Parameter >= 0) _arguments[member.Parameter] = value;
-        else if (member.Property.Writable) Do(Step.Set, member, value);
+        foreach (MemberCodec member in _members.All)
+            if (member.Parameter >= 0 && TryReadSkipped(member)) _arguments![member.Parameter] = _found[member.Index].Value;
+        _target = codec.Maker.Construct(_target, _arguments!);
+        _arguments = null;
+        if (codec.Type.IsValueType) reader.Add(head, _target);
+        codec.Call(codec.Contract.OnDeserializingCallbacks, _target);
     }
 
-    private void Do(Step step, MemberCodec member, object? value)
+    private readonly void Assign(MemberCodec member)
     {
-        if (_arguments is not null) (_later ??= []).Add((step, member, value));
-        else if (step == Step.Set) member.Set(_target, value);
-        else if (step == Step.SetDefault) member.SetDefault(_target);
-        else Fill(member, (int)value!);
+        ref Found found = ref _found[member.Index];
+        if (found.Name is null || found.IsAssigned) return;
+        if (!member.Access.CanAssign
+            && (found.Offset == 0 || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
+        if (!TryReadSkipped(member) || found.IsAssigned) return;
+        if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value);
+        else member.Access.Set(_target, found.Value);
+        found.IsAssigned = true;
+        if (!member.Access.IsFacade) return;
+        foreach (MemberCodec other in _members.All)
+            if (_found[other.Index].IsAssigned && other.Access.IsHidden) other.Access.Set(_target, _found[other.Index].Value);
     }
 
-    /// <summary>A member without a setter may show a collection that is stored nowhere else.</summary>
-    private readonly void Fill(MemberCodec member, int offset)
+    /// <returns>False if the object has no value for the member.</returns>
+    private readonly bool TryReadSkipped(MemberCodec member)
     {
+        ref Found found = ref _found[member.Index];
+        if (found.Offset == 0) return found.Name is not null;
+        (int outer, reader.Origin) = (reader.Origin, found.Offset);
         try
         {
-            if (InitialOf(member) is { } initial)
-                reader.ReadAt(offset, member.Declared, initial, member.Property.Converter);
+            Utf8JsonReader json = reader.OpenAt(found.Offset);
+            ReadValue(ref json, member);
         }
-        catch (Exception failure) when (IsMismatch(failure))
+        catch (Exception failure) when (IsMismatch(failure) && (found.Name != member.Name || member.IsComputed))
         {
-            reader.Codecs.Log.Drops(codec.Type, member.Name);
+            // The id, or the getter, now has another type.
+            if (reader.Unknown is []) reader.Codecs.Log.Drops(codec.Type, found.Name!);
+            found = default;
+        }
+        finally
+        {
+            reader.Origin = outer;
+        }
+        return found.Name is not null;
+    }
+
+    private readonly void ReadValue(ref Utf8JsonReader json, MemberCodec member)
+    {
+        bool mayFill = json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray
+            || (member.Property.Converter is not null && json.TokenType != JsonTokenType.Null);
+        object? initial = mayFill && _arguments is null ? member.Access.InitialOf(_target) : null;
+        try
+        {
+            object? value = json.TokenType == JsonTokenType.Null ? null
+                : member.Property.Converter is { } converter ? reader.ReadByJsonNet(ref json, member.Declared, initial, converter)
+                : reader.Read(ref json, member.Declared, initial);
+            _found[member.Index] = new(_found[member.Index].Name, Value: value ?? member.Access.Default,
+                IsAssigned: initial is not null && value == member.Access.Get(_target));
+        }
+        catch (Exception failure) when (IsMismatch(failure) && failure.Source != NamesMember)
+        {
+            throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}", failure)
+            {
+                Source = NamesMember,
+            };
         }
     }
+
+    /// <summary>What the stored object has for one member.</summary>
+    /// <param name="Name">The stored name; null if the object lacks the member.</param>
+    /// <param name="Offset">Where the value stands, until it has been read.</param>
+    private record struct Found(string? Name, int Offset = 0, object? Value = null, bool IsAssigned = false);
 }

@@ -33,16 +33,16 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     {
         if (!writer.IsComputed && !writer.IsReferenced(writer, value))
         {
-            StateCodecs codecs = writer.Codecs;
-            if (TryCopy(codecs.Json, value, declared.Type, out byte[] json, out object? copy) is { } failure)
+            var trial = new Trial(writer.Codecs, value, declared.Type);
+            if (trial.Failure is { } failure)
             {
                 if (!mayBeBinary) throw writer.Refuse(value, failure);
                 WriteUnreadable(writer, value, declared, failure);
                 return;
             }
-            MemberRenamer.NoteClasses(codecs, json, declared.Type);
-            if (!value.GetType().IsValueType || !StructValues.HaveSameFields(value, copy))
-                KeepLoss(writer, value, copy, json, declared.Type, mayBeBinary);
+            MemberRenamer.NoteClasses(writer.Codecs, trial.Json, declared.Type);
+            if (trial.Loses(mayBeBinary, out byte[]? better))
+                writer.Keep(ExactKind.Value, better, $"JSON does not hold all of a {value.GetType()}");
         }
         writer.WriteByJsonNet(value, declared.Type);
     }
@@ -60,9 +60,6 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     }
 
     public override bool CanStandFor(Codec declared) => true;
-
-    public override bool CanFill(object existing) => !Type.IsValueType
-        && existing is not IEnumerable or IList { IsFixedSize: false } or IDictionary { IsReadOnly: false };
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {
@@ -84,48 +81,5 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
             _ => StateReader.TextOf(ref json),
         };
         return value is not null && IsPlain(value);
-    }
-
-    private static void KeepLoss(
-        StateWriter writer, object value, object? copy, byte[] json, Type declared, bool mayBeBinary)
-    {
-        StateCodecs codecs = writer.Codecs;
-        byte[]? bytes = mayBeBinary ? codecs.Binary.TryWrite(value) : null;
-        bool isSame = copy?.GetType() == value.GetType() && (bytes is null
-            ? IsWrittenAs(copy)
-            : bytes.AsSpan().SequenceEqual(codecs.Binary.TryWrite(copy)));
-        if (isSame) return;
-        // The binary format has only the members with [Id], so it may lose more than the JSON does.
-        bool isBetter = bytes is not null && codecs.Binary.TryWrite(value, out object? exact) is not null
-            && (IsWrittenAs(exact) || copy?.GetType() != value.GetType() || !IsWrittenAs(copy));
-        writer.Keep(ExactKind.Value, isBetter ? bytes : null, $"JSON does not hold all of a {value.GetType()}");
-
-        bool IsWrittenAs(object? other) =>
-            Attempt(() => codecs.Json.Write(other, declared), out byte[]? text) is null
-                && json.AsSpan().SequenceEqual(text);
-    }
-
-    /// <returns>Why Json.NET cannot write the value or read it back; null if it can.</returns>
-    private static string? TryCopy(JsonNet net, object value, Type declared, out byte[] json, out object? copy)
-    {
-        string? failure = Attempt(() => net.Write(value, declared), out byte[]? text);
-        (json, copy) = (text!, null);
-        return failure ?? Attempt(() => net.Read(text, declared), out copy);
-    }
-
-    private static string? Attempt<T>(Func<T> work, out T? result)
-    {
-        try
-        {
-            result = work();
-            return null;
-        }
-#pragma warning disable CA1031 // Constructors, accessors and converters may throw anything.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            result = default;
-            return failure.InnerException is { } inner ? $"{failure.Message} {inner.Message}" : failure.Message;
-        }
     }
 }

@@ -19,10 +19,10 @@ internal sealed class StateCodecs
     public StateCodecs(IServiceProvider services)
     {
         _types = services.GetRequiredService<TypeResolver>();
-        Json = new(services);
+        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
+        Json = new(services, Log);
         IsCompiled = Json.IsUsual;
         Binary = new(services.GetRequiredService<Serializer>());
-        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
         Names = new(services, Log);
         Classes = new(Json.Settings, Names);
     }
@@ -51,10 +51,13 @@ internal sealed class StateCodecs
         if (!_byName.TryGetValue(name, out Codec? codec))
         {
             Type? type = TypeName.Bind(name, Json.Settings, out _) ?? Resolve(name);
-            if (type is null || type.ContainsGenericParameters || !type.IsAssignableTo(declared.Type)) return null;
+            if (type is null || type.ContainsGenericParameters) return null;
+            if (!type.IsAssignableTo(declared.Type)) return StoredClasses.MayBecome(type, declared.Type) ? declared : null;
             _byName[name] = codec = Of(type);
         }
-        return codec.MayBeNamed && codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec : null;
+        return codec.MayBeNamed && codec.Type.IsAssignableTo(declared.Type) && codec.CanStandFor(declared) ? codec
+            : StoredClasses.MayBecome(codec.Type, declared.Type) ? declared
+            : null;
     }
 
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.

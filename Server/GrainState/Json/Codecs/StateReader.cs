@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
+using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 using JsonSerializationException = Newtonsoft.Json.JsonSerializationException;
 
 namespace Orleans.Raft.Server;
@@ -19,9 +19,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     private Dictionary<int, object>? _lists;
     private Dictionary<int, ExactValue>? _exact;
     private HashSet<UnknownName>? _unknown;
+    private Dictionary<string, int>? _offsetsById;
 
-    // Where the present Utf8JsonReader begins. It is above zero while an earlier value is read again.
-    private int _origin;
+    /// <summary>Where the present <see cref="Utf8JsonReader"/> begins. It is above zero while a skipped value is read.
+    /// </summary>
+    public int Origin { get; set; }
 
     public StateCodecs Codecs => codecs;
 
@@ -30,10 +32,13 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     public static Utf8JsonReader Open(ReadOnlySpan<byte> json)
     {
-        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = JsonNet.MaxDepth });
+        var reader = new Utf8JsonReader(json,
+            new() { MaxDepth = JsonNet.MaxDepth, CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         reader.Read();
         return reader;
     }
+
+    public Utf8JsonReader OpenAt(int offset) => Open(stored.Span[offset..]);
 
     public object? Read(Type declared)
     {
@@ -47,7 +52,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
         catch (JsonException)
         {
-            // Json.NET accepts more, such as the comments of an edit by hand.
+            // Json.NET accepts more, such as names without quotes.
             return ReadWholeByJsonNet(declared);
         }
     }
@@ -59,8 +64,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     {
         int start = OffsetOf(ref json);
         ExactValue? exact = _exact?.GetValueOrDefault(start);
-        if (exact is { Kind: not ExactKind.Keys } && ValueOf(exact, declared) is { } value
-            && declared.Type.IsInstanceOfType(value))
+        object? value = _lists?.GetValueOrDefault(start)
+            ?? (exact is { Kind: not ExactKind.Keys } ? ValueOf(exact, declared) : null);
+        if (value is not null && declared.Type.IsInstanceOfType(value))
         {
             json.Skip();
             return Track(value, start);
@@ -78,19 +84,17 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     }
 
     /// <summary>Reads a value that was skipped.</summary>
-    public object? ReadAt(int offset, Codec declared, object? existing = null, JsonConverter? converter = null)
+    public object? ReadAt(int offset, Codec declared)
     {
-        (int outer, _origin) = (_origin, offset);
+        (int outer, Origin) = (Origin, offset);
         try
         {
-            Utf8JsonReader json = Open(stored.Span[offset..]);
-            return converter is null
-                ? Read(ref json, declared, existing)
-                : ReadByJsonNet(ref json, declared, existing, converter);
+            Utf8JsonReader json = OpenAt(offset);
+            return Read(ref json, declared);
         }
         finally
         {
-            _origin = outer;
+            Origin = outer;
         }
     }
 
@@ -112,12 +116,12 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         : default(T) is null ? default!
         : throw new JsonSerializationException($"A stored item is null, which no {typeof(T)} can be.");
 
-    public int OffsetOf(ref Utf8JsonReader json) => _origin + (int)json.TokenStartIndex;
+    public int OffsetOf(ref Utf8JsonReader json) => Origin + (int)json.TokenStartIndex;
 
     /// <summary>Lets later references find an object.</summary>
     public void Add(ValueHead head, object value)
     {
-        if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && _origin == 0 && !value.GetType().IsValueType
+        if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && Origin == 0 && !value.GetType().IsValueType
             && value is not System.Collections.IEnumerable)
             throw new JsonSerializationException($"Two stored objects have the $id {head.Id}.");
     }
@@ -134,7 +138,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <exception cref="InvalidDataException">The JSON alone would give other keys or another type.</exception>
     public object? ValueOf(ExactValue exact, Codec declared)
     {
-        if (exact.Kind == ExactKind.Same) return _lists?.GetValueOrDefault(exact.SameAs);
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        if (exact.Kind == ExactKind.Same)
+            return exact.SameAs > 0 && exact.SameAs < exact.Offset ? ReadAt(exact.SameAs, declared) : null;
         try
         {
             return codecs.Binary.Read(exact.Data);
@@ -149,7 +155,29 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     public bool HasRead(object collection) => _collections.Contains(collection);
 
-    public void AddUnknown(UnknownName name) => (_unknown ??= []).Add(name);
+    /// <summary>The name of the member that has a stored name's id. Null if none has, or until the name is looked up.
+    /// </summary>
+    public string? PresentNameOf(FormerNames names, string name)
+    {
+        if (!names.TryFind(name, out string? present)) (_unknown ??= []).Add(new(names, name));
+        return present;
+    }
+
+    /// <summary>A member of an enum may be renamed, because Orleans stores its number.</summary>
+    public string PresentKeyOf(Type key, string name) => !key.IsEnum || Enum.TryParse(key, name, ignoreCase: true, out _)
+        ? name
+        : string.Join(", ", name.Split(", ").Select(flag => PresentNameOf(codecs.Classes.NamesOfKeys(key)!, flag) ?? flag));
+
+    /// <summary>Whether a nullable member that 0.3.0 or 0.4.0 has listed as a default was zero, and not null.</summary>
+    public bool WasZero(FormerNames names, JsonProperty member)
+    {
+        if (Nullable.GetUnderlyingType(member.PropertyType!) is null || !MemberIds.IsOwn(member.DeclaringType!)) return false;
+        // Any name loads the rows of the class, once.
+        PresentNameOf(names, "$defaults");
+        bool isZero = names.WasZero(member.PropertyName!);
+        if (_unknown is null) codecs.Log.GuessesDefault(member.DeclaringType!, member.UnderlyingName!, isZero);
+        return isZero;
+    }
 
     /// <inheritdoc cref="FindMember(ReadOnlySpan{byte}, string)"/>
     public int? FindMember(ValueHead head, string name) =>
@@ -210,7 +238,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name);
 
     private ReadOnlySpan<byte> TextFrom(int start, ref Utf8JsonReader json) =>
-        stored.Span[start..(_origin + (int)json.BytesConsumed)];
+        stored.Span[start..(Origin + (int)json.BytesConsumed)];
 
     private object? Track(object? value, int start)
     {
@@ -220,20 +248,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     private object? ReadRenamed(ReadOnlySpan<byte> text, Type declared, IReferenceResolver? references, object? existing)
     {
-        var renamer = new MemberRenamer(codecs, this);
-        try
-        {
-            if (renamer.Rename(text, declared) is { } renamed)
-                return codecs.Json.Read(renamed, declared, references, existing: existing);
-        }
-        catch (Exception failure) when (_unknown is null && ObjectReader.IsMismatch(failure))
-        {
-            // An id now belongs to a member of another type. Any other failure comes again.
-            object? read = codecs.Json.Read(text, declared, references, existing: existing);
-            foreach ((Type owner, string name) in renamer.Renamed) codecs.Log.Drops(owner, name);
-            return read;
-        }
-        return codecs.Json.Read(text, declared, references, existing: existing);
+        byte[]? renamed = new MemberRenamer(codecs, this).Rename(text, declared);
+        return _unknown is null ? codecs.Json.Read(renamed ?? text, declared, references, existing: existing) : null;
     }
 
     /// <summary>Takes <c>$id</c> and <c>$type</c> only once, so a dictionary can have such keys.</summary>
@@ -245,7 +261,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (!declared.IsFreeForm && IsAt(ref json, "$id"u8))
         {
             head = head with { Id = ReadId(ref json) };
-            if (_origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
+            if (Origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
             json.Read();
         }
         Codec? codec = declared;
@@ -253,7 +269,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         {
             json.Read();
             if (json.TokenType != JsonTokenType.String) return null;
-            if (json.ValueSpan.SequenceEqual("$binary"u8)) return BytesCodec.ReadValue(ref json, codecs.Binary);
+            if (json.ValueSpan.SequenceEqual("$binary"u8)) return BytesCodec.ReadValue(ref json, this, declared);
             if (declared.IsFreeForm) return null;
             if (!declared.Name.Is(json.ValueSpan)) codec = codecs.Find(TextOf(ref json)!, declared);
             json.Read();
@@ -263,9 +279,17 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     /// <summary>The object may have been skipped, as a part of a member that is computed or gone.</summary>
     private object? Resolve(int id, Codec declared) => _objects.TryGetValue(id, out object? known) ? known
-        : stored.Span.IndexOf(Encoding.UTF8.GetBytes($"{{\"$id\":\"{id}\",")) is > 0 and var offset
-            ? ReadAt(offset, declared)
-            : null;
+        : (_offsetsById ??= FindIds()).GetValueOrDefault($"{id}") is > 0 and int offset ? ReadAt(offset, declared)
+        : null;
+
+    private Dictionary<string, int> FindIds()
+    {
+        Dictionary<string, int> offsets = [];
+        Utf8JsonReader json = Open(stored.Span);
+        for (int start = 0; json.Read(); start = json.TokenType == JsonTokenType.StartObject ? (int)json.TokenStartIndex : 0)
+            if (start > 0 && IsAt(ref json, "$id"u8) && json.Read()) offsets.TryAdd(TextOf(ref json) ?? "", start);
+        return offsets;
+    }
 }
 
 /// <summary>What is known about a stored object or collection before its contents are read.</summary>

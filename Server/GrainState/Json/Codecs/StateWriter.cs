@@ -36,11 +36,11 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>The innermost member that is being written.</summary>
     public MemberCodec? Member { get; set; }
 
-    /// <summary>The object that has <see cref="Member"/>.</summary>
-    public object? Owner { get; set; }
-
     /// <summary>Whether this is inside a computed member, which need not read back.</summary>
     public bool IsComputed { get; set; }
+
+    /// <summary>Whether this is inside <c>$json</c>, which 0.4.0 skips.</summary>
+    public bool IsInCopy { get; set; }
 
     /// <summary>Whether the state is an object, and so can have the member <c>$exact</c>.</summary>
     public bool CanKeep { get; private set; }
@@ -159,18 +159,25 @@ internal sealed class StateWriter : IReferenceResolver
         else Codecs.Log.Loses(Place, loss);
     }
 
-    /// <summary>Keeps that the list at an offset is the same object as an earlier one.</summary>
-    public void KeepSame(WrittenList first, int offset)
+    /// <summary>Writes a value, and keeps a binary copy of it that only 0.4.0 reads.</summary>
+    public void KeepForRollback(byte[] data, Action write)
     {
-        // A private field with [Id] is often the same list as the public property in front of it.
-        if (!first.IsOpen && IsAtMember && first.Owner == Owner && Member!.Name.StartsWith('#')) return;
-        Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
+        (int offset, int after) = (Output.Length, _ids.Count);
+        write();
+        if (CanKeep) _exact.Add(new(ExactKind.Value, data, offset, 0) { Ids = (after, _ids.Count), End = Output.Length });
     }
+
+    public bool Tracks(object list) =>
+        !IsComputed && list is not Array { Length: 0 } && !(IsAtMember && Member!.RepeatsHidden);
+
+    /// <summary>Keeps that the list at an offset is the same object as an earlier one.</summary>
+    public void KeepSame(WrittenList first, int offset) =>
+        Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
 
     /// <summary>Tracks a mutable list that has been written in one piece.</summary>
     public void NoteList(object list, int offset)
     {
-        if (!IsComputed && list is not Array { Length: 0 } && !Lists.TryAdd(list, new(offset, Owner, IsOpen: false)))
+        if (Tracks(list) && !Lists.TryAdd(list, new(offset, IsOpen: false)))
             KeepSame(Lists[list], offset);
     }
 
@@ -217,13 +224,17 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>A binary copy would part its value from the objects that it shares with the rest of the state.</summary>
     private void AppendExact()
     {
-        if (_exact.RemoveAll(value => value.Kind == ExactKind.Value && _references.Exists(reference =>
-            (reference.Offset == value.Offset) != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last))) > 0)
+        _exact.RemoveAll(value => value.IsForRollback && SharesObject(value));
+        if (_exact.RemoveAll(SharesObject) > 0)
             Codecs.Log.Loses($"{_root}", "JSON may not hold all of a value that shares an object with another");
         if (_exact.Count > 0) ExactValues.Append(Output, _exact);
+
+        bool SharesObject(ExactValue value) => value.Kind == ExactKind.Value && _references.Exists(reference =>
+            (reference.Offset == value.Offset || (reference.Offset > value.Offset && reference.Offset < value.End))
+            != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last));
     }
 }
 
 /// <summary>Where a list first occurs in the JSON.</summary>
 /// <param name="IsOpen">Whether its items are still being written.</param>
-internal readonly record struct WrittenList(int Offset, object? Owner, bool IsOpen);
+internal readonly record struct WrittenList(int Offset, bool IsOpen);

@@ -13,6 +13,11 @@ internal static class Comparers
         s_kinds.GetOrAdd(collection.GetType(), Find) is var (property, usual)
         && property.GetValue(collection) is var comparer && comparer != usual ? comparer : null;
 
+    /// <summary>A new collection with the same comparer; null unless that is one of its own.</summary>
+    public static object? EmptyLike(object value) => value is System.Collections.IEnumerable && OwnOf(value) is { } comparer
+        ? value.GetType().GetConstructor([comparer.GetType()])?.Invoke([comparer])
+        : null;
+
     private static (PropertyInfo, object?)? Find(Type type)
     {
         if ((type.GetProperty("Comparer") ?? type.GetProperty("KeyComparer"))

@@ -4,14 +4,19 @@ using Newtonsoft.Json.Serialization;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// An extra JSON member, such as <c>"$defaults":"Active,Plan"</c>, that names the members which are zero, false or
-/// null. Orleans' settings leave those out, so they would read back as the class's initial values.
+/// An extra JSON member, such as <c>"$defaults":"Active,$null,Plan"</c>, that names the members which are zero or false,
+/// and then those which are null. Orleans' settings leave them out, so they would read back as initial values.
 /// </summary>
 /// <remarks>Writing the values themselves would not do: Orleans' converters, such as those of grain references and
 /// addresses, cannot read null, and silos of 0.2.0 must be able to read the state.</remarks>
-internal sealed class DefaultsMember((JsonProperty Member, object? Default)[] members) : IValueProvider
+internal sealed class DefaultsMember(StateMember[] members) : IValueProvider
 {
-    public static JsonProperty Create(Type type, IEnumerable<JsonProperty> members) => new()
+    /// <summary>Ends the zeros. The lists of 0.3.0 and 0.4.0 lack it.</summary>
+    public const string Nulls = "$null";
+
+    public static ReadOnlySpan<byte> Utf8Nulls => "$null"u8;
+
+    public static JsonProperty Create(Type type, StateMember[] members) => new()
     {
         PropertyName = "$defaults",
         PropertyType = typeof(string),
@@ -20,35 +25,26 @@ internal sealed class DefaultsMember((JsonProperty Member, object? Default)[] me
         Writable = true,
         Order = int.MaxValue,
         NullValueHandling = NullValueHandling.Ignore,
-        ValueProvider = new DefaultsMember([.. members
-            .Where(member => member is { Ignored: false, Readable: true, Writable: true })
-            .Select(member =>
-                (member, member.PropertyType!.IsValueType ? Activator.CreateInstance(member.PropertyType) : null))]),
+        ValueProvider = new DefaultsMember(Array.FindAll(members, member => member.CanAssign && member.Property.Readable)),
     };
 
-    public object? GetValue(object target)
-    {
-        string? names = null;
-        foreach ((JsonProperty member, object? defaultValue) in members)
-        {
-            if (member.ShouldSerialize?.Invoke(target) == false || member.GetIsSpecified?.Invoke(target) == false)
-                continue;
-            if (Equals(member.ValueProvider!.GetValue(target), defaultValue))
-                names = names is null ? member.PropertyName : $"{names},{member.PropertyName}";
-        }
-        return names;
-    }
+    public static string Join(ILookup<bool, string> namesByIsZero) =>
+        string.Join(',', [.. namesByIsZero[true], Nulls, .. namesByIsZero[false]]);
+
+    public object? GetValue(object target) => members
+        .Where(member => member.Property.ShouldSerialize?.Invoke(target) != false
+            && member.Property.GetIsSpecified?.Invoke(target) != false && Equals(member.Get(target), member.Default))
+        .ToLookup(member => member.DefaultIsZero, member => member.Property.PropertyName!) is { Count: > 0 } names
+            ? Join(names)
+            : null;
 
     public void SetValue(object target, object? value)
     {
         string names = $",{value},";
-        foreach ((JsonProperty member, object? defaultValue) in members)
+        foreach (StateMember member in members.OrderBy(member => member.IsFacade))
         {
-            var stored = (StateMember)member.ValueProvider!;
-            // The setter may refuse null, so it is called only if needed.
-            if (names.Contains($",{member.PropertyName},", StringComparison.Ordinal)
-                && !Equals(stored.GetCurrentValue(target), defaultValue))
-                stored.SetValue(target, defaultValue);
+            int position = names.IndexOf($",{member.Property.PropertyName},", StringComparison.Ordinal);
+            if (position >= 0) member.Set(target, member.DefaultOf(position < names.IndexOf(Nulls, StringComparison.Ordinal)));
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Metadata;
@@ -9,71 +10,106 @@ using Orleans.Metadata;
 namespace Orleans.Raft.Server;
 
 /// <summary>Tells Json.NET how to write and read a state so that every stored member gets its value back.</summary>
-internal sealed class StateContracts : DefaultContractResolver
+/// <param name="resolver">The application's resolver, whose contracts are completed.</param>
+/// <param name="reads">Whether the contracts are for reading or for writing.</param>
+/// <param name="warn">Hears of a constructor that throws. Null for a trial, which reads as 0.4.0 does.</param>
+internal sealed class StateContracts(DefaultContractResolver resolver, JsonSerializerSettings settings, bool reads,
+    Action<Type, Exception>? warn = null) : DefaultContractResolver
 {
     public const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private readonly IList<JsonConverter> _converters;
-    private readonly bool _reads;
+    /// <summary>False if the application has written the resolver. It then decides which members are stored.</summary>
+    public bool IsUsual { get; } = resolver.GetType().Assembly == typeof(JsonContract).Assembly;
 
-    /// <param name="settings">The application's resolver, whose options are kept.</param>
-    /// <param name="reads">Whether the contracts are for reading or for writing.</param>
-    public StateContracts(DefaultContractResolver settings, IList<JsonConverter> converters, bool reads)
-    {
-        (_converters, _reads) = (converters, reads);
-        NamingStrategy = settings.NamingStrategy;
-        IgnoreIsSpecifiedMembers = settings.IgnoreIsSpecifiedMembers;
-        IgnoreSerializableAttribute = settings.IgnoreSerializableAttribute;
-        IgnoreSerializableInterface = settings.IgnoreSerializableInterface;
-        IgnoreShouldSerializeMembers = settings.IgnoreShouldSerializeMembers;
-        SerializeCompilerGeneratedMembers = settings.SerializeCompilerGeneratedMembers;
-    }
+    public ConcurrentDictionary<JsonContract, ObjectMaker> Makers { get; } = new();
 
     /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
 
+    protected override string ResolvePropertyName(string propertyName) => resolver.GetResolvedPropertyName(propertyName);
+
     protected override JsonContract CreateContract(Type objectType)
     {
-        JsonContract contract = base.CreateContract(objectType);
+        JsonContract contract = CreateUncached(resolver, objectType);
+        if (contract is JsonObjectContract members) Complete(members);
+        if (contract is JsonArrayContract list) ReverseStack(list, objectType);
         if (contract is JsonArrayContract or JsonDictionaryContract)
-            contract.OnDeserializingCallbacks.Insert(0, (collection, _) => RemoveInitialItems(collection));
+        {
+            contract.OnDeserializingCallbacks.Insert(0, (collection, _) =>
+            {
+                if (((IEnumerable)collection).Cast<object>().Any()) OwnObjects.TryRefill(collection, Array.Empty<object>());
+            });
+        }
         return contract;
     }
 
-    /// <summary>The members are changed only after the base class has chosen a constructor, because its choice depends
-    /// on which members have setters.</summary>
-    protected override JsonObjectContract CreateObjectContract(Type objectType)
+    /// <summary>The resolver's cached contracts must not change, because other providers use them too.</summary>
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(CreateContract))]
+    private static extern JsonContract CreateUncached(DefaultContractResolver resolver, Type type);
+
+    /// <summary>The members are changed only after the resolver has chosen a constructor, because its choice depends on
+    /// which members have setters.</summary>
+    private void Complete(JsonObjectContract contract)
     {
-        JsonObjectContract contract = base.CreateObjectContract(objectType);
-        List<JsonProperty> members = [.. contract.Properties];
-        bool storesAll = contract.MemberSerialization == MemberSerialization.OptOut;
-        foreach (MemberInfo hidden in storesAll ? HiddenMembers(objectType) : [])
+        bool storesAll = IsUsual && contract.MemberSerialization == MemberSerialization.OptOut;
+        foreach (MemberInfo hidden in storesAll ? HiddenMembers(contract.CreatedType) : [])
         {
-            if (members.Exists(member => member.UnderlyingName == hidden.Name)) continue;
+            if (contract.Properties.Any(member => member.UnderlyingName == hidden.Name)) continue;
             JsonProperty member = CreateProperty(hidden, contract.MemberSerialization);
             // Without the prefix, Orleans' serializer would read the field 'items' into the property 'Items'.
             (member.PropertyName, member.Readable) = ($"#{hidden.Name}", true);
-            members.Add(member);
+            contract.Properties.Add(member);
         }
-        bool usesParameters = UsesParameters(contract);
-        foreach (JsonProperty member in members.Where(member => !member.Ignored)) Complete(member, usesParameters);
-        contract.Properties.Clear();
+        StateMember[] members = [.. contract.Properties
+            .Where(one => one is { Ignored: false, PropertyType: { }, DeclaringType: { }, ValueProvider: { } })
+            .Select(property => new StateMember(property, IsConverted(property), isTrial: reads && warn is null))];
         // An object is written in full where it first occurs. That must not be in a computed member, which is skipped
         // when the state is read.
-        foreach (JsonProperty member in members.OrderBy(member => !member.Writable)) contract.Properties.Add(member);
-        contract.Properties.Add(DefaultsMember.Create(objectType, members));
-        return contract;
+        foreach (StateMember member in members.OrderBy(one => !one.WasAlwaysAssigned))
+        {
+            // DefaultsMember restores only zero, false and null.
+            if (member.Property.DefaultValue is not null || member is { Default: not null, DefaultIsZero: false })
+                member.Property.DefaultValueHandling ??= DefaultValueHandling.Include;
+            if (!IsUsual) continue;
+            member.Property.Writable = member.WasAlwaysAssigned;
+            contract.Properties.Remove(member.Property);
+            contract.Properties.Add(member.Property);
+        }
+        // With an application's resolver, 0.4.0 does not know this member.
+        if (IsUsual || reads || (contract.ExtensionDataSetter is null
+            && (contract.MissingMemberHandling ?? settings.MissingMemberHandling) == MissingMemberHandling.Ignore))
+            contract.Properties.Add(DefaultsMember.Create(contract.UnderlyingType, members));
+        if (reads) TakeOverReading(contract, members);
     }
 
-    /// <summary>A stack is written from the top down, so its items must be pushed in the opposite order.</summary>
-    protected override JsonArrayContract CreateArrayContract(Type objectType)
+    private void TakeOverReading(JsonObjectContract contract, StateMember[] members)
     {
-        JsonArrayContract contract = base.CreateArrayContract(objectType);
+        if (contract is { DefaultCreatorNonPublic: true, CreatorParameters.Count: > 0 }
+            && settings.ConstructorHandling == ConstructorHandling.Default) contract.DefaultCreator = null;
+        ObjectMaker maker = Makers[contract] = new(contract, members, warn);
+        if (maker.UsesParameters) contract.OverrideCreator = maker.ConstructAndAssign;
+        else if (contract.DefaultCreator is not null || (warn is not null && !contract.CreatedType.IsAbstract
+            && MemberIds.IsMarked(contract.CreatedType))) contract.DefaultCreator = maker.Begin;
+        foreach (StateMember member in members)
+        {
+            (JsonProperty property, Predicate<object>? wanted) = (member.Property, member.Property.ShouldDeserialize);
+            (member.Maker, property.ValueProvider, property.Writable) = (maker, member, member.CanAssign || member.MayFill);
+            property.ShouldDeserialize = target => wanted?.Invoke(target) != false && member.ShouldRead(target);
+        }
+    }
+
+    private bool IsConverted(JsonProperty member) => member.Converter is not null || member.PropertyType == typeof(Version)
+        || member.PropertyType!.IsDefined(typeof(JsonConverterAttribute))
+        || settings.Converters.Any(converter => converter.CanConvert(member.PropertyType!));
+
+    /// <summary>A stack is written from the top down, so its items must be pushed in the opposite order.</summary>
+    private static void ReverseStack(JsonArrayContract contract, Type objectType)
+    {
         Type? kind = objectType.IsGenericType ? objectType.GetGenericTypeDefinition() : null;
         bool isImmutable = kind == typeof(ImmutableStack<>) || kind == typeof(IImmutableStack<>);
-        if (!isImmutable && kind != typeof(Stack<>) && kind != typeof(ConcurrentStack<>)) return contract;
+        if (!isImmutable && kind != typeof(Stack<>) && kind != typeof(ConcurrentStack<>)) return;
         MethodInfo? createImmutable = isImmutable
             ? typeof(ImmutableStack).GetMethod(nameof(ImmutableStack.CreateRange))!
                 .MakeGenericMethod(objectType.GenericTypeArguments)
@@ -84,19 +120,6 @@ internal sealed class StateContracts : DefaultContractResolver
             ArrayList.Adapter((IList)arguments[0]!).Reverse();
             return (createImmutable?.Invoke(null, arguments) ?? Activator.CreateInstance(objectType, arguments))!;
         };
-        return contract;
-    }
-
-    private static void RemoveInitialItems(object collection)
-    {
-        if (!StateMember.HasItems(collection)) return;
-        if (collection is IList list) list.Clear();
-        else if (collection is IDictionary dictionary) dictionary.Clear();
-        else if (Array.Find(collection.GetType().GetInterfaces(), IsCollection) is { } kind)
-            kind.GetMethod(nameof(IList.Clear))!.Invoke(collection, null);
-
-        static bool IsCollection(Type type) =>
-            type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ICollection<>);
     }
 
     /// <summary>The members that the application has marked with <c>[Id]</c>. Json.NET sees only public ones.</summary>
@@ -108,30 +131,6 @@ internal sealed class StateContracts : DefaultContractResolver
                     is FieldInfo { IsPublic: false } or PropertyInfo { GetMethod.IsPublic: false })
                 .Where(member => !member.Name.StartsWith('<'))
                 .Concat(HiddenMembers(type.BaseType));
-
-    private void Complete(JsonProperty member, bool usesParameters)
-    {
-        Action<object, object?>? setter = member.Writable ? null : FindSetter(member);
-        if (_reads)
-            member.ValueProvider = new StateMember(member.ValueProvider!, member.Writable, setter, usesParameters);
-        member.Writable |= setter is not null;
-        // DefaultsMember restores only zero, false and null.
-        if (member.DefaultValue is not null) member.DefaultValueHandling ??= DefaultValueHandling.Include;
-    }
-
-    /// <summary>Finds a way to set a member without a public setter; null if there is none.</summary>
-    private Action<object, object?>? FindSetter(JsonProperty member)
-    {
-        (Type owner, Type type, string name) = (member.DeclaringType!, member.PropertyType!, member.UnderlyingName!);
-        bool isConverted = member.Converter is not null || _converters.Any(converter => converter.CanConvert(type))
-            || type.IsDefined(typeof(JsonConverterAttribute)) || type == typeof(Version);
-        if (!isConverted && !CanCreate(type)) return null;
-        if (owner.GetField(name, Declared) is { } field) return field.SetValue;
-        if (owner.GetProperty(name, Declared) is { CanWrite: true } property) return property.SetValue;
-        // An abstract member without a setter usually holds a constant, such as a comparer.
-        if (!isConverted && type.IsAbstract && !type.IsAssignableTo(typeof(IEnumerable))) return null;
-        return owner.GetField($"<{name}>k__BackingField", Declared) is { } backing ? backing.SetValue : null;
-    }
 
     /// <summary>Whether Json.NET can make a value for a member of this type. The JSON names the class of a value whose
     /// member has an abstract type.</summary>

@@ -1,62 +1,164 @@
 using System.Collections;
-using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>
-/// One member of a state that is being read. Json.NET fills the object that <see cref="GetValue"/> returns, and makes a
-/// new one if that is null. A new one is usually right, because an initial value may be shared or of another class.
-/// </summary>
-/// <param name="hasPublicSetter">Whether <paramref name="inner"/> can set the member.</param>
-/// <param name="hiddenSetter">Sets the member otherwise; null if the member is computed.</param>
-/// <param name="isSetAfterConstructor">Whether the class is made by a constructor with parameters. Json.NET then adds
-/// to an existing collection without letting <see cref="StateContracts"/> clear it.</param>
-internal sealed class StateMember(IValueProvider inner, bool hasPublicSetter, Action<object, object?>? hiddenSetter,
-    bool isSetAfterConstructor) : IValueProvider
+/// <summary>Gives one member its stored value, for the codecs and for Json.NET alike.</summary>
+/// <remarks>Invariant: a member is assigned a new value, unless <see cref="OwnObjects"/> has its initial one.</remarks>
+internal sealed class StateMember : IValueProvider
 {
-    private static readonly ConcurrentDictionary<Type, bool> s_isMutable = new();
-    private static readonly ConcurrentDictionary<Type, bool> s_canCreate = new();
+    /// <summary>The values that Json.NET has given to private members. A getter only repeats them.</summary>
+    private static readonly ConditionalWeakTable<object, object?> s_hidden = [];
 
-    public static bool HasItems(object collection) => ((IEnumerable)collection).Cast<object>().Any();
+    private readonly IValueProvider _inner;
+    private readonly Action<object, object?>? _assign;
+    private readonly bool _setterHasCode;
+    private readonly object? _zero;
 
-    public object? GetCurrentValue(object target) => inner.GetValue(target);
-
-    public object? GetValue(object target) => inner.GetValue(target) is { } initial && Keeps(initial) ? initial : null;
-
-    public void SetValue(object target, object? value)
+    /// <param name="isConverted">Whether a converter reads the member's value.</param>
+    /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
+    public StateMember(JsonProperty property, bool isConverted, bool isTrial)
     {
-        // Here Json.NET has made a new collection without asking for the initial one.
-        if (isSetAfterConstructor && value is IEnumerable && inner.GetValue(target) is { } initial
-            && initial.GetType() == value.GetType() && Comparers.OwnOf(initial) is { } comparer
-            && Comparers.OwnOf(value) is null
-            && value.GetType().GetConstructor([value.GetType(), comparer.GetType()]) is { } copy)
-        {
-            value = copy.Invoke([value, comparer]);
-        }
-        if (hiddenSetter is null) inner.SetValue(target, value);
-        else hiddenSetter(target, value);
+        (Property, Type, _inner) = (property, property.PropertyType!, property.ValueProvider!);
+        // An application's own value provider alone decides how its member is set.
+        Type owner = _inner.GetType().Assembly == typeof(JsonProperty).Assembly ? property.DeclaringType! : typeof(object);
+        string name = property.UnderlyingName ?? "";
+        Field = owner.GetField(name, StateContracts.Declared)
+            ?? owner.GetField($"<{name}>k__BackingField", StateContracts.Declared);
+        IsSerialized = MemberIds.Of(property.DeclaringType!).Any(member => member.Name == name);
+        PropertyInfo? declared = Array.Find(owner.GetProperties(StateContracts.Declared),
+            one => one.Name == name && one.GetIndexParameters() is []);
+        IsHidden = IsSerialized && (declared?.GetMethod?.IsPublic ?? Field?.IsPublic) == false;
+        MethodInfo? setter = declared?.SetMethod;
+        bool usesField = Field is not null && (setter is null || (IsSerialized && !isTrial && OrleansBypasses(setter)));
+        bool canCreate = isConverted || StateContracts.CanCreate(Type);
+        // An abstract property without a setter usually holds a constant, such as a comparer.
+        bool isConstant = declared is { CanWrite: false } && !isConverted && Type.IsAbstract
+            && !Type.IsAssignableTo(typeof(IEnumerable));
+        _assign = usesField ? Field!.SetValue : property.Writable ? _inner.SetValue : setter is null ? null : declared!.SetValue;
+        // An application's resolver has made the member read-only.
+        if (!property.Writable && setter is { IsPublic: true }) _assign = null;
+        WasAlwaysAssigned = property.Writable || (_assign is not null && canCreate && !isConstant);
+        if (!WasAlwaysAssigned && (isTrial || !IsSerialized || !MemberIds.IsMarked(Type))) _assign = null;
+        _setterHasCode = _assign is not null && !usesField && setter?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
+        MayFill = property.Readable && !Type.IsValueType && Type != typeof(string) && (!property.Writable || !canCreate);
+        IsPlainCollection = !isConverted
+            && (Type.IsArray || Type.Namespace is "System.Collections.Generic" or "System.Collections.Immutable");
+        if (Type is not { IsValueType: true, IsByRefLike: false, ContainsGenericParameters: false }) return;
+        (_zero, Default) = (RuntimeHelpers.GetUninitializedObject(Type), Activator.CreateInstance(Type));
+        DefaultIsZero = Default is not null && Type.GetConstructor([]) is null;
     }
 
-    /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
-    private bool Keeps(object initial) => initial switch
-    {
-        ValueType or string => false,
-        IEnumerable when isSetAfterConstructor => !HasItems(initial),
-        IEnumerable => !hasPublicSetter || Comparers.OwnOf(initial) is not null,
-        _ => (!hasPublicSetter || !s_canCreate.GetOrAdd(initial.GetType(), StateContracts.CanCreate))
-            && s_isMutable.GetOrAdd(initial.GetType(), IsMutable),
-    };
+    public JsonProperty Property { get; }
 
-    /// <summary>An immutable object is never filled, because other states may share it.</summary>
-    private static bool IsMutable(Type type) =>
-        type.GetMembers(BindingFlags.Instance | BindingFlags.Public).Any(member => member switch
+    public Type Type { get; }
+
+    public ObjectMaker Maker { get; set; } = null!;
+
+    /// <summary>The member itself, or the field that the compiler has made for it.</summary>
+    public FieldInfo? Field { get; }
+
+    /// <summary>Whether Orleans' serializer stores the member.</summary>
+    public bool IsSerialized { get; }
+
+    /// <summary>Whether the member has an id, and is not public.</summary>
+    public bool IsHidden { get; }
+
+    /// <summary>Whether earlier releases assign the member too. That decides how it is written.</summary>
+    public bool WasAlwaysAssigned { get; }
+
+    public bool CanAssign => _assign is not null;
+
+    /// <summary>Whether the member has a setter that Orleans never calls, and that may change other members.</summary>
+    public bool IsFacade => _setterHasCode && !IsSerialized && Maker.HasIds;
+
+    /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
+    public bool MayFill { get; }
+
+    /// <summary>Whether a new value is as good as the initial one, unless another field refers to that.</summary>
+    public bool IsPlainCollection { get; }
+
+    /// <summary>The value that Json.NET leaves out: null, zero, or what a struct's constructor makes.</summary>
+    public object? Default { get; }
+
+    public bool DefaultIsZero { get; }
+
+    public object? DefaultOf(bool isZero) => isZero ? _zero : Default;
+
+    public object? Get(object target) => Property.Readable ? _inner.GetValue(target) : null;
+
+    /// <summary>The object that the stored value is read into: the instance's own, or an empty collection with the
+    /// comparer of the initial one. Null if the reader makes one.</summary>
+    public object? InitialOf(object target) => Type.IsValueType || Get(target) is not { } initial ? null
+        : MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type) && OwnObjects.TryTake(initial) ? initial
+        : Comparers.EmptyLike(initial);
+
+    /// <summary>The object that a getter shows, if the instance keeps it where no other member stores it.</summary>
+    public object? KeptBy(object target) =>
+        MayFill && Maker.PrivateFields is not [] && Get(target) is { } shown && OwnObjects.IsMutable(shown)
+        && (OwnObjects.Has(shown) || OwnObjects.HoldersOf(shown, target, Maker.PrivateFields).Any()) ? shown : null;
+
+    public void Set(object target, object? value)
+    {
+        if (_assign is null)
         {
-            FieldInfo field => !field.IsInitOnly,
-            PropertyInfo { SetMethod: { IsPublic: true } setter } =>
-                setter.ReturnParameter.GetRequiredCustomModifiers() is [], // An init accessor has a modifier.
-            ConstructorInfo constructor => constructor.GetParameters() is [] && type.GetMethod("<Clone>$") is null,
-            _ => false,
-        });
+            if (KeptBy(target) is not { } shown) return;
+            foreach ((object holder, FieldInfo field) in OwnObjects.HoldersOf(shown, target, Maker.PrivateFields))
+                if (field.FieldType.IsInstanceOfType(value)) field.SetValue(holder, value);
+        }
+        // A setter may refuse null or zero, so it gets them only if needed.
+        else if (!_setterHasCode || !Equals(value, Default) || !StructValues.HaveSameFields(Get(target), value))
+        {
+            // A facade that already shows its value is a view of stored members, and must not change them.
+            object? shown = null;
+            SavedValues? saved = IsFacade && ApplicationCode.FailureOf(() => shown = Get(target)) is null
+                && (Equals(shown, value) || HaveSameItems(shown, value)) ? new([target]) : null;
+            _assign(target, value);
+            saved?.Restore();
+        }
+    }
+
+    /// <summary>Sets a member that the constructor has got. A copy with the same items stays, if the class may need it
+    /// for its comparer or as the view of a private field.</summary>
+    public void Overwrite(object target, object? value)
+    {
+        if (!CanAssign || Get(target) is var present && StructValues.HaveSameFields(present, value) && !IsSerialized) return;
+        if (present != value && HaveSameItems(present, value)
+            && (Maker.HasUnstoredObjects || (Comparers.OwnOf(present!) is not null && Comparers.OwnOf(value!) is null))) return;
+        Set(target, value);
+    }
+
+    /// <summary>Whether Json.NET is to read a member that has no setter.</summary>
+    public bool ShouldRead(object target) => CanAssign || (KeptBy(target) is { } shown && !s_hidden.TryGetValue(shown, out _));
+
+    /// <summary>Json.NET fills the object that this returns, and does not set it afterwards.</summary>
+    object? IValueProvider.GetValue(object target)
+    {
+        if (!ShouldRead(target) || InitialOf(target) is not { } initial) return null;
+        if (initial != Get(target)) Set(target, initial);
+        if (IsHidden) s_hidden.TryAdd(initial, null);
+        return Get(target);
+    }
+
+    void IValueProvider.SetValue(object target, object? value)
+    {
+        if (!ShouldRead(target)) return;
+        // After a constructor with parameters, Json.NET makes a collection without asking for the initial one.
+        if (Maker.UsesParameters && value is IEnumerable items and not string && InitialOf(target) is { } initial
+            && initial.GetType() == value.GetType() && OwnObjects.TryRefill(initial, items)) value = initial;
+        if (IsHidden && value is not (null or ValueType or string)) s_hidden.TryAdd(value, null);
+        Set(target, value);
+    }
+
+    private static bool HaveSameItems(object? one, object? other) =>
+        (one, other) is (IEnumerable first and not ValueType, IEnumerable second and not ValueType)
+        && first.Cast<object>().SequenceEqual(second.Cast<object>());
+
+    /// <summary>Orleans calls only a setter that its generated code can call. An init accessor has a modifier.</summary>
+    private static bool OrleansBypasses(MethodInfo setter) => setter is not { IsVirtual: true, IsFinal: false }
+        && (!(setter.IsPublic || setter.IsAssembly || setter.IsFamilyOrAssembly)
+            || setter.ReturnParameter.GetRequiredCustomModifiers() is not []);
 }

@@ -22,11 +22,13 @@ internal sealed class JsonNet
 
     private readonly JsonSerializerSettings _writes;
     private readonly JsonSerializerSettings _reads;
+    private readonly JsonSerializerSettings _trials;
 
-    public JsonNet(IServiceProvider services)
+    public JsonNet(IServiceProvider services, StateJsonLog log)
     {
         Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
-        (_writes, _reads) = (Copy(services, reads: false), Copy(services, reads: true));
+        (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
+        _reads = Copy(services, reads: true, log.ConstructorThrows);
         Settings = JsonSerializer.CreateDefault(_reads);
     }
 
@@ -40,7 +42,8 @@ internal sealed class JsonNet
     /// others.</summary>
     public bool IsUsual => Settings is
     {
-        ContractResolver: StateContracts, TypeNameHandling: TypeNameHandling.All, Formatting: Formatting.None,
+        ContractResolver: StateContracts { IsUsual: true }, TypeNameHandling: TypeNameHandling.All,
+        Formatting: Formatting.None,
         PreserveReferencesHandling: PreserveReferencesHandling.Objects, NullValueHandling: NullValueHandling.Ignore,
         DefaultValueHandling: DefaultValueHandling.Ignore, MissingMemberHandling: MissingMemberHandling.Ignore,
         ConstructorHandling: ConstructorHandling.AllowNonPublicDefaultConstructor, EqualityComparer: null,
@@ -70,13 +73,15 @@ internal sealed class JsonNet
     }
 
     /// <param name="existing">The member's initial value, if that is to be filled.</param>
+    /// <param name="isTrial">Whether a write is checked. Constructors must then work, so that 0.4.0 can read it.</param>
     /// <inheritdoc cref="Write"/>
     public object? Read(ReadOnlySpan<byte> json, Type declared, IReferenceResolver? references = null,
-        JsonConverter? converter = null, object? existing = null)
+        JsonConverter? converter = null, object? existing = null, bool isTrial = false)
     {
         string text = Encoding.UTF8.GetString(json);
         if (string.IsNullOrWhiteSpace(text)) return null;
-        JsonSerializer serializer = Create(_reads, references);
+        JsonSerializer serializer = Create(isTrial ? _trials : _reads, references);
+        serializer.DefaultValueHandling &= ~DefaultValueHandling.Ignore;
         bool fills = existing is not null && converter is not { CanRead: true };
         using var reader = new JsonTextReader(new StringReader(fills ? $"{{\"Value\":{text}}}" : text));
         reader.MaxDepth = serializer.MaxDepth;
@@ -87,6 +92,7 @@ internal sealed class JsonNet
             return converter.ReadJson(reader, declared, existing, serializer);
         serializer.CheckAdditionalContent = true;
         if (!fills) return serializer.Deserialize(reader, declared);
+        OwnObjects.Add(existing!);
         var holder = (IHolder)Activator.CreateInstance(typeof(Holder<>).MakeGenericType(declared), [existing])!;
         serializer.Populate(reader, holder);
         return holder.Value;
@@ -110,7 +116,7 @@ internal sealed class JsonNet
     }
 
     /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
-    private JsonSerializerSettings Copy(IServiceProvider services, bool reads)
+    private JsonSerializerSettings Copy(IServiceProvider services, bool reads, Action<Type, Exception>? warn = null)
     {
         var settings = new JsonSerializerSettings(
             services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
@@ -119,13 +125,10 @@ internal sealed class JsonNet
         {
             settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(), Aliases);
         }
-        IContractResolver own = settings.ContractResolver ?? new DefaultContractResolver();
-        // An application that has written its own resolver decides itself which members are stored, and how.
-        if (own.GetType() == typeof(DefaultContractResolver)
-            || own.GetType() == typeof(CamelCasePropertyNamesContractResolver))
-        {
-            settings.ContractResolver = new StateContracts((DefaultContractResolver)own, settings.Converters, reads);
-        }
+        // A resolver with a ResolveContract of its own may choose each contract anew, so it stays as it is.
+        if ((settings.ContractResolver ?? new DefaultContractResolver()) is DefaultContractResolver own
+            && ((Func<Type, JsonContract>)own.ResolveContract).Method.Module == typeof(JsonContract).Module)
+            settings.ContractResolver = new StateContracts(own, settings, reads, warn);
         return settings;
     }
 
@@ -137,6 +140,7 @@ internal sealed class JsonNet
     /// <summary>Json.NET fills an existing value only if it is a member of an object.</summary>
     private sealed class Holder<T>(T value) : IHolder
     {
+        // With this, the contract has no constructor with parameters.
         private Holder() : this(default!)
         {
         }

@@ -28,6 +28,22 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         if (_logged.TryAdd((type, "$Json.NET"), true)) LogLeavesToJsonNet(logger, type, reason);
     }
 
+    public void ConstructorThrows(Type type, Exception failure)
+    {
+        if (_logged.TryAdd((type, "$constructor"), true)) LogConstructorThrows(logger, type, failure.Message);
+    }
+
+    public void GuessesDefault(Type owner, string name, bool isZero)
+    {
+        if (_logged.TryAdd(((owner, name), "$defaults"), true))
+            LogGuessesDefault(logger, $"{owner}.{name}", isZero ? "zero" : "null");
+    }
+
+    public void ReusesName(string owner, string name)
+    {
+        if (_logged.TryAdd(((owner, name), "$id"), true)) LogReusesName(logger, $"{owner}.{name}");
+    }
+
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
 
     [LoggerMessage(520, LogLevel.Warning, "'{Member}' is stored, but will not read back exactly: {Loss}. See 'The "
@@ -41,6 +57,18 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
     [LoggerMessage(522, LogLevel.Warning, "The names of a class's members are not stored, so a member that is renamed "
         + "later loses its value. {Reason}")]
     private static partial void LogCannotSave(ILogger logger, string reason);
+
+    [LoggerMessage(523, LogLevel.Warning, "The constructor of {Class} throws for a stored state. The stored members are "
+        + "read, but the others may lack their initial values. Add a constructor without parameters. {Reason}")]
+    private static partial void LogConstructorThrows(ILogger logger, Type @class, string reason);
+
+    [LoggerMessage(524, LogLevel.Warning, "A state of 0.4.0 or earlier does not say whether '{Member}' is zero or null. "
+        + "It reads as {Value}. Check that only if the member was not always nullable.")]
+    private static partial void LogGuessesDefault(ILogger logger, string member, string value);
+
+    [LoggerMessage(525, LogLevel.Warning, "'{Member}' had another id in another build. Stored values go to the member "
+        + "with their name. If that is another member now, give it a name that the class has never had.")]
+    private static partial void LogReusesName(ILogger logger, string member);
 
     [LoggerMessage(560, LogLevel.Warning, "{Class} is written by Json.NET, because {Reason}. It may not read back exactly: "
         + "0.00m becomes 0m, 5m becomes 5.0m, a list that occurs twice becomes two lists, and a number in an object member "

@@ -14,9 +14,11 @@ internal sealed partial class TypeName
         string text = assembly is null ? name! : $"{name}, {assembly}";
         if (settings.TypeNameAssemblyFormatHandling == TypeNameAssemblyFormatHandling.Simple)
             text = AssemblyDetails().Replace(text, "");
-        Quoted = JsonOutput.Quote(text);
+        (Text, Quoted) = (text, JsonOutput.Quote(text));
         _refusal = new(() => Bind(text, settings, out string? refusal) is null ? refusal : null);
     }
+
+    public string Text { get; }
 
     public byte[] Quoted { get; }
 

@@ -16,12 +16,12 @@ internal sealed class FormerNames
     private readonly bool _takesAnyName;
     private volatile ClassRow[] _stored = [];
 
-    public FormerNames(JsonObjectContract contract, MemberNames names)
+    public FormerNames(JsonContract contract, MemberNames names)
     {
-        (Rows, _takesAnyName) = (MemberIds.RowsOf(contract), contract.ExtensionDataSetter is not null);
+        (Rows, _takesAnyName) = (ClassRow.Of(contract), contract is JsonObjectContract { ExtensionDataSetter: not null });
         foreach (ClassRow row in Rows)
         {
-            foreach ((int id, string name) in row.Names.Where(one => one.Id != ClassRow.OwnName))
+            foreach ((int id, string name) in row.Names.Where(one => one.Id != ClassRow.OwnName && !IsKind(one.Name)))
                 _byId[(row.Class, id)] = name;
             names.Add(row);
         }
@@ -29,6 +29,8 @@ internal sealed class FormerNames
 
     /// <summary>The present names of the ids, for the class and each of its base classes.</summary>
     public ClassRow[] Rows { get; }
+
+    public IEnumerable<string> Present => _byId.Values;
 
     /// <param name="present">The name of the member that has the stored name's id; null if none has.</param>
     /// <returns>False until the name has been looked up.</returns>
@@ -44,8 +46,16 @@ internal sealed class FormerNames
     public void Settle(string name, ClassRow[] stored)
     {
         _stored = stored;
+        foreach (string known in stored.SelectMany(row => row.Names).Select(one => one.Name))
+            _settled.TryUpdate(known, Find(known, stored), null);
         if (!TryFind(name, out _)) _settled[name] = Find(name, stored);
     }
+
+    /// <summary>Whether the member could not be null when its type was first stored. Needs an earlier lookup.</summary>
+    public bool WasZero(string present) => _stored.Any(row => Array.Find(row.Names,
+        one => IsKind(one.Name) && _byId.GetValueOrDefault((row.Class, one.Id)) == present).Name == ClassRow.Zero);
+
+    private static bool IsKind(string name) => name is ClassRow.Zero or DefaultsMember.Nulls;
 
     private string? Find(string name, ClassRow[] stored) => stored
         .SelectMany(row => row.Names.Where(one => one.Name == name).TakeLast(1).Select(one => (row.Class, one.Id)))

@@ -74,6 +74,8 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
             while (await ReadAsync(own.Class, consistency, token) is var (stored, version)
                 && stored.With(own).Names.Length > stored.Names.Length)
             {
+                foreach ((int id, string name) in own.Names.Where(one => !one.Name.StartsWith('$')).Except(stored.Names))
+                    if (stored.Names.Any(one => one.Name == name && one.Id != id)) log.ReusesName(own.Class, name);
                 byte[] key = KeyOf(own.Class);
                 // A class that gets an alias takes its names along, because it may be renamed next.
                 byte[] row =

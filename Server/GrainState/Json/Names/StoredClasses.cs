@@ -12,9 +12,24 @@ internal sealed class StoredClasses(JsonSerializer settings, MemberNames names)
     private readonly ConcurrentDictionary<Type, JsonContract?> _contracts = new();
     private readonly ConcurrentDictionary<string, Type> _types = new();
 
+    /// <summary>Orleans lets a list of <c>int</c> become one of <c>long</c>, and a struct become nullable.</summary>
+    public static bool MayBecome(Type stored, Type declared)
+    {
+        return KindOf(stored) == KindOf(declared);
+
+        static Type KindOf(Type type) => Nullable.GetUnderlyingType(type) is { } inner ? KindOf(inner)
+            : type.IsSZArray ? typeof(object[])
+            : type.IsGenericType ? type.GetGenericTypeDefinition()
+            : type;
+    }
+
     /// <summary>From the first call on, the class's names are among those that <see cref="MemberNames"/> saves.</summary>
-    public FormerNames NamesOf(JsonObjectContract contract) => _names.GetOrAdd(
+    public FormerNames NamesOf(JsonContract contract) => _names.GetOrAdd(
         contract.CreatedType, static (_, given) => new FormerNames(given.contract, given.names), (contract, names));
+
+    /// <returns>Null unless a dictionary's keys are an enum, which is stored by its names there.</returns>
+    public FormerNames? NamesOfKeys(Type? key) =>
+        key is { IsEnum: true } ? NamesOf(settings.ContractResolver.ResolveContract(key)) : null;
 
     /// <returns>Null if a converter decides what is stored.</returns>
     public JsonContract? ContractOf(Type type) => _contracts.GetOrAdd(type, static (type, settings) =>

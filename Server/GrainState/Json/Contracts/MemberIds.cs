@@ -1,6 +1,6 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Newtonsoft.Json.Serialization;
 using Orleans.Metadata;
 
 namespace Orleans.Raft.Server;
@@ -8,12 +8,27 @@ namespace Orleans.Raft.Server;
 /// <summary>Finds the ids that Orleans gives to members. Each class of a hierarchy has ids of its own.</summary>
 internal static class MemberIds
 {
+    private static readonly ConcurrentDictionary<Type, FieldInfo[]> s_fields = new();
+
+    /// <summary>Whether the type is the application's, and not one of .NET or Orleans.</summary>
+    public static bool IsOwn(Type type) => !type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
+        && !$"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+
+    public static bool IsMarked(Type type) => type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
+
     /// <summary>The class and its base classes.</summary>
     public static IEnumerable<Type> Levels(Type? type)
     {
         for (; type is not null && type != typeof(object) && type != typeof(ValueType); type = type.BaseType)
             yield return type;
     }
+
+    public static FieldInfo[] FieldsOf(Type type) => s_fields.GetOrAdd(type, static type =>
+        [.. Levels(type).SelectMany(level => level.GetFields(StateContracts.Declared))]);
+
+    /// <summary>Whether the field is the member, or is named like it, as <c>_items</c> is like <c>Items</c>.</summary>
+    public static bool IsBehind(FieldInfo field, string? member) =>
+        NameOf(field).TrimStart('_').Equals(member?.TrimStart('_'), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The property's name for the field behind one.</summary>
     public static string NameOf(MemberInfo member) =>
@@ -34,11 +49,6 @@ internal static class MemberIds
             .Select(parameter => (-1 - parameter.Position, parameter.Name!)));
     }
 
-    /// <summary>The names that the ids have in JSON, for each of the application's classes in the hierarchy.</summary>
-    public static ClassRow[] RowsOf(JsonObjectContract contract) => [.. Levels(contract.CreatedType)
-        .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
-        .Select(level => RowOf(level, contract)).Where(row => row.Names.Length > 0)];
-
     /// <summary>Orleans stores the parameters of a record unless the attribute says otherwise.</summary>
     private static ParameterInfo[] ParametersOf(Type level) =>
         level.CustomAttributes.Any(attribute => attribute.AttributeType == typeof(GenerateSerializerAttribute)
@@ -50,17 +60,4 @@ internal static class MemberIds
             ? Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
                 && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? []
             : [];
-
-    private static ClassRow RowOf(Type level, JsonObjectContract contract)
-    {
-        string name = (level.IsGenericType ? level.GetGenericTypeDefinition() : level).FullName!;
-        string[] aliases = [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
-        return new ClassRow(aliases.FirstOrDefault(name), [.. Of(level).SelectMany(member => contract.Properties
-            .Where(property => !property.Ignored && property.UnderlyingName == member.Name).Take(1)
-            .Select(property => (member.Id, property.PropertyName!))),
-            .. aliases.Take(1).Where(alias => alias != name).Select(_ => (ClassRow.OwnName, name))])
-        {
-            OtherClasses = aliases is [] ? [] : [name, .. aliases.Skip(1)],
-        };
-    }
 }

@@ -1,0 +1,115 @@
+using System.Text.RegularExpressions;
+using Orleans.Raft.Testing;
+using Xunit.Abstractions;
+
+namespace Orleans.Raft.Providers.Tests.Generated;
+
+/// <summary>Compares the default format with Orleans' binary serializer, on generated classes. Each of two releases
+/// reads its own states and those of the other.</summary>
+[Collection(nameof(SharedCluster))]
+[Trait(Tier.Name, Tier.All)]
+public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper output)
+{
+    private const int PairsInAssembly = 100;
+
+    private readonly List<string> _faults = [];
+    private int _agreed, _refused, _notTolerated;
+
+    [Fact]
+    public async Task A_read_gives_what_the_binary_serializer_gives_and_changes_no_shared_object()
+    {
+        IEnumerable<int> seeds = Environment.GetEnvironmentVariable("ORLEANS_RAFT_PAIRS")?.Split(',').Select(int.Parse)
+            ?? Enumerable.Range(0, Effort.Of(200, 5000)).Select(number => unchecked((Effort.Seed * 5000) + number));
+        foreach (ClassPair[] pairs in seeds.Select(seed => new ClassPair(seed)).Chunk(PairsInAssembly))
+        {
+            string name = $"AppOf{pairs[0].Namespace}";
+            Release[] releases =
+                [.. Enumerable.Range(0, 2).Select(i => new Release(name, pairs.Select(pair => pair.Sources[i]), cluster.Silo))];
+            foreach (ClassPair pair in pairs) await CheckAsync(pair, releases);
+        }
+        string counts = $"{_agreed} reads agree, {_refused} are refused, and Orleans cannot do {_notTolerated}.";
+        output.WriteLine(counts);
+        Assert.True(_faults is [],
+            $"{_faults.Count} pairs fail. The shortest:\n{string.Join('\n', _faults.OrderBy(fault => fault.Length).Take(10))}");
+        Assert.True(_refused + _notTolerated <= 4 + (_agreed / 4), counts);
+    }
+
+    private static IFormats FormatsOf(ClassPair pair, Release release) => (IFormats)Activator.CreateInstance(
+        typeof(Formats<>).MakeGenericType(release.ResolveType($"{pair.Namespace}.State")), release)!;
+
+    private static string Describe(object?[] values, string letters) =>
+        Values.Describe(values, letters, letters == "N" ? null : new(ReferenceEqualityComparer.Instance));
+
+    private async Task CheckAsync(ClassPair pair, Release[] releases)
+    {
+        var random = new Random(pair.Seed);
+        foreach ((int from, int to) in new[] { (0, 0), (0, 1), (1, 1), (1, 0) })
+        {
+            Type type = releases[from].ResolveType($"{pair.Namespace}.State");
+            object[] states = [.. Enumerable.Range(0, 2).Select(_ => new Values(random, pair.SharesObjects).Draw(type))];
+            List<string> stored = [];
+            if (await FindFaultAsync(pair, releases[from], releases[to], states, stored) is not { } fault) continue;
+            _faults.Add($"ORLEANS_RAFT_PAIRS={pair.Seed} repeats this. Release {from} writes and {to} reads.\n{fault}\n"
+                + $"{string.Join('\n', stored)}\n{pair.Sources[from]}{(from == to ? "" : pair.Sources[to])}");
+            return;
+        }
+    }
+
+    private async Task<string?> FindFaultAsync(ClassPair pair, Release from, Release to, object[] states, List<string> stored)
+    {
+        (IFormats writer, IFormats reader) = (FormatsOf(pair, from), FormatsOf(pair, to));
+        object?[] shared = [.. to.ResolveType($"{pair.Namespace}.Shared").GetFields().Select(field => field.GetValue(null))];
+        object?[] read = [];
+        if (Record.Exception(() => read = [.. states.Select(writer.WriteBinary).Select(reader.ReadBinary)]) is not null)
+        {
+            _notTolerated++;
+            return null;
+        }
+        string[] expected = [Describe(shared, "ABNX"), Describe([.. read, .. shared], "AB"), Describe(states, "N")];
+        to.Silo.Warnings.Clear();
+        if (await Record.ExceptionAsync(async () =>
+        {
+            stored.AddRange(states.Select(writer.WriteJson));
+            await from.Silo.Json.Codecs.Names.SaveAsync(default);
+            read = [await reader.ReadJsonAsync(stored[0]), await reader.ReadJsonAsync(stored[1])];
+        }) is { } failure)
+        {
+            _refused++;
+            // The getter of a field that Json.NET ignores is stored, but a constructor that throws cannot take its value.
+            if (Regex.IsMatch(failure.Message, @"Only the constructor of \S+ can set 'X\d+'")) return null;
+            return pair.IsLeftToJsonNet && Regex.IsMatch(failure.Message, @"'[^' ]*([ABNXabnxj]\d+|State)\b")
+                ? null
+                : $"{failure.Message} {failure.GetBaseException()}";
+        }
+        string[] actual = [Describe(shared, "ABNX"), Describe([.. read, .. shared], "AB"), Describe(read, "N")];
+        string[] parts = ["Static objects", "Members with ids", "Members without ids"];
+        foreach ((string part, string right, string ours) in parts.Zip(expected, actual))
+            if (right != (pair.IsLeftToJsonNet ? ours.Replace("'0.0'", "'0'") : ours))
+                return $"{part} should be\n{right}, but are\n{ours}";
+        _agreed++;
+        return null;
+    }
+
+    private interface IFormats
+    {
+        byte[] WriteBinary(object state);
+
+        object? ReadBinary(byte[] stored);
+
+        string WriteJson(object state);
+
+        Task<object?> ReadJsonAsync(string stored);
+    }
+
+    private sealed class Formats<T>(Release release) : IFormats
+    {
+        public byte[] WriteBinary(object state) => release.Binary.SerializeToArray((T)state);
+
+        public object? ReadBinary(byte[] stored) => release.Binary.Deserialize<T>(stored);
+
+        public string WriteJson(object state) => release.Silo.Write((T)state);
+
+        public async Task<object?> ReadJsonAsync(string stored) =>
+            await release.Silo.Json.DeserializeAsync<T>(new BinaryData(stored), default);
+    }
+}
