@@ -23,8 +23,8 @@ internal sealed class BlobSource(BlobContainerClient container) : StateSource
         return new ListedState(blob, candidates, [.. candidates.Select(one => one.State)])
         {
             IsKeyUnclear = blob.Contains('\ufffd', StringComparison.Ordinal),
-            // Any further slash may have been a backslash.
-            MayBeShared = blob.AsSpan().Count('/') > 1,
+            // A text in a key may have had backslashes, or dots that the name has lost: "./a" is stored as "a".
+            MayBeShared = blob.AsSpan().Count('/') > 1 || candidates.Any(one => one.State.MayHaveTextInKey),
         };
     }
 

@@ -50,9 +50,9 @@ internal sealed partial class AdoNetSource(DbDataSource database) : StateSource
         };
 
         IdSpan? KeyFor(KnownState state) => HasTextKey(state) ? asText
-            : Is<IGrainWithGuidCompoundKey>(state) || (Is<IGrainWithGuidKey>(state) && key.Text is null) ? asGuid
+            : state.Is<IGrainWithGuidCompoundKey>() || (state.Is<IGrainWithGuidKey>() && key.Text is null) ? asGuid
             : key.N0 == 0
-                && (Is<IGrainWithIntegerCompoundKey>(state) || (Is<IGrainWithIntegerKey>(state) && key.Text is null))
+                && (state.Is<IGrainWithIntegerCompoundKey>() || (state.Is<IGrainWithIntegerKey>() && key.Text is null))
                 ? asNumber
             : null;
     }
@@ -61,20 +61,23 @@ internal sealed partial class AdoNetSource(DbDataSource database) : StateSource
         string serviceId, KnownState[] known, string? after, [EnumeratorCancellation] CancellationToken token)
     {
         ILookup<string, KnownState> byName = known.ToLookup(state => SourceKeys.AdoNetName(state.Name));
-        await using DbCommand count = database.CreateCommand("select count(*) from OrleansStorage");
-        long rows = Convert.ToInt64(await count.ExecuteScalarAsync(token), CultureInfo.InvariantCulture);
-        long width = (1L << 32) / ((rows / PageRows) + 1);
-        for (long first = int.TryParse(after, CultureInfo.InvariantCulture, out int done) ? done + 1L : int.MinValue;
-            first <= int.MaxValue; first += width)
-            yield return await ReadAsync(
-                serviceId, byName, (int)first, (int)Math.Min(first + width - 1, int.MaxValue), token);
+        // Counting a large table can outlast the driver's timeout. So the first page is narrow enough for a billion
+        // rows, and each page tells how wide the next one can be.
+        long width = 1024;
+        long first = int.TryParse(after, CultureInfo.InvariantCulture, out int done) ? done + 1L : int.MinValue;
+        while (first <= int.MaxValue)
+        {
+            int last = (int)Math.Min(first + width - 1, int.MaxValue);
+            StatePage page = await ReadAsync(serviceId, byName, (int)first, last, token);
+            yield return page;
+            int rows = Math.Max(page.States.Length + page.Foreign + page.Empty, PageRows / 8);
+            (first, width) = (last + 1L, (width * PageRows / rows) + 1);
+        }
     }
 
-    private static bool Is<TKey>(KnownState state) => state.Declared.GrainClass.IsAssignableTo(typeof(TKey));
-
-    private static bool HasTextKey(KnownState state) => Is<IGrainWithStringKey>(state)
-        || !(Is<IGrainWithGuidKey>(state) || Is<IGrainWithGuidCompoundKey>(state) || Is<IGrainWithIntegerKey>(state)
-            || Is<IGrainWithIntegerCompoundKey>(state));
+    private static bool HasTextKey(KnownState state) => state.Is<IGrainWithStringKey>()
+        || !(state.Is<IGrainWithGuidKey>() || state.Is<IGrainWithGuidCompoundKey>() || state.Is<IGrainWithIntegerKey>()
+            || state.Is<IGrainWithIntegerCompoundKey>());
 
     [GeneratedRegex("^\\s*\\{[^{]*?\"\\$type\": ?\"([^\",`]+)")]
     private static partial Regex ClassName();

@@ -19,6 +19,9 @@ internal sealed class CopyRun(
     /// <summary>Null if the source's rows are not compared with the provider's.</summary>
     public SourceCheck? Check { get; init; }
 
+    /// <summary>Null for a move out.</summary>
+    public ProviderExpiry? Expiry { get; init; }
+
     private bool MovesIn => stages.Direction == MoveDirection.In;
 
     public async Task<CopyReport> RunAsync(
@@ -72,6 +75,9 @@ internal sealed class CopyRun(
         bool isKeptToo = !MovesIn && !writes && listed.Row is { } row && await keeper.NoteInTargetAsync(row, token);
         switch (owners.Find(listed))
         {
+            case null when Expiry?.FindProblem(state: null) is { } problem:
+                if (!writes) Fail(listed, problem);
+                break;
             case null when MovesIn && listed.Row is not null:
                 await KeepAsync(listed, isSpare: false, writes, token);
                 if (!writes && Check is not null) await Check.TryMatchAsync(listed, token);
@@ -102,6 +108,11 @@ internal sealed class CopyRun(
         ListedState listed, KnownState state, GrainId grain, bool writes, CancellationToken token)
     {
         if (SkipsOwn && await pairs.HasRowAsync(new(grain, state.Name), token)) return true;
+        if (Expiry?.FindProblem(state) is { } problem)
+        {
+            if (!writes) Fail(listed, problem);
+            return false;
+        }
         if (await TryAsync(listed, CopyOnceAsync, writes, token) is not { } outcome) return false;
         tally.Count(outcome, writes);
         if (!writes && Check is not null && listed.Row is not null) await Check.CompareAsync(listed.Row, state, grain, token);

@@ -167,8 +167,9 @@ public sealed class GrainStateMove
         var tally = new CopyTally();
         var owners = new RowOwners(
             _name, options, _stages.Direction == MoveDirection.In ? DeclaredState.FindGeneric(_services) : null);
+        var states = _services.GetRequiredService<SiloStates>();
         var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options, storage.Other,
-            await _services.GetRequiredService<SiloStates>().HasFormatsAsync(KeptRowsSince, token));
+            await states.HasFormatsAsync(KeptRowsSince, token));
         KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
         if (_stages.Direction == MoveDirection.In)
         {
@@ -196,8 +197,12 @@ public sealed class GrainStateMove
         return tally.Report;
 
         Task RunAsync(StateSource source, bool skipsOwn, SourceCheck? check = null) =>
-            new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally) { SkipsOwn = skipsOwn, Check = check }
-            .RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
+            new CopyRun(_stages, storage.Pairs, owners, keeper, options, tally)
+            {
+                SkipsOwn = skipsOwn,
+                Check = check,
+                Expiry = _stages.Direction == MoveDirection.In ? new(storage.Other, states) : null,
+            }.RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
                 $"{_stages.Direction}/{source.Name}", token);
     }
 

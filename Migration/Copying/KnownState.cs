@@ -21,6 +21,11 @@ internal abstract class KnownState
     /// <summary>Whether this is the state in which Orleans keeps a stream's subscriptions.</summary>
     public bool IsSubscriptions => Declared.GrainClass.FullName == "Orleans.Streams.PubSubRendezvousGrain";
 
+    public bool MayHaveTextInKey => Is<IGrainWithStringKey>() || Is<IGrainWithGuidCompoundKey>()
+        || Is<IGrainWithIntegerCompoundKey>() || !(Is<IGrainWithGuidKey>() || Is<IGrainWithIntegerKey>());
+
+    public bool Is<TKey>() => Declared.GrainClass.IsAssignableTo(typeof(TKey));
+
     /// <summary>A class as Orleans' JSON names it, without type arguments.</summary>
     public static string NameOf(Type type) => $"{type}".Split('`')[0];
 

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Makes the keys under which Orleans' own providers look for a state. Several grains can get the same
 /// key.</summary>
-/// <remarks>Invariant: these mappings never change, because kept rows are found by them.</remarks>
+/// <remarks>Invariant: these mappings never lose a key, because kept rows are found by them.</remarks>
 internal static class SourceKeys
 {
     public const string AdoNet = "adonet", Redis = "redis", AzureTable = "table", AzureBlob = "blob";
@@ -22,7 +22,7 @@ internal static class SourceKeys
         Redis => [OfRedis([.. state.Grain.Type.AsSpan(), (byte)'/', .. state.Grain.Key.AsSpan(), (byte)'/',
             .. Encoding.UTF8.GetBytes(state.Name)])],
         AzureTable => [new(AzureTable, $"{ForTable($"{state.Grain}")}/{ForTable(state.Name)}")],
-        AzureBlob => [new(AzureBlob, ForBlob($"{state.Name}-{state.Grain}.json"))],
+        AzureBlob => [.. BlobNames($"{state.Name}-{state.Grain}.json").Select(name => new SourceKey(AzureBlob, name))],
         _ => throw new InvalidDataException($"A move has kept rows of the unknown kind '{scheme}'. Upgrade this silo."),
     };
 
@@ -35,6 +35,28 @@ internal static class SourceKeys
 
     /// <summary>Azure takes a backslash in a blob's name for a slash.</summary>
     public static string ForBlob(string text) => text.Replace('\\', '/');
+
+    /// <summary>
+    /// The names under which a blob may be stored. The name travels as the path of a URL, so .NET resolves its segments
+    /// <c>.</c> and <c>..</c>. Azure then drops the dots at the end of each segment, and its emulator does not.
+    /// </summary>
+    private static IEnumerable<string> BlobNames(string name)
+    {
+        string sent = ForBlob(string.Join('/', Resolve(name.TrimStart('/'))));
+        string trimmed = string.Join('/', Resolve(sent).Select(segment => segment.TrimEnd('.')));
+        return new[] { ForBlob(name), sent, trimmed }.Distinct();
+
+        static IEnumerable<string> Resolve(string path)
+        {
+            Stack<string> segments = [];
+            foreach (string segment in path.Split('/'))
+            {
+                if (segment == "..") segments.TryPop(out _);
+                else if (segment != ".") segments.Push(segment);
+            }
+            return segments.Reverse();
+        }
+    }
 
     /// <summary>ADO.NET takes a state's name with a backtick for that of a generic class, and drops its versions.</summary>
     public static string AdoNetName(string name)

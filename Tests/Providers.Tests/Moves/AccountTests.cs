@@ -36,6 +36,26 @@ public sealed class AccountTests
     }
 
     [ProgramFact("redis-server")]
+    public async Task States_that_expire_in_Redis_move_only_with_a_rule_of_expiry()
+    {
+        await using OtherStorage other = await OtherStorage.StartRedisAsync();
+        await using var cluster = new MovingCluster();
+        await cluster.DeployAsync(silo => other.AddTo(Expiring(silo), "Default"));
+        await cluster.Grains.GetGrain<IIntegerNote>(1).Write("old");
+        await cluster.Grains.GetGrain<ITwinNote<int>>("generic").Write("old");
+
+        await cluster.DeployAsync(silo => Move(Expiring(silo), other));
+        await AssertRefusedAsync(cluster, other.Source, "Call AddStateExpiry", "Name its grain");
+
+        await cluster.DeployAsync(silo => Move(Expiring(silo).AddStateExpiry<TextNote>(TimeSpan.FromDays(1)), other));
+        CopyReport report = await cluster.Move.CopyInAsync(other.Source, new() { Choose = _ => [] });
+        Assert.True(report is { IsComplete: true, Equal: 1, LeftBehind: 1 }, $"{report}");
+
+        static ISiloBuilder Expiring(ISiloBuilder silo) => silo.ConfigureServices(services =>
+            services.Configure<RedisStorageOptions>("Default", redis => redis.EntryExpiry = TimeSpan.FromDays(1)));
+    }
+
+    [ProgramFact("redis-server")]
     public async Task A_source_that_has_only_the_rows_of_another_storage_needs_an_explicit_word()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync(), wrong = await OtherStorage.StartRedisAsync();

@@ -7,12 +7,15 @@ internal sealed class NoteModel
         ["b2", "cafe", "CAFE", "007", "7", "0", "5f3a9c01", "f81d4fae7dec11d0a76500a0c91e6bf6",
         "+", "/", "_", "\\", "#", "?", "x", "-", "\u00e9\u6771", "%41", ".json"];
 
+    private static readonly string[] Paths = ["./p1", "docs/../p2", "../p3", "docs/./p4", "docs./p5", "p6/..", "p7."];
+
     private readonly Dictionary<GrainId, string?> _model = [];
 
     /// <summary>Grains that share a row overwrite each other, so the model is what they read in the end.</summary>
     public async Task<GrainId[]> FillAsync(IGrainFactory grains, Random random, bool binary, int count)
     {
-        IAnyNote[] notes = [.. Enumerable.Range(0, count).Select(_ => Draw(grains, random))];
+        IAnyNote[] notes = [.. Enumerable.Range(0, count).Select(_ => Draw(grains, random)),
+            .. Paths.Select(path => grains.GetGrain<ITwinNote>(path))];
         foreach (IAnyNote note in notes)
         {
             await note.Read();

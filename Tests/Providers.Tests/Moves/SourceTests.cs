@@ -27,6 +27,33 @@ public sealed class SourceTests
     [ProgramFact("azurite-blob")]
     public Task Grains_move_from_Azure_blobs() => MoveAsync(() => OtherStorage.StartAzureAsync(table: false), seed: 5);
 
+    /// <summary>Azurite keeps these dots.</summary>
+    [Fact]
+    public void A_grain_looks_for_its_blob_also_without_the_dots_that_Azure_drops() => Assert.Contains(
+        "s-note/a/b/c..json",
+        Server.SourceKeys.Of("blob", new(GrainId.Create("note", "a./b../c."), "s")).Select(key => key.Text));
+
+    /// <summary>The view fails any query that reads a row with the highest hash, as a timeout would.</summary>
+    [PostgresFact]
+    public async Task A_listing_of_ADO_NET_reads_only_its_pages_and_keeps_them_small()
+    {
+        await using PostgresServer server = await PostgresServer.StartAsync();
+        await server.ExecuteAsync("""
+            create table hashes as select generate_series(-2147483648, 2147483647, 1048576)::int as hash;
+            create function readable(hash int) returns bool language plpgsql immutable cost 1000
+                as 'begin assert hash < 2146435072; return true; end';
+            create view OrleansStorage as select 'other'::text as ServiceId, hash as GrainIdHash, '' as GrainTypeString,
+                0 as GrainIdN0, 0 as GrainIdN1, '' as GrainIdExtensionString, ''::bytea as PayloadBinary
+                from hashes where readable(hash)
+            """);
+        await using var database = Npgsql.NpgsqlDataSource.Create(server.ConnectionString());
+        IAsyncEnumerable<StatePage> pages = StateSource.AdoNet(database).ListAsync("own", [], after: null, default);
+
+        Assert.InRange(await pages.Take(12).Select(page => page.Foreign).MaxAsync(), 128, 512);
+        await server.ExecuteAsync("delete from hashes where hash = 2146435072");
+        Assert.Equal(4095, await pages.Select(page => page.Foreign).SumAsync());
+    }
+
     private static void AddStreams(ISiloBuilder silo) =>
         silo.AddMemoryStreams(News, streams => streams.ConfigurePartitioning(1));
 
