@@ -50,15 +50,18 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
         (await SeeAsync(consistency, token)).Catalog;
 
     /// <param name="change">Returns its argument to change nothing. It may be called several times.</param>
-    public async Task<IndexCatalog> ChangeAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
+    /// <param name="also">Gets the old and the new catalog, and adds to their transaction.</param>
+    public async Task<IndexCatalog> ChangeAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token,
+        Func<IndexCatalog, IndexCatalog, StoreTransaction, Task>? also = null)
     {
         while (true)
         {
             Seen seen = await SeeAsync(default, token);
             IndexCatalog next = change(seen.Catalog);
             if (ReferenceEquals(next, seen.Catalog)) return next;
-            if (await store.Transaction().RequireVersion(_key, seen.Version).Put(_key, next.Encode()).UseReserve()
-                .CommitAsync(token) is { Committed: true, Versions: [long version] })
+            StoreTransaction write = store.Transaction().RequireVersion(_key, seen.Version).Put(_key, next.Encode());
+            if (also is not null) await also(seen.Catalog, next, write);
+            if (await write.UseReserve().CommitAsync(token) is { Committed: true, Versions: [long version, ..] })
                 return Note(new Seen(next, version)).Catalog;
         }
     }

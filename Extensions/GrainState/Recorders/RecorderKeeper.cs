@@ -44,7 +44,7 @@ internal sealed class RecorderKeeper(StateRows rows)
         // A rollback does not take this back, so that the next deployment does not send all states again.
         bool sends = wanted.SendsExisting || old is { SendsExisting: true };
         if (old is not null && added is [] && (old.Keep, old.SendsExisting) == (wanted.Keep, sends)) return catalog;
-        // Earlier versions live only for the shorter time, so a longer history is complete only from now on.
+        // Earlier versions live only for the shorter time, so the longer one begins a span of its own.
         if (wanted.Keep > old?.Keep || sends != old?.SendsExisting) kept = Array.ConvertAll(covered, Begin);
         return catalog.Reguard(wanted.Keep == old?.Keep ? added : [.. covered, .. added]) with
         {
@@ -66,7 +66,8 @@ internal sealed class RecorderKeeper(StateRows rows)
 
     private async Task ChangeAndFinishAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
     {
-        await rows.Catalog.ChangeAsync(change, token);
+        await rows.Catalog.ChangeAsync(change, token,
+            (before, after, write) => HistorySpan.KeepAsync(rows, before, after, write, token));
         await FinishAsync(token);
     }
 }

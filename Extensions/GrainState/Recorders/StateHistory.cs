@@ -109,9 +109,9 @@ internal sealed class StateHistory(StateRows rows, StateAddress address)
         DateTimeOffset ownStart = await Store.GetAsync(key, new(HistoryKey.Family), token) is { } row
             ? RowFormat.Read(key, row, RowFormat.ReadExactTime)
             : default;
-        return histories.Min(one => one.Find(address.Kind.Prefix)!.Since is { } since
-            ? new[] { since, ownStart, rows.Runtime.Now - one.Keep }.Max()
-            : default(DateTimeOffset?));
+        return (await Together.AllAsync(histories.Select(one => HistorySpan.ListAsync(rows, one, token))))
+            .SelectMany(spans => spans).Where(span => span.Prefix == address.Kind.Prefix)
+            .Min(span => (DateTimeOffset?)new[] { span.Since, ownStart, rows.Runtime.Now - span.Keep }.Max());
     }
 
     /// <summary>Bisects the versions, because a busy state has millions.</summary>
