@@ -25,11 +25,9 @@ internal interface IOutbox
 /// <summary>The events of one write.</summary>
 internal interface IStagedEvents
 {
-    /// <summary>Tells the events what the write stores, and drops those whose change the grain had to undo.</summary>
-    /// <param name="value">Null for a clear.</param>
-    /// <param name="claims">The state's values in unique indexes.</param>
+    /// <summary>Tells the events what the commit stores, and drops those whose change the grain had to undo.</summary>
     /// <returns>False if the write must not go ahead, because the change of an event may have been undone.</returns>
-    bool Accept(ReadOnlyMemory<byte>? value, IEnumerable<byte[]> claims);
+    bool Accept(CommitContent commit);
 
     /// <summary>Plans the writes of the events, which are committed with the state.</summary>
     /// <param name="version">The version that the write expects the state to have.</param>
@@ -39,6 +37,6 @@ internal interface IStagedEvents
     /// <param name="version">The state's new version.</param>
     void NoteCommitted(long version);
 
-    /// <param name="mustBeUndone">Whether a unique index has refused the state.</param>
+    /// <param name="mustBeUndone">Whether a unique index has refused the commit.</param>
     void NoteFailed(bool mustBeUndone);
 }

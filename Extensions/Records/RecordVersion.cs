@@ -10,7 +10,7 @@ internal readonly record struct RecordVersion(long Number, bool HasChunks)
     /// <summary>The stamp of a state's row, if that has its key of version 0.2.0 and may move.</summary>
     public long? OldStamp { get; init; }
 
-    /// <summary>Whether the record is cleared, and its empty row has a time to live. A missing row then stands for it too.</summary>
+    /// <summary>Whether the record is cleared, and its empty row may go. A missing row then stands for it.</summary>
     public bool IsFleeting { get; init; }
 
     /// <summary>The version as an ETag; null for a missing record.</summary>

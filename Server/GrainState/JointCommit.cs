@@ -20,6 +20,8 @@ internal sealed class JointCommit(ActivationWrites activation)
     /// <summary>Whether more states can join, because none has been serialized.</summary>
     public bool IsOpen => !_serialized.Task.IsCompleted;
 
+    public CommitContent Content { get; private set; } = CommitContent.Unknown;
+
     /// <summary>Adds a state, unless the commit has it.</summary>
     /// <param name="write">Makes Orleans write the state.</param>
     /// <returns>That write.</returns>
@@ -44,6 +46,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         {
             _reminders = activation.TakeReminders([.. _members.Select(member => member.Holder)]);
             foreach (Member member in _members) member.Write = member.Serialize!();
+            Content = StateWrite.ContentOf([.. _members.Select(member => member.Write!)]);
             _serialized.SetResult();
         }
         await _serialized.Task;
@@ -59,7 +62,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
         {
             StateWrite[] writes = [.. _members.Select(member => member.Write!)];
-            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Writes, token);
+            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Content, token);
             RecordWrite[] results = await store.CommitAsync(writes, token);
             if (_isCommitted = results[0].Applied) _reminders?.NoteCommitted();
             _results.TrySetResult(results);
@@ -72,14 +75,12 @@ internal sealed class JointCommit(ActivationWrites activation)
     public void Fail(Exception failure)
     {
         if (_isCommitted || !_failure.TrySetException(failure)) return;
-        _reminders?.NoteFailed(Writes, failure);
+        _reminders?.NoteFailed(Content, failure);
         _serialized.TrySetException(failure);
         _results.TrySetException(failure);
         // Nobody may be waiting for them.
         foreach (Task task in (Task[])[_failure.Task, _serialized.Task, _results.Task]) task.Ignore();
     }
-
-    private Dictionary<object, StateWrite?> Writes => _members.ToDictionary(member => member.Holder, member => member.Write);
 
     private Member? Find(object holder) => _members.Find(member => member.Holder == holder);
 

@@ -87,7 +87,10 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             ? await state.DeserializeAsync<T>(bytes, states.Options, token) ?? Create<T>()
             : Create<T>();
         Replace(state, grainState, value);
-        grainState.ETag = record?.Version.ETag;
+        // EmptyRowJob may delete an empty row while the grain is active.
+        grainState.ETag = record is { Value: null } && owned is null && states.Options.DeleteStateOnClear
+            ? (record.Version with { IsFleeting = true }).ETag
+            : record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
         owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
     }
@@ -131,7 +134,9 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     {
         try
         {
-            await StoreAsync(state, grainState, clears, Serialize(state, grainState, clears, events), commit: null, token);
+            StateWrite write = Serialize(state, grainState, clears, events);
+            RequireSameChange(state, grainState, events, StateWrite.ContentOf([write]));
+            await StoreAsync(state, grainState, clears, write.Change, commit: null, token);
         }
         catch (Exception failure)
         {
@@ -143,16 +148,18 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private async Task ChangeJointlyAsync<T>(
         StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit, CancellationToken token)
     {
-        IStagedEvents? events = null;
+        // The events fail with the commit also if another state ends it before this one is serialized.
+        var events = new Lazy<IStagedEvents?>(() => TakeEvents(state, grainState));
         try
         {
-            StateWrite write = await commit.ArriveAsync(grainState, () => new(
-                states.AddressOf(state), default, Serialize(state, grainState, clears, events = TakeEvents(state, grainState))));
+            StateWrite write =
+                await commit.ArriveAsync(grainState, () => Serialize(state, grainState, clears, events.Value));
+            RequireSameChange(state, grainState, events.Value, commit.Content);
             await StoreAsync(state, grainState, clears, write.Change, commit, token);
         }
         catch (Exception failure)
         {
-            events?.NoteFailed(mustBeUndone: failure is UniqueIndexException);
+            events.Value?.NoteFailed(mustBeUndone: failure is UniqueIndexException);
             commit.Fail(failure);
             throw;
         }
@@ -161,22 +168,27 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private IStagedEvents? TakeEvents<T>(StateRecord state, IGrainState<T> grainState) =>
         OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State));
 
-    private StateChange Serialize<T>(StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events)
+    private StateWrite Serialize<T>(StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events) =>
+        new(states.AddressOf(state), default, ChangeOf(state, grainState, clears) with { Events = events });
+
+    private StateChange ChangeOf<T>(StateRecord state, IGrainState<T> grainState, bool clears) =>
+        clears ? states.Clear<T>() : states.Write(state, grainState.State);
+
+    private static void RequireSameChange<T>(
+        StateRecord state, IGrainState<T> grainState, IStagedEvents? events, CommitContent commit)
     {
-        StateChange change = clears ? states.Clear<T>() : states.Write(state, grainState.State);
-        if (events is null) return change;
-        return events.Accept(change.Value, change.Facts.Claims)
-            ? change with { Events = events }
-            : throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has changed since a write "
-                + "with staged events failed, so those events may describe changes that were undone. Nothing was written. "
-                + "After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.", grainState.ETag, grainState.ETag);
+        if (events?.Accept(commit) != false) return;
+        throw new InconsistentStateException($"A write with staged events of the state '{state.Name}' of {state.Grain} "
+            + "has failed, and this write differs from it, so those events may describe changes that were undone. "
+            + "Nothing was written. After a failed write, call ReadStateAsync, UnstageEvent or KeepStagedEvents.",
+            grainState.ETag, grainState.ETag);
     }
 
     /// <param name="serialized">Null to serialize the state now.</param>
     private async Task StoreAsync<T>(
         StateRecord state, IGrainState<T> grainState, bool clears, StateChange? serialized, JointCommit? commit, CancellationToken token)
     {
-        StateChange change = serialized ?? Serialize(state, grainState, clears, events: null);
+        StateChange change = serialized ?? ChangeOf(state, grainState, clears);
         StateTelemetry.NoteSize(StateTelemetry.Write, state, change.Value);
         string? expected = grainState.ETag;
         await states.Options.SaveNamesAsync(token);

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
@@ -18,7 +17,7 @@ internal sealed class StagedReminder(string name, (DateTime StartAt, TimeSpan Pe
     [Id(1)]
     public (DateTime StartAt, TimeSpan Period)? Schedule { get; } = schedule;
 
-    /// <summary>A hash of what a failed write of this reminder would have stored; null if no write has failed.</summary>
+    /// <summary>The <see cref="CommitContent.Fingerprint"/> of its first failed commit; null if none failed.</summary>
     [Id(2)]
     public byte[]? FailedValues { get; set; }
 
@@ -43,15 +42,11 @@ internal sealed class StagedReminder(string name, (DateTime StartAt, TimeSpan Pe
 
 /// <summary>The reminders that an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
-/// Invariant: a reminder is stored only with the change that it belongs to. After a failed write the grain may have undone that change,
-/// unless it writes the same states with the same values.
+/// Invariant: a reminder is stored only with the change that it belongs to; see <see cref="CommitContent"/>.
 /// </remarks>
 internal sealed partial class StagedReminders
 {
     private const int MostReminders = 100;
-
-    /// <summary>If the answer to a clear is lost, only its empty row can tell that the reminders were stored.</summary>
-    private static readonly TimeSpan EmptyRowLife = TimeSpan.FromMinutes(10);
 
     private static readonly AsyncLocal<object?> s_call = new();
 
@@ -112,16 +107,15 @@ internal sealed partial class StagedReminders
     /// <param name="earlier">The writes of other states that change the same reminders, and must not be overtaken.</param>
     internal sealed class Taken(StagedReminders all, List<StagedReminder> reminders, Task[] earlier, TaskCompletionSource ended)
     {
-        /// <param name="writes">All writes of the commit, by their states' holders.</param>
         /// <returns>The first write, which now stores the reminders too.</returns>
         /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
-        public async Task<StateWrite> AddToAsync(StateWrite first, Dictionary<object, StateWrite?> writes, CancellationToken token)
+        public async Task<StateWrite> AddToAsync(StateWrite first, CommitContent commit, CancellationToken token)
         {
-            RequireSameChange(writes);
+            RequireSameChange(commit);
             await Together.AllAsync(earlier);
             WritePlan plan = await all._grain.ActivationServices.GetRequiredService<ReminderNotices>()
                 .PlanAsync(all._grain.GrainId, reminders, token);
-            return first with { Change = first.Change with { Also = plan.Add(first.Change.Also), EmptyRowLife = EmptyRowLife } };
+            return first with { Change = first.Change with { Also = plan.Add(first.Change.Also), NeedsProof = true } };
         }
 
         public void NoteCommitted()
@@ -130,12 +124,11 @@ internal sealed partial class StagedReminders
             ended.SetResult();
         }
 
-        /// <param name="writes">Null for a state that was not serialized.</param>
-        public void NoteFailed(Dictionary<object, StateWrite?> writes, Exception failure)
+        public void NoteFailed(CommitContent commit, Exception failure)
         {
             foreach (StagedReminder one in reminders)
             {
-                one.FailedValues ??= HashOf(one, writes);
+                one.FailedValues ??= commit.Fingerprint(isRefused: failure is UniqueIndexException);
                 // Another call does not see this failure, so its change may well stay.
                 one.IsRefused |= failure is UniqueIndexException && one.Call == s_call.Value;
                 if (all.Staged.FindLast(other => other.Name == one.Name) != one) all.Staged.Remove(one);
@@ -143,13 +136,10 @@ internal sealed partial class StagedReminders
             ended.SetResult();
         }
 
-        private static byte[] HashOf(StagedReminder reminder, Dictionary<object, StateWrite?> writes) => SHA256.HashData([.. reminder.Holders!
-            .Select(writes.GetValueOrDefault).OrderBy(write => write?.Address.Path, StringComparer.Ordinal)
-            .SelectMany(write => write is null ? [] : (byte[])[.. write.Address.RowKey, .. SHA256.HashData((write.Change.Value ?? default).Span)])]);
-
-        private void RequireSameChange(Dictionary<object, StateWrite?> writes)
+        private void RequireSameChange(CommitContent commit)
         {
-            foreach (StagedReminder one in reminders.FindAll(one => one.FailedValues?.SequenceEqual(HashOf(one, writes)) == false))
+            foreach (StagedReminder one in reminders.FindAll(
+                one => one.FailedValues is { } failed && !commit.Repeats(failed)))
             {
                 // A call that only takes another unique value and writes again still means its reminder, so it must say what it wants.
                 if (!one.IsRefused || (one.Call is not null && one.Call == s_call.Value))

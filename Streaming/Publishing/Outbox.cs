@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 
@@ -6,9 +5,8 @@ namespace Orleans.Raft.Streaming;
 
 /// <summary>The events that an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
-/// Invariant: an event is stored only with the change that it describes. After a failed write the grain may have undone
-/// that change, unless the state, or the unique values that were refused, are unchanged. A write that is repeated after a
-/// lost answer expects the same version, so at most one of the attempts is applied.
+/// Invariant: an event is stored only with the change that it describes; see <see cref="CommitContent"/>. A write that
+/// is repeated after a lost answer expects the same version, so at most one of the attempts is applied.
 /// </remarks>
 internal sealed class Outbox(Func<string, Publisher> publisherOf)
 {
@@ -63,16 +61,14 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
 
     private sealed class Write(Outbox outbox, List<StagedEvent> events, FaultPoints faults) : IStagedEvents
     {
-        // Null until the state is serialized. They are hashed only after a write has failed.
-        private (ReadOnlyMemory<byte>? Value, IEnumerable<byte[]> Claims)? _state;
+        private CommitContent _commit = CommitContent.Unknown;
         private Action<long>? _noteVersion;
 
-        public bool Accept(ReadOnlyMemory<byte>? value, IEnumerable<byte[]> claims)
+        public bool Accept(CommitContent commit)
         {
-            _state = (value, claims);
+            _commit = commit;
             if (events.TrueForAll(staged => staged.FailedValue is null) || faults.Has(FaultPoint.EventOutlivesItsChange))
                 return true;
-            byte[][] hashes = [Hash(ofClaims: false), Hash(ofClaims: true)];
             List<StagedEvent> fresh = events.FindAll(staged => staged.FailedValue is null);
             HashSet<StagedEvent> undone = [.. events.Where(staged => staged.IsRefused && IsUndone(staged))];
             if (undone.Count(Differs) is > 0 and var count) outbox.Dropped?.Invoke(count);
@@ -80,8 +76,7 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
             outbox.Staged.RemoveAll(undone.Contains);
             return !events.Exists(Differs);
 
-            bool Differs(StagedEvent staged) =>
-                staged.FailedValue is { } failed && !Array.Exists(hashes, hash => hash.AsSpan().SequenceEqual(failed));
+            bool Differs(StagedEvent staged) => staged.FailedValue is { } failed && !commit.Repeats(failed);
 
             // A call that only takes another value and writes again still means its events, so it must say what it wants.
             bool IsUndone(StagedEvent staged) => Differs(staged)
@@ -103,22 +98,12 @@ internal sealed class Outbox(Func<string, Publisher> publisherOf)
 
         public void NoteFailed(bool mustBeUndone)
         {
-            // While a state keeps the values that an index has refused, the grain has undone nothing.
-            byte[] hash = Hash(ofClaims: mustBeUndone);
             foreach (StagedEvent staged in events)
             {
-                staged.FailedValue ??= hash;
+                staged.FailedValue ??= _commit.Fingerprint(mustBeUndone);
                 // Another call does not see this failure, so its change may well stay.
                 staged.IsRefused |= mustBeUndone && staged.Call is not null && staged.Call == s_call.Value;
             }
         }
-
-        private byte[] Hash(bool ofClaims) => _state switch
-        {
-            null => [],
-            var (_, claims) when ofClaims => [1, .. SHA256.HashData([.. claims.SelectMany(SHA256.HashData)])],
-            (Value: { } bytes, _) => [2, .. SHA256.HashData(bytes.Span)],
-            _ => [3],
-        };
     }
 }

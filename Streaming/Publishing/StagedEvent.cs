@@ -18,7 +18,7 @@ internal sealed class StagedEvent(string provider, byte[] row)
     [Id(2)]
     public string? StateName { get; set; }
 
-    /// <summary>A hash of what a failed write of this event would have stored; null if no write has failed.</summary>
+    /// <summary>The <see cref="CommitContent.Fingerprint"/> of its first failed commit; null if none failed.</summary>
     [Id(3)]
     public byte[]? FailedValue { get; set; }
 

@@ -22,12 +22,14 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
     /// <summary>Whether an empty row stays when the state is cleared or expires.</summary>
     public bool KeepsRow { get; init; }
 
+    /// <summary>Whether a clear does more than remove the state. After a lost answer, only a row shows that.</summary>
+    public bool NeedsProof { get => field || Events is not null; init; }
+
     /// <summary>How long an empty row stays after a clear that would delete the row; null for not at all.</summary>
-    public TimeSpan? EmptyRowLife { get; init; }
+    public TimeSpan? EmptyRowLife { get => field ?? (NeedsProof ? TimeSpan.FromMinutes(10) : null); init; }
 
     /// <summary>Whether the row goes, at once or after <see cref="EmptyRowLife"/>.</summary>
-    /// <remarks>With events the row stays. If the answer is lost, only the row can tell that they were stored.</remarks>
-    public bool Deletes => Value is null && !KeepsRow && Events is null;
+    public bool Deletes => Value is null && !KeepsRow;
 
     /// <summary>Whether the state is cleared because its time has passed.</summary>
     public bool IsExpiry { get; init; }
@@ -52,7 +54,11 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
 }
 
 /// <summary>A change of one state, to be made if the state still has the expected version.</summary>
-internal sealed record StateWrite(StateAddress Address, RecordVersion Expected, StateChange Change);
+internal sealed record StateWrite(StateAddress Address, RecordVersion Expected, StateChange Change)
+{
+    public static CommitContent ContentOf(StateWrite[] commit) =>
+        new(commit.Select(write => (write.Address.RowKey, write.Change.Value, write.Change.Facts.Claims)));
+}
 
 /// <summary>Another state has a value of a unique index.</summary>
 internal sealed class TakenValueException(string index, StateAddress state, StateAddress owner)

@@ -106,6 +106,52 @@ public sealed class JointCommitTests(RecordingCluster cluster)
     }
 
     [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task What_is_staged_with_one_state_shares_the_fate_of_a_value_that_another_was_refused(
+        bool givesUp, bool writesBoth)
+    {
+        IPurchaseGrain grain = await cluster.NewGrainAsync(), rival = await cluster.NewGrainAsync();
+        Recorder<int> events = await SubscribeAsync(grain);
+        IStorage<NameClaim> claim = await grain.GetAsync(own => own.OpenAsync<NameClaim>("a"));
+        await rival.PutAsync("a", new NameClaim { Name = rival.GetPrimaryKeyString() });
+        await grain.DoAsync(own =>
+        {
+            claim.State.Name = rival.GetPrimaryKeyString();
+            own.StageEvent(StreamOf(own), 1, own.Audit);
+            own.StageDistant("pay");
+            return Assert.ThrowsAsync<UniqueIndexException>(() => own.WriteStatesAsync(claim, own.Audit));
+        });
+        await rival.PutAsync("a", new NameClaim());
+
+        await grain.DoAsync(own =>
+        {
+            (claim.State.Name, claim.State.Count) = (givesUp ? null : claim.State.Name, 1);
+            own.StageEvent(StreamOf(own), 2, own.Audit);
+            return writesBoth ? own.WriteStatesAsync(claim, own.Audit) : own.Audit.WriteStateAsync();
+        });
+
+        Assert.Equal(givesUp ? [2] : [1, 2], await events.UntilAsync(2));
+        Assert.Equal(givesUp ? "" : "pay", (await grain.ReadStoredAsync()).Reminders);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_event_does_not_go_with_a_part_of_its_failed_commit(bool conflicts) =>
+        await (await cluster.NewGrainAsync()).DoAsync(async own =>
+        {
+            IStorage<Score> score = await own.OpenAsync<Score>("score");
+            if (conflicts) await (await own.OpenAsync<Score>("score")).WriteStateAsync();
+            else score.State = new("too many badges", 0, [.. Enumerable.Range(0, 300).Select(n => $"{n}")]);
+            own.StageEvent(StreamOf(own), 1, own.Audit);
+            await Assert.ThrowsAnyAsync<OrleansException>(() => own.WriteStatesAsync(score, own.Audit));
+
+            await Assert.ThrowsAsync<InconsistentStateException>(own.Audit.WriteStateAsync);
+        });
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task After_an_unknown_outcome_everything_is_stored_once(bool isApplied)

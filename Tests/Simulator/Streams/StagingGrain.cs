@@ -6,23 +6,26 @@ namespace Orleans.Raft.Simulator;
 
 /// <summary>
 /// A grain that stages an event for each change, in the real <see cref="Outbox"/>. Its state lists its changes. After a
-/// failed write it repeats the write, keeps its events, or undoes its changes with or without saying so.
+/// failed write it repeats the write, keeps its events, or undoes its changes with or without saying so. Some
+/// grains stage their events with a second state, which shows nothing of their changes.
 /// </summary>
 internal sealed class StagingGrain
 {
     private readonly StreamWorld _world;
-    private readonly StateAddress _address;
+    private readonly StateAddress[] _states;
     private readonly Random _random;
     private readonly Outbox _outbox;
     private readonly List<SimulatedEvent> _unsaved = [];
     private StreamSilo _silo;
     private int[] _stored = [];
-    private RecordVersion _version;
+    private RecordVersion[] _versions = [];
     private bool _mustRead = true;
 
     public StagingGrain(StreamWorld world, StateAddress address, Random random)
     {
-        (_world, _address, _random, _silo) = (world, address, random, world.AnySilo());
+        (_world, _random, _silo) = (world, random, world.AnySilo());
+        StateAddress audit = address with { Kind = address.Kind with { Name = "audit" } };
+        _states = random.Next(2) == 0 ? [address] : [address, audit];
         _outbox = new Outbox(_ => _silo.Publisher);
     }
 
@@ -39,15 +42,16 @@ internal sealed class StagingGrain
     public async Task ReadAsync()
     {
         if (_silo.HasDied) _silo = _world.AnySilo();
-        StoredRecord? record = await _silo.Rows.ReadAsync(_address, default);
+        StoredRecord?[] read = await Together.AllAsync(_states.Select(state => _silo.Rows.ReadAsync(state, default)));
         _outbox.Discard(Held);
-        NoteStored(record?.Value is { } bytes ? [.. MemoryMarshal.Cast<byte, int>(bytes.Span)] : [], record?.Version ?? default);
+        NoteStored(read[0]?.Value is { } bytes ? [.. MemoryMarshal.Cast<byte, int>(bytes.Span)] : [],
+            Array.ConvertAll(read, record => record?.Version ?? default));
     }
 
-    private void NoteStored(int[] changes, RecordVersion version)
+    private void NoteStored(int[] changes, RecordVersion[] versions)
     {
         foreach (int change in changes) _world.Ledger.Events[change].MustArrive = true;
-        (_stored, _version, _mustRead) = (changes, version, false);
+        (_stored, _versions, _mustRead) = (changes, versions, false);
         _unsaved.Clear();
     }
 
@@ -89,22 +93,25 @@ internal sealed class StagingGrain
         ReadOnlyMemory<byte>? value =
             changes is null ? default(ReadOnlyMemory<byte>?) : MemoryMarshal.AsBytes<int>(changes).ToArray();
         IStagedEvents? events = _outbox.Take(Held);
+        StateFacts facts = new(new Dictionary<IndexShape, byte[][]> { [Person.ByEmail] = [value?.ToArray() ?? []] });
+        StateWrite[] writes = [.. _states.Select((state, i) =>
+            new StateWrite(state, _versions[i], i == 0 ? new(value, facts) : new(value?[..0], StateFacts.None)))];
+        writes[^1] = writes[^1] with { Change = writes[^1].Change with { Events = events } };
         try
         {
-            _mustRead = events?.Accept(value, claims: [value?.ToArray() ?? []]) == false;
+            _mustRead = events?.Accept(StateWrite.ContentOf(writes)) == false;
             if (_mustRead || IsRefused(events)) return;
-            RecordWrite write =
-                await _silo.Rows.ChangeAsync(_address, _version, new(value, StateFacts.None) { Events = events }, default);
-            if (_mustRead = !write.Applied) return;
-            events?.NoteCommitted(write.Version.Number);
+            RecordWrite[] results = await _silo.Rows.ChangeAllAsync(writes, default);
+            if (_mustRead = !results[0].Applied) return;
+            events?.NoteCommitted(results[^1].Version.Number);
             _world.Count("staged events", _unsaved.Count);
-            NoteStored(changes ?? [], write.Version);
+            NoteStored(changes ?? [], Array.ConvertAll(results, result => result.Version));
         }
         catch (Exception failure) when (_silo.Explains(failure))
         {
             events?.NoteFailed(mustBeUndone: false);
             // A write that expects no state can still be applied after the state was written and deleted.
-            if (_version.Number == 0) _unsaved.ForEach(change => change.MayBeLate = true);
+            if (_versions[0].Number == 0) _unsaved.ForEach(change => change.MayBeLate = true);
         }
     }
 
