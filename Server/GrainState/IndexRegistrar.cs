@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
@@ -16,6 +17,9 @@ internal sealed partial class IndexRegistrar(
     private readonly OnceEach<(Type Class, LayoutStage Stage)> _classes = new(states.Runtime);
     private readonly OnceEach<(Type Class, StateKind Kind)> _kinds = new(states.Runtime);
 
+    /// <summary>The indexes that <see cref="UniqueIndexRollout.MustWait"/>, with their classes.</summary>
+    private readonly ConcurrentDictionary<IndexShape, Type> _waiting = [];
+
     private StateRows Rows => states.Rows;
 
     /// <summary>
@@ -30,6 +34,20 @@ internal sealed partial class IndexRegistrar(
         if (stage != LayoutStage.Old && !_classes.IsDone((rules.Class, stage)))
             await _classes.RunAsync((rules.Class, stage), key => AddIndexesAsync(key.Class), token);
     }
+
+    /// <summary>Adds the waiting indexes that all silos have by now.</summary>
+    /// <returns>Those that still wait.</returns>
+    public async ValueTask<ICollection<IndexShape>> AddWaitingAsync()
+    {
+        foreach ((IndexShape shape, Type stateClass) in _waiting)
+            if (!states.Rollout.MustWait(Rows.Catalog.Known, stateClass, shape)) await AddAsync(stateClass, [shape]);
+        return _waiting.Keys;
+    }
+
+    public bool Waits(IndexShape shape) => _waiting.ContainsKey(shape);
+
+    public static string ExplainWait(IndexShape shape) =>
+        $"The unique index '{shape.Name}' is built once all silos have it.";
 
     /// <summary>Must come before each write of a state.</summary>
     /// <exception cref="UpgradeNeededException">The class has a unique index, which cannot be kept yet.</exception>
@@ -71,6 +89,7 @@ internal sealed partial class IndexRegistrar(
     {
         await states.Classes.NoteAsync(kind, stateClass, default);
         string name = await states.Names.FindAsync(stateClass, default);
+        states.Rollout.NoteWritten(name, stateClass);
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(default);
         if (Array.Exists(catalog.Recorders, recorder => recorder.Class == name))
             await new RecorderKeeper(Rows).CoverAsync(name, [kind.Prefix], default);
@@ -82,7 +101,17 @@ internal sealed partial class IndexRegistrar(
     private async Task AddIndexesAsync(Type stateClass)
     {
         string name = await states.Names.FindAsync(stateClass, default);
-        IndexShape[] shapes = [.. states.RulesOf(stateClass)!.Shapes.Select(shape => shape with { Class = name })];
+        StateRules rules = states.RulesOf(stateClass)!;
+        await states.Rollout.AdmitAsync(rules, default);
+        IndexCatalog catalog = await Rows.Catalog.ReadAsync(default);
+        ILookup<bool, IndexShape> waits = rules.Shapes.Select(shape => shape with { Class = name })
+            .ToLookup(shape => states.Rollout.MustWait(catalog, stateClass, shape));
+        foreach (IndexShape shape in waits[true]) _waiting[shape] = stateClass;
+        await AddAsync(stateClass, [.. waits[false]]);
+    }
+
+    private async Task AddAsync(Type stateClass, IndexShape[] shapes)
+    {
         string[] kinds = await states.Classes.KindsOfAsync(stateClass, default);
         // One change adds all new indexes, so that the guards are written once, and none is ever empty and ready.
         await Rows.Catalog.ChangeAsync(catalog => shapes.Where(shape => catalog.Find(shape) is null)
@@ -90,6 +119,7 @@ internal sealed partial class IndexRegistrar(
         // More kinds may have come meanwhile.
         kinds = await states.Classes.KindsOfAsync(stateClass, default);
         foreach (IndexShape shape in shapes) await CoverAsync(shape, kinds);
+        foreach (IndexShape shape in shapes) _waiting.TryRemove(shape, out _);
         foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 

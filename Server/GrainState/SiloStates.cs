@@ -40,6 +40,9 @@ internal sealed class SiloStates(
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
 
+    public UniqueIndexRollout Rollout => LazyInitializer.EnsureInitialized(ref field,
+        () => ActivatorUtilities.CreateInstance<UniqueIndexRollout>(services, this));
+
     public RecorderRegistrar Recorders => LazyInitializer.EnsureInitialized(ref field, () => new RecorderRegistrar(this, services));
 
     public UnfinishedMoves Moves => field ??= new(

@@ -62,11 +62,14 @@ internal sealed class IndexJob(SiloStates states) : StateJob("indexes", states)
     {
         if (Rows.Layout.Known != LayoutStage.Moved) return;
         foreach (StateRules rules in States.AllRules) await States.Indexes.RegisterAsync(rules, token);
+        ICollection<IndexShape> waiting = await States.Indexes.AddWaitingAsync();
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(token, Consistency.Stale);
         if (catalog.NeedsUpkeep) await TryAloneAsync("catalog", Rows.Catalog.KeepUpAsync, token);
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
             if (await States.FindKeeperAsync(due, token) is not null && await States.HasAllAsync(token))
                 await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due.Id, holding), token);
+        States.Rollout.RequireWritable(catalog);
+        if (waiting.FirstOrDefault() is { } shape) throw new JobWaitsException(IndexRegistrar.ExplainWait(shape));
     }
 
     private async Task BuildAsync(long id, CancellationToken token)

@@ -96,6 +96,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         await Rows.Layout.RequireMovedAsync(token);
         await states.Indexes.RegisterAsync(rules, token);
         IndexShape shape = await states.Names.ShapeOfAsync(typeof(T), own, token);
+        if (states.Indexes.Waits(shape)) throw new UnavailableException(IndexRegistrar.ExplainWait(shape));
         var indexed = new IndexedClass<T>(this, states, valueOf);
         QueryValues checks = _values.GetOrAdd(shape, _ => new QueryValues(Rows, shape, indexed.ValuesOf));
         query = await checks.FitAsync(query, parsesText, token);

@@ -77,7 +77,8 @@ internal sealed partial class StoreLifecycle(
         {
             await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
             await restore.EnsureAsync(cancellationToken);
-            await CheckAsync(token => Guard.IsNeeded ? Guard.CheckStartAsync(token) : Task.CompletedTask, cancellationToken);
+            await CheckAsync(token => Task.WhenAll(CheckIndexesAsync(token),
+                Guard.IsNeeded ? Guard.CheckStartAsync(token) : Task.CompletedTask), cancellationToken);
             return;
         }
         // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
@@ -91,7 +92,8 @@ internal sealed partial class StoreLifecycle(
         await nodes.Serving;
         await restore.EnsureAsync(cancellationToken);
         // Side by side, an outage of the store delays the start only once.
-        await CheckAsync(token => Task.WhenAll(CheckProvidersAsync(token), Guard.CheckStartAsync(token)), cancellationToken);
+        await CheckAsync(token => Task.WhenAll(
+            CheckProvidersAsync(token), CheckIndexesAsync(token), Guard.CheckStartAsync(token)), cancellationToken);
     }
 
     /// <summary>A store that serves no application is checked when it opens.</summary>
@@ -100,6 +102,9 @@ internal sealed partial class StoreLifecycle(
         await services.GetRequiredService<SiloRole>().DecideAsync(cancellationToken);
         await services.GetRequiredService<ApplicationGate>().RunOrDeferAsync(check, cancellationToken);
     }
+
+    private Task CheckIndexesAsync(CancellationToken cancellationToken) =>
+        services.GetService<SiloStates>()?.Rollout.CheckStartAsync(cancellationToken) ?? Task.CompletedTask;
 
     private async Task CheckProvidersAsync(CancellationToken cancellationToken)
     {

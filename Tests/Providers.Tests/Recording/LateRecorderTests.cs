@@ -65,6 +65,20 @@ public sealed class LateRecorderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_build_that_only_renames_a_unique_index_does_not_start()
+    {
+        await DeployAsync("text");
+        await Grain("a").WriteAsync("a");
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => DeployAsync("lower"));
+
+        Assert.Contains("kv state drop text", refusal.Message);
+
+        Task DeployAsync(string index) =>
+            _silo.DeployAsync(silo => silo.AddStateIndex<Purchase>(index, order => order.Text, unique: true));
+    }
+
+    [Fact]
     public async Task A_feed_without_its_stream_provider_stops_the_start() => Assert.Contains("AddOrleansRaftStreams(\"missing\")",
         (await Assert.ThrowsAnyAsync<Exception>(() => _silo.DeployAsync(silo => silo.AddStateFeed<Purchase>("missing")))).Message);
 
