@@ -112,7 +112,11 @@ public static class OrleansRaftStreamExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => AdapterOf(provider, name));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new Announcement(provider.GetRequiredService<IOptions<ClusterOptions>>(), name));
-        services.AddKeyedSingleton<IFeedProvider>(name, (provider, _) => provider.GetRequiredKeyedService<Publisher>(name));
+        services.AddKeyedSingleton<IFeedProvider>(name, (provider, _) => AdapterOf(provider, name));
+        services.TryAddKeyedSingleton<IStreamQueueBalancer>(name, (provider, _) =>
+            ActivatorUtilities.CreateInstance<QueueBalancer>(
+                provider, Announcement.KeyOf(provider.GetRequiredKeyedService<Publisher>(name).Service, name)));
+        services.AddSingleton<Job>(provider => new UnreadQueueJob(provider.GetRequiredKeyedService<Publisher>(name)));
         services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, Backoff>(name);
         services.PostConfigure<StreamLifecycleOptions>(
             name, options => options.StartStage = Math.Max(options.StartStage, QueueAdapter.AgentsStage));

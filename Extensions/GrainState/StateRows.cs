@@ -25,6 +25,7 @@ internal sealed class StateRows
         (Store, Service, Records) = (store, service, records ?? new RecordStore(store));
         Layout = new StateLayout(store, service, isUpgraded, Runtime);
         Catalog = new IndexCatalogRow(store, service, Runtime);
+        Brake = new OutboxBrake(Records);
         _planner = new StatePlanner(store, Records);
         _old = new OldKeyRows(store, Records, Layout, _planner);
     }
@@ -38,6 +39,8 @@ internal sealed class StateRows
     public StateLayout Layout { get; }
 
     public IndexCatalogRow Catalog { get; }
+
+    public OutboxBrake Brake { get; }
 
     public ProviderRuntime Runtime => Records.Runtime;
 
@@ -122,7 +125,9 @@ internal sealed class StateRows
                 await new UniqueValues(this, address, change).WaitUntilCheckableAsync(index, entry, token);
         }
         WritePlan? events = change.Events is null ? null : await change.Events.PlanAsync(rowKey, expected.Number, hasAllEvents, token);
-        var recorded = RecordedChange.Of(Records, catalog, write);
+        var recorded = RecordedChange.Of(Records, Store as KvClient, catalog, write);
+        foreach (FeedStream feed in recorded?.Feeds ?? [])
+            await Brake.PassAsync(feed.KeysIn(Service), FeedEvent.EstimateBytes(change.Value?.Length ?? 0), token);
         StateWrite forRow = recorded?.ForRow ?? write;
         RecordPlan record = await _planner.PlanRowAsync(rowKey, address, forRow.Expected, forRow.Change, stamp, token);
         if (guard is not null) record.Plan.RequireValue(address.GuardKeyIn(rowKey), guard, Reason.Guard);

@@ -78,21 +78,31 @@ public sealed class StreamInspector(IKeyValueStore store)
     internal async Task<string[]> ListProvidersAsync(CancellationToken token) =>
         await LayoutsAsync(token).Select(layout => layout.Provider).Distinct().ToArrayAsync(token);
 
-    /// <summary>When the first row from a sequence number on was published; null if there is no such row.</summary>
-    internal static async Task<DateTimeOffset?> FindTimeAsync(StoreQueue queue, long first, CancellationToken token)
+    /// <summary>
+    /// When the oldest event was published, among those from a sequence number on and those in the outbox; null if
+    /// there is none. The outbox is in the order of its states' hashes, so its first rows are a sample.
+    /// </summary>
+    internal static async Task<DateTimeOffset?> FindOldestAsync(
+        IKeyValueStore store, QueueRowKeys keys, long first, CancellationToken token)
     {
-        await foreach (QueueItem item in queue.ReadAsync(Math.Max(first, 1) - 1, limit: 8, token))
+        var queue = new StoreQueue(store, keys.Events);
+        KeyRange[] ranges =
+            [KeyRange.Prefix(keys.Outbox), queue.Range with { Start = queue.KeyOf(Math.Max(first, 1)) }];
+        return await ranges.ToAsyncEnumerable().SelectMany(range => store.ScanAsync(range, new(Limit: 8), token))
+            .Select(TimeOf).MinAsync(cancellationToken: token);
+    }
+
+    private static DateTimeOffset? TimeOf(KeyValueEntry row)
+    {
+        try
         {
-            try
-            {
-                if (!item.Value.IsEmpty) return EventRow.Decode(queue.KeyOf(item.Sequence), item.Value).Published;
-            }
-            catch (InvalidDataException)
-            {
-                // The reader reports such a row as a dead letter. The next one has a time.
-            }
+            return row.Value.IsEmpty ? null : EventRow.Decode(row.Key, row.Value).Published;
         }
-        return null;
+        catch (InvalidDataException)
+        {
+            // The reader reports such a row as a dead letter. The next one has a time.
+            return null;
+        }
     }
 
     private ResentLetters LettersOf(DeadLetter letter)
@@ -111,7 +121,7 @@ public sealed class StreamInspector(IKeyValueStore store)
         var queue = new StoreQueue(store, keys.Events);
         ReaderRecord record = await ReaderRecord.ReadAsync(new RecordStore(store), keys, token);
         long first = Math.Max(record.FirstUndelivered, 1);
-        TimeSpan lag = ProviderRuntime.System.Now - await FindTimeAsync(queue, first, token) ?? TimeSpan.Zero;
+        TimeSpan lag = ProviderRuntime.System.Now - await FindOldestAsync(store, keys, first, token) ?? TimeSpan.Zero;
         long behind = await queue.CountAsync(first - 1, token)
             + await store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
         return new StreamQueueStatus(layout.Service, layout.Provider, number, record.Silo,

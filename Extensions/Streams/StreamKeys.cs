@@ -37,6 +37,9 @@ internal sealed class QueueRowKeys(string prefix)
     /// <summary>The key of the <see cref="ReaderRecord"/>.</summary>
     public byte[] Reader { get; } = ProviderKeys.Encode(prefix + "reader");
 
+    /// <summary>Holds a row for each implicit subscriber that a feed has had.</summary>
+    public string SubscribersOf(StreamName feed) => $"{prefix}subscribers/{ProviderKeys.Part(feed.Namespace)}/";
+
     /// <summary>Two readers may write a segment with the same end, so each has keys of its own.</summary>
     public byte[] Segment(long last, Guid reader) => ProviderKeys.Encode($"{prefix}segments/{last:x16}/{reader:N}");
 

@@ -7,6 +7,9 @@ namespace Orleans.Raft.Server;
 /// <summary>Registers this silo's histories and feeds, and sends the existing states to new feeds.</summary>
 internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob> logger) : StateJob("recorders", states)
 {
+    private static readonly TimeSpan LongestCheckpointInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Dictionary<FeedStream, QueueWatch> _watches = [];
     private bool _hasCompared;
 
     public override void Check()
@@ -31,6 +34,18 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
         if (catalog.Recorders.Any(one => one.Kinds.Any(kind => kind.Since is null || kind.SentThrough is not null))
             && await States.HaveArrivedAsync(token))
             await TryAloneAsync("recorders", SendAsync, token);
+        foreach (Recorder recorder in catalog.Recorders) await RequireReaderAsync(recorder, token);
+    }
+
+    /// <summary>A stream provider watches its own queues, but a feed also outlasts its provider.</summary>
+    private async Task RequireReaderAsync(Recorder recorder, CancellationToken token)
+    {
+        if (recorder.Feed is not { } feed || States.Recorders.FindProvider(feed.Provider) is not null) return;
+        if (!_watches.TryGetValue(feed, out QueueWatch? watch))
+            _watches[feed] = watch = new(Rows.Records, feed.KeysIn(Rows.Service), LongestCheckpointInterval);
+        if (await watch.FindUnreadAsync(token) is null) return;
+        throw new InvalidOperationException($"No silo reads the feed of {recorder.Class}, so its events pile up. "
+            + $"Deploy the stream provider '{feed.Provider}', or run: kv state stop-feed {recorder.Class}");
     }
 
     [LoggerMessage(509, LogLevel.Warning, "This silo's build lacks the {Recorder} of {Class}, which continues nevertheless. "
@@ -56,9 +71,18 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
 
     private async Task SendAsync(CancellationToken token)
     {
-        while (ExistingStates.FindDue(Rows, await new RecorderKeeper(Rows).FinishAsync(token)) is { } due)
+        for (bool advances = true; advances;)
         {
-            if (!await due.TrySendPageAsync(token)) return;
+            advances = false;
+            IndexCatalog catalog = await new RecorderKeeper(Rows).FinishAsync(token);
+            foreach (ExistingStates due in ExistingStates.ListDue(Rows, catalog))
+            {
+                if (States.Recorders.FindProvider(due.Stream.Provider) is not { } provider) continue;
+                string type = ProviderKeys.BytesOf(due.Kind.Type) is { } id ? $"{new GrainType(id)}" : due.Kind.Type;
+                string name = ProviderKeys.TextOf(due.Kind.Name) ?? due.Kind.Name;
+                advances |= await due.TryAdvanceAsync(
+                    first => provider.PublishAsync(due.Stream.ResentName, (type, name, first)), token);
+            }
         }
     }
 }

@@ -41,8 +41,10 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
             ? rules.Feeds.Exists(feed => (feed.Provider, feed.Namespace) == (stream.Provider, stream.Namespace))
             : rules.History is not null);
 
+    public IFeedProvider? FindProvider(string name) => services.GetKeyedService<IFeedProvider>(name);
+
     /// <exception cref="OrleansConfigurationException">The silo has no such provider.</exception>
-    public IFeedProvider ProviderOf(StateRules rules, FeedRule feed) => services.GetKeyedService<IFeedProvider>(feed.Provider)
+    public IFeedProvider ProviderOf(StateRules rules, FeedRule feed) => FindProvider(feed.Provider)
         ?? throw new OrleansConfigurationException($"The feed of {rules.Class} needs the stream provider '{feed.Provider}'. "
             + $"Add it to this silo with AddOrleansRaftStreams(\"{feed.Provider}\"), from the package Orleans.Raft.Streaming.");
 
@@ -60,6 +62,9 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
         await keeper.AddAsync([.. wanted], await states.Classes.KindsOfAsync(rules.Class, default), default);
         // More kinds may have come meanwhile, whose writers have not seen the recorders.
         await keeper.CoverAsync(name, await states.Classes.KindsOfAsync(rules.Class, default), default);
+        // A rollback may come before the first event.
+        foreach (FeedStream feed in wanted.Select(one => one.Feed).OfType<FeedStream>())
+            await FindProvider(feed.Provider)!.RememberSubscribersAsync(feed);
     }
 
     private async Task RequireUpgradedAsync()

@@ -76,7 +76,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
             await Store.PutAsync(kind.ClassKey, RowFormat.Write(writer => writer.Write(name)), default, token);
     }
 
-    private async Task<string?> ReadNoteAsync(StateKind kind, CancellationToken token) =>
+    public async Task<string?> ReadNoteAsync(StateKind kind, CancellationToken token) =>
         await Store.GetAsync(kind.ClassKey, default, token) is { } row
             ? RowFormat.Read(kind.ClassKey, row, reader => reader.ReadString())
             : null;

@@ -52,6 +52,7 @@ internal static class ProviderServices
         services.TryAddKeyedSingleton(name, (provider, _) => new StateStore(provider.GetRequiredService<SiloStates>(),
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
         services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
+        services.AddJob<EmptyRowJob>();
         if (services.Has<ReminderNotices>()) return;
         services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -32,6 +33,8 @@ internal static class StoreServices
             .AddSingleton<ISiloVerdict>(provider => provider.GetRequiredService<OtherProviderGuard>())
             .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
         services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
+        services.AddOptions<GrainTypeOptions>()
+            .PostConfigure<IServiceProviderIsService>(SubscriptionStorages.RemoveUnusableGrain);
         services.AddSiloHealth();
         services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
             .Add(new HealthCheckRegistration("orleans-raft-ready",

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Storage;
 
@@ -16,6 +17,14 @@ internal sealed class SubscriptionStorages(IServiceCollection registered)
         .Select(service => service.ServiceKey).OfType<string>().Where(name => !registered.Has<IGrainStorage>(name))];
 
     public bool MayLackOne => Lacking is not [];
+
+    /// <summary>
+    /// Orleans offers its pub-sub grain on every silo that has its assembly. On one without streams the grain cannot
+    /// activate, and its stream would stop.
+    /// </summary>
+    public static void RemoveUnusableGrain(GrainTypeOptions types, IServiceProviderIsService services) =>
+        types.Classes.RemoveWhere(type => type.FullName == "Orleans.Streams.PubSubRendezvousGrain"
+            && !services.IsService(type.Assembly.GetType("Orleans.Streams.IStreamQueueBalancer", throwOnError: true)!));
 
     /// <returns>Null if the silo lacks none.</returns>
     public async Task<string?> FindRefusalAsync(MoveGuard guard, CancellationToken token)

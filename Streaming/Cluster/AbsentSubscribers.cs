@@ -40,14 +40,29 @@ internal sealed class AbsentSubscribers(IClusterManifestProvider manifests, Time
         {
             foreach (((GrainType grainClass, string pattern), long since) in _absentSince)
             {
-                bool mayMatch = !pattern.StartsWith(OneNamespace, StringComparison.Ordinal)
-                    || pattern == OneNamespace + streamNamespace;
-                if (mayMatch && time.GetElapsedTime(since) < Patience)
+                if (MayMatch(pattern, streamNamespace) && time.GetElapsedTime(since) < Patience)
                     throw new TimeoutException($"No running silo has the implicit subscriber '{grainClass}'. If none has it "
-                        + $"for {Patience.TotalMinutes} minutes, the stream continues without it.");
+                        + $"for {Patience.TotalMinutes} minutes, the other subscribers continue.");
             }
         }
     }
+
+    /// <summary>Whether no running silo has a class as an implicit subscriber of the namespace.</summary>
+    public bool LacksSubscriber(GrainType type, string? streamNamespace)
+    {
+        Look();
+        lock (_lock) return !_present.Any(one => one.Class == type && MayMatch(one.Pattern, streamNamespace));
+    }
+
+    public bool LacksClass(GrainType type)
+    {
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic))
+            type = generic.GetUnconstructedGrainType().GrainType;
+        return !manifests.Current.Silos.Values.Any(silo => silo.Grains.ContainsKey(type));
+    }
+
+    private static bool MayMatch(string pattern, string? streamNamespace) =>
+        !pattern.StartsWith(OneNamespace, StringComparison.Ordinal) || pattern == OneNamespace + streamNamespace;
 
     private static HashSet<(GrainType, string)> Bindings(ClusterManifest cluster) =>
     [

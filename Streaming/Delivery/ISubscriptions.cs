@@ -20,6 +20,9 @@ internal interface ISubscriptions
     Task AddAsync(PubSubSubscriptionState subscription);
 
     void Remove(PubSubSubscriptionState subscription);
+
+    /// <summary>Whether no running silo has a subscriber's class.</summary>
+    bool IsAbsent(GrainId subscriber, StreamId stream, bool isImplicit);
 }
 
 /// <summary>The subscribers of a stream.</summary>

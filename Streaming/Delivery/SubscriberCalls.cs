@@ -18,6 +18,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     private long? _failingSince;
     private DateTimeOffset _refusedSince;
     private int _refusals;
+    private bool _wasAbsent;
 
     // The rows up to here were in the queue while the last dead letter was refused, and have waited for it.
     private long _waitedThrough;
@@ -31,8 +32,11 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
     public async Task SendAsync(IOutgoingGrainCallContext call, Offer offer)
     {
         cursor.Identify(((GuidId)call.Request.GetArgument(0)!).Guid);
+        // The agent repeats a failed call even after its subscriber was given up.
+        bool isGivenUp = _wasAbsent && cursor.IsDisposed;
         // After a dead letter, a call without events moves the subscriber past it. That also ends the agent's backoff.
-        if (await TrySendAsync(call, offer, offer.Row) || await TrySendAsync(call, offer, first: null)) return;
+        if (!isGivenUp && (await TrySendAsync(call, offer, offer.Row) || await TrySendAsync(call, offer, first: null)))
+            return;
         // The subscriber refuses even that, as a grain does whose activation fails. Its next event is offered anyway.
         (call.Result, offer.IsAccepted, cursor.MustAsk) = (null, true, false);
     }
@@ -48,6 +52,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         long began = Runtime.Time.GetTimestamp();
         try
         {
+            if (cursor.Subscription != Subscribers.StandIn) RequirePresent(call.TargetId, batch);
             if (batch.Count > 0) SetContext(first!.Content.Context);
             if (cursor.Subscription != Subscribers.StandIn) await call.Invoke().WaitAsync(cache.CallsEnded);
             else call.Result = batch.Count == 0 ? null : throw WhyUnmapped();
@@ -68,6 +73,20 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         if (Runtime.Time.GetElapsedTime(began) > CallTime) BatchEvents = Math.Max(1, BatchEvents / 2);
         else if (batch.Count >= BatchEvents) BatchEvents = Math.Min(MostBatchEvents, BatchEvents * 2);
         return true;
+    }
+
+    /// <summary>Makes an outage of a class that no silo has. Orleans' own exception would count as a refusal.</summary>
+    private void RequirePresent(GrainId subscriber, EventBatch batch)
+    {
+        OpenStream stream = cursor.Stream;
+        bool isImplicit = Array.Exists(stream.Subscribers.Found?.Implicit ?? [], one => one.Consumer == subscriber);
+        if (!(isImplicit || batch.HasChanges) || !cache.Subscriptions.IsAbsent(subscriber, stream.Id, isImplicit))
+            return;
+        _wasAbsent = true;
+        string key = FeedSubscribers.KeyOf(cache.Queue.Keys, stream.Name, subscriber);
+        throw new TimeoutException("No running silo has its class." + (isImplicit && stream.Name.Key == FeedStream.Key
+            ? $" A feed waits for it. If it is gone for good, run: kv del '{key}'"
+            : ""));
     }
 
     /// <summary>A stand-in that is about to be replaced must not make dead letters.</summary>

@@ -16,7 +16,8 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
     private static readonly TimeSpan SlowTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// A full store refuses the row of a subscription that ends, so explicit ones are checked this often.
+    /// A full store refuses the row of a subscription that ends, and an absent subscriber may be given up. So explicit
+    /// and absent ones are checked this often.
     /// </summary>
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(30);
 
@@ -74,7 +75,10 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
     }
 
     private bool IsOld(SubscriberList list) =>
-        !list.IsDue && list.Found is { Explicit.Length: > 0 } && Time.GetElapsedTime(list.Began) >= CheckPeriod;
+        list is { IsDue: false, Found: { } found } && Time.GetElapsedTime(list.Began) >= CheckPeriod
+        && (found.Explicit.Length > 0 || Array.Exists(found.Implicit, IsAbsent));
+
+    private bool IsAbsent(PubSubSubscriptionState one) => source.IsAbsent(one.Consumer, one.Stream, isImplicit: true);
 
     private object? CurrentEra()
     {
@@ -141,8 +145,12 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
     {
         SubscriberList list = stream.Subscribers;
         Subscribers old = list.Applied;
-        // A grain class is missing from the manifests while its silos restart, and it still needs its events.
-        list.Found = found = found with { Implicit = [.. found.Implicit.Union(old.Implicit)] };
+        // A mapper that throws hides the other implicit subscribers too.
+        PubSubSubscriptionState[] present = [.. found.Implicit.Union(old.Implicit.Where(one => !IsAbsent(one)))];
+        list.Found = found = found with
+        {
+            Implicit = await FeedSubscribers.MergeAsync(queue.Publisher, stream.Name, present, queue.Stopping),
+        };
         // The implicit subscribers need the events that their stand-in has not yet set aside.
         if (old.Unmapped is not null && found.Unmapped is null) list.Checking = stream.FirstUndelivered;
         foreach (PubSubSubscriptionState added in found.All.Except(old.All))

@@ -40,7 +40,8 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
         }
         for (int i = 0; i < targets.Length; i++)
         {
-            (_, byte[] queue, string outbox) = targets[i];
+            (_, QueueRowKeys keys, byte[] queue, string outbox) = targets[i];
+            if (!isDirect) await publisher.Brake.PassAsync(keys, events[i].Row.Length, token);
             if (isDirect) plan.Enqueue(queue, events[i].Row, Reason.Event);
             else plan.Put(ProviderKeys.Encode($"{outbox}{orders[outbox]:x16}-{i:d3}"), events[i].Row, Reason.Event);
         }
@@ -62,9 +63,10 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
         StreamName stream = staged.Decode().Stream;
         queues.CheckSize(stream, staged.Row.Length);
         int number = queues.NumberOf(stream);
-        return new Target(publisher, queues.EventPrefixes[number], $"{queues.Keys[number].Outbox}{owner}/");
+        QueueRowKeys keys = queues.Keys[number];
+        return new Target(publisher, keys, queues.EventPrefixes[number], $"{keys.Outbox}{owner}/");
     }
 
     /// <param name="Outbox">The prefix of the state's rows in the queue's outbox.</param>
-    private readonly record struct Target(Publisher Publisher, byte[] Queue, string Outbox);
+    private readonly record struct Target(Publisher Publisher, QueueRowKeys Keys, byte[] Queue, string Outbox);
 }

@@ -10,7 +10,7 @@ using Orleans.Serialization;
 namespace Orleans.Raft.Streaming;
 
 /// <summary>Writes the events of one provider to its queues. Thread-safe.</summary>
-internal sealed class Publisher(IServiceProvider services, string provider) : IFeedProvider
+internal sealed class Publisher(IServiceProvider services, string provider)
 {
     public const int MostStreamIdBytes = 1024;
 
@@ -27,6 +27,13 @@ internal sealed class Publisher(IServiceProvider services, string provider) : IF
 
     public IKeyValueStore Store => _store.Value;
 
+    public string Service => services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+
+    public OutboxBrake Brake => LazyInitializer.EnsureInitialized(ref field, () => new(new(Store, Runtime))
+    {
+        CountSilos = () => services.GetService<IClusterManifestProvider>()?.Current.Silos.Count ?? 1,
+    });
+
     public OrleansRaftStreamOptions Options { get; } = services.GetOptionsByName<OrleansRaftStreamOptions>(provider);
 
     public Serializer Serializer { get; } = services.GetRequiredService<Serializer>();
@@ -42,8 +49,6 @@ internal sealed class Publisher(IServiceProvider services, string provider) : IF
             ? _queues
             : _queues = Runtime.Start(LoadAsync);
     }
-
-    public async Task<int> FindQueueAsync(StreamName stream) => (await GetQueuesAsync()).NumberOf(stream);
 
     public EventRow Serialize<T>(StreamId stream, IEnumerable<T> events, Dictionary<string, object>? context)
     {
@@ -94,10 +99,10 @@ internal sealed class Publisher(IServiceProvider services, string provider) : IF
         if (valueBytes < LeastValueBytes)
             throw new OrleansConfigurationException($"Streams need values of {LeastValueBytes} bytes, and this store "
                 + $"allows {valueBytes}. Form it with a higher MaxValueBytes.");
-        string service = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
         // Only clients have this service.
-        if (services.GetService<ProviderCheck>() is { } check) await check.RequireAsync(Store, Runtime, service, provider);
-        var layout = new StreamLayout(service, provider, Options.Queues);
+        if (services.GetService<ProviderCheck>() is { } check)
+            await check.RequireAsync(Store, Runtime, Service, provider);
+        var layout = new StreamLayout(Service, provider, Options.Queues);
         byte[] key = layout.Keys.Layout;
         ReadOnlyMemory<byte>? stored = await Store.GetAsync(key);
         try

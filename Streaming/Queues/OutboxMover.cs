@@ -13,8 +13,9 @@ namespace Orleans.Raft.Streaming;
 /// </remarks>
 internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisposable
 {
-    private const int MostRows = 256;
-    private const int MostBytes = 64 << 10;
+    // The reader's next page takes all that one round has moved.
+    private const int MostRows = 500;
+    private const int MostBytes = 896 << 10;
 
     private readonly KeyRange _outbox = KeyRange.Prefix(queue.Keys.Outbox);
 
@@ -22,6 +23,9 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
     private ReadOnlyMemory<byte>? _next;
 
     public Doorbell Bell { get; } = new(queue, KeyRange.Prefix(queue.Keys.Outbox));
+
+    /// <summary>Whether the last round has left events.</summary>
+    public bool IsBehind => _next is not null;
 
     /// <summary>Moves some events; false if there were none.</summary>
     public async Task<bool> MoveAsync()
@@ -60,14 +64,15 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
     private async Task<List<KeyValueEntry>> ScanAsync()
     {
         List<KeyValueEntry> rows = [];
-        int bytes = 0;
+        StoreLimits limits = await queue.Store.GetLimitsAsync(queue.Stopping) ?? new();
+        int bytes = 0, mostBytes = Math.Min(MostBytes, limits.MaxBatchBytes / 4);
         await foreach (KeyValueEntry row in queue.Store.ScanAsync(
             _next ?? _outbox.Start, _outbox.End, new ScanOptions(Limit: MostRows), queue.Stopping))
         {
             rows.Add(row);
-            if ((bytes += row.Value.Length) >= MostBytes) break;
+            if ((bytes += row.Key.Length + row.Value.Length) >= mostBytes) break;
         }
-        bool isFull = rows.Count == MostRows || bytes >= MostBytes;
+        bool isFull = rows.Count == MostRows || bytes >= mostBytes;
         if (isFull || _next is not null) Bell.Ring();
         // The next scan begins with the last state's first event, or after a state that has filled the page by itself.
         KeyRange last = isFull

@@ -14,7 +14,6 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
     private readonly AbsentSubscribers _absent = services.GetRequiredService<AbsentSubscribers>();
     private readonly StreamPubSubType _type = services.GetOptionsByName<StreamPubSubOptions>(provider).PubSubType;
     private readonly IStreamPubSub _explicit = PubSubOf(services, StreamPubSubType.ExplicitGrainBasedOnly);
-    private readonly IStreamPubSub _implicit = PubSubOf(services, StreamPubSubType.ImplicitOnly);
 
     public object? Era => _absent.Look() is var cluster && _type == StreamPubSubType.ImplicitOnly ? cluster : _silos.Era;
 
@@ -29,13 +28,27 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
             : new(await (Task<PubSubSubscriptionState[]>)StreamTies.GetConsumers.Call(
                 StreamTies.GetPubSubGrain.Call(_explicit, id)!, id, token)!, []);
         if (_type == StreamPubSubType.ExplicitGrainBasedOnly) return found;
+        // A class may leave, or come back, during the lookup.
         _absent.RequireNone(stream.GetNamespace());
+        found = await FindImplicitAsync(services, id) with { Explicit = found.Explicit };
+        _absent.RequireNone(stream.GetNamespace());
+        return found;
+    }
+
+    public bool IsAbsent(GrainId subscriber, StreamId stream, bool isImplicit) => isImplicit
+        ? _absent.LacksSubscriber(subscriber.Type, stream.GetNamespace())
+        : !subscriber.IsClient() && _absent.LacksClass(subscriber.Type);
+
+    public static async Task<Subscribers> FindImplicitAsync(IServiceProvider services, QualifiedStreamId id)
+    {
+        if (services.GetOptionsByName<StreamPubSubOptions>(id.ProviderName).PubSubType
+            == StreamPubSubType.ExplicitGrainBasedOnly)
+            return Subscribers.None;
+        IStreamPubSub pubSub = PubSubOf(services, StreamPubSubType.ImplicitOnly);
         try
         {
             // This call registers nothing. It only maps the stream's id to the keys of grains.
-            ISet<PubSubSubscriptionState> grains =
-                await _implicit.RegisterProducer(id, agent.GrainId, CancellationToken.None);
-            return found with { Implicit = [.. grains] };
+            return new([], [.. await pubSub.RegisterProducer(id, default, CancellationToken.None)]);
         }
 #pragma warning disable CA1031 // An application's own mapper may throw anything. It becomes the reason of dead letters.
         catch (Exception failure)
@@ -45,7 +58,7 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
                 + $"implicitly. {failure.GetType().Name}: {failure.Message}";
             var standIn = new PubSubSubscriptionState(
                 GuidId.GetGuidId(Subscribers.StandIn), id, GrainId.Create("implicit-subscribers", "unknown"));
-            return found with { Unmapped = (reason, standIn) };
+            return Subscribers.None with { Unmapped = (reason, standIn) };
         }
     }
 

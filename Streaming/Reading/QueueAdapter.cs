@@ -9,10 +9,10 @@ using Orleans.Streams;
 
 namespace Orleans.Raft.Streaming;
 
-/// <summary>What Orleans' persistent streams ask of a provider.</summary>
+/// <summary>What Orleans' persistent streams, and feeds, ask of a provider.</summary>
 internal sealed class QueueAdapter(IServiceProvider services, Publisher publisher)
     : IQueueAdapterFactory, IQueueAdapter, IQueueAdapterCache, IConsistentRingStreamQueueMapper,
-        ILifecycleParticipant<ISiloLifecycle>
+        ILifecycleParticipant<ISiloLifecycle>, IFeedProvider
 {
     /// <summary>Orleans starts the agents after the stage in which the layout is read.</summary>
     public const int AgentsStage = ServiceLifecycleStage.Active + 1;
@@ -80,6 +80,20 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
         _ids.Where(id => range.InRange(id.GetUniformHashCode()));
 
     public QueueId GetQueueForStream(StreamId streamId) => _ids[_queues!.NumberOf(streamId.ToName())];
+
+    public async Task<int> FindQueueAsync(StreamName stream) => (await publisher.GetQueuesAsync()).NumberOf(stream);
+
+    public async Task RememberSubscribersAsync(FeedStream feed)
+    {
+        foreach (StreamName stream in (StreamName[])[feed.Name, feed.ResentName])
+        {
+            Subscribers found = await AgentSubscriptions.FindImplicitAsync(services, new(Name, stream.ToId()));
+            await FeedSubscribers.MergeAsync(publisher, stream, found.Implicit, CancellationToken.None);
+        }
+    }
+
+    public Task PublishAsync(StreamName stream, object item) =>
+        publisher.PublishAsync(publisher.Serialize(stream.ToId(), [item], context: null));
 
     private async Task ReadLayoutAsync(CancellationToken token)
     {

@@ -176,9 +176,9 @@ internal sealed class QueueReader : IDisposable
     {
         await StoreAsync(_queue.Stopping);
         long first = _record!.FirstUndelivered;
-        if (_record.Waiting.Length == 0 && !_hasBacklog) _oldest = default;
+        if (_record.Waiting.Length == 0 && !_hasBacklog && !_outbox.IsBehind) _oldest = default;
         else if (first != _oldest.Sequence)
-            _oldest = (first, await StreamInspector.FindTimeAsync(_queue.Events, first, _queue.Stopping));
+            _oldest = (first, await StreamInspector.FindOldestAsync(_queue.Store, _queue.Keys, first, _queue.Stopping));
         StreamMetrics.Note(_queue, _oldest.Published, _record.Waiting.Length);
     }
 

@@ -39,6 +39,9 @@ internal sealed record FeedEvent(
     /// <summary>Whether this is an event whose state must be read at its delivery.</summary>
     public static bool LacksValueIn(ReadOnlySpan<byte> stored) => stored is [Mark, _, (byte)FeedCause.Written or (byte)FeedCause.Existing, 0, ..];
 
+    /// <summary>About how large the event of a state is.</summary>
+    public static int EstimateBytes(int stateBytes) => 128 + (stateBytes <= MostValueBytes ? stateBytes : 0);
+
     /// <summary>What an event holds of a state's row.</summary>
     public static async ValueTask<ReadOnlyMemory<byte>?> ValueOfAsync(
         IKeyValueStore store, byte[] key, ReadOnlyMemory<byte> head, CancellationToken token) =>

@@ -11,6 +11,9 @@ internal sealed record FeedStream(string Provider, string Namespace, int Queue)
 
     public StreamName Name => NameOf(Namespace);
 
+    /// <summary>The stream that tells a copy of the end of a resend.</summary>
+    public StreamName ResentName => NameOf($"resent-{Namespace}");
+
     public static StreamName NameOf(string streamNamespace) =>
         new(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(streamNamespace)), Key);
 
@@ -40,4 +43,9 @@ internal sealed record FeedStream(string Provider, string Namespace, int Queue)
 internal interface IFeedProvider
 {
     Task<int> FindQueueAsync(StreamName stream);
+
+    /// <summary>Makes a feed of the catalog wait for the implicit subscribers that it has now.</summary>
+    Task RememberSubscribersAsync(FeedStream feed);
+
+    Task PublishAsync(StreamName stream, object item);
 }

@@ -8,8 +8,18 @@ namespace Orleans.Raft.Extensions;
 /// A history gets the version that is replaced, and not the new one. That version's number is known before the commit, and its time
 /// to live begins when it stops being the state. So a mistake can be undone also in a state that was not written for a long time.
 /// </remarks>
-internal sealed class RecordedChange(RecordStore records, Recorder[] recorders, StateWrite write)
+/// <param name="client">Null if the store is of another class, which does not tell the version of a group.</param>
+internal sealed class RecordedChange(RecordStore records, KvClient? client, Recorder[] recorders, StateWrite write)
 {
+    /// <summary>
+    /// How long a cleared state with a feed keeps its row. Version 0.4.0 gives the event of a state without a row the
+    /// version 1, so this outlasts an upgrade and its rollback.
+    /// </summary>
+    public static readonly TimeSpan FeedRowLife = TimeSpan.FromDays(7);
+
+    /// <summary>The same for a shortened key. Its events, also dead letters, need the row with the whole id.</summary>
+    public static readonly TimeSpan FeedIdLife = TimeSpan.FromDays(366);
+
     /// <summary>A class that was renamed without an alias has two histories until the old one is stopped.</summary>
     private readonly TimeSpan? _keep = Recorder.LongestKeep(recorders);
 
@@ -20,21 +30,23 @@ internal sealed class RecordedChange(RecordStore records, Recorder[] recorders, 
         Expected = _keep is null || records.Runtime.Faults.Has(FaultPoint.HistoryLosesChunks)
             ? write.Expected
             : write.Expected with { HasChunks = false },
-        // A clear needs a row to have a version. A feed needs it for good, or the state's next version would be 1 again.
+        // A clear needs a row to have a version.
         Change = write.Change.Value is not null ? write.Change : write.Change with
         {
-            KeepsRow = write.Change.KeepsRow || Feeds.Any(),
-            EmptyRowLife = _keep ?? write.Change.EmptyRowLife,
+            KeepsRow = write.Change.KeepsRow || (client is null && Feeds.Any()),
+            EmptyRowLife = new[] { _keep, FeedLife, write.Change.EmptyRowLife }.Max(),
         },
     };
 
-    private IEnumerable<FeedStream> Feeds => recorders.Select(one => one.Feed).OfType<FeedStream>().Distinct();
+    public IEnumerable<FeedStream> Feeds => recorders.Select(one => one.Feed).OfType<FeedStream>().Distinct();
+
+    private TimeSpan? FeedLife => !Feeds.Any() ? null : write.Address.IsShortened ? FeedIdLife : FeedRowLife;
 
     /// <returns>Null if there is nothing to record, as for the clear of a state that has no row and gets none.</returns>
-    public static RecordedChange? Of(RecordStore records, IndexCatalog catalog, StateWrite write) =>
+    public static RecordedChange? Of(RecordStore records, KvClient? client, IndexCatalog catalog, StateWrite write) =>
         catalog.RecordersOf(write.Address.Kind) is [_, ..] recorders
         && write is not { Expected.Number: 0, Change: { Deletes: true, EmptyRowLife: null } }
-            ? new(records, recorders, write)
+            ? new(records, client, recorders, write)
             : null;
 
     /// <param name="row">The plan of <see cref="ForRow"/>.</param>
@@ -49,6 +61,10 @@ internal sealed class RecordedChange(RecordStore records, Recorder[] recorders, 
             if (write.Change.IsImport) HistoryKey.PutStart(row.Plan, write.Address, now, keep);
         }
         FeedCause cause = write.Change.Value is not null ? FeedCause.Written : write.Change.IsExpiry ? FeedCause.Expired : FeedCause.Cleared;
+        // The key may have had a state before, whose versions are not above the last one of its group.
+        if (version == 0 && client is not null && Feeds.Any()
+            && !records.Runtime.Faults.Has(FaultPoint.FeedVersionRestarts))
+            version = await client.ReadLastVersionAsync(row.Key, token);
         foreach (FeedStream feed in Feeds)
         {
             feed.AddTo(row.Plan, new FeedEvent(

@@ -53,7 +53,7 @@ internal sealed record RecordedKind(string Prefix, long Epoch)
     /// <summary>From when every change is recorded; null until the guards are written, and while states move in.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>The last existing state that a feed has sent: empty before the first, and null if none is left to send.</summary>
+    /// <summary>How far a feed has sent the existing states: empty at first, and null after the end.</summary>
     public string? SentThrough { get; init; }
 
     public static RecordedKind Read(BinaryReader reader) => new(StateKind.Parse(reader.ReadString()).Prefix, reader.ReadNumber())

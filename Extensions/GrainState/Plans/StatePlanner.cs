@@ -13,10 +13,17 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
         RecordPlan record = change.Value is { } value
             ? await records.PlanWriteAsync(key, value, expected, stamp, change.UseReserve, token)
             : await records.PlanClearAsync(key, expected, change.Deletes && rowLife is null, stamp, token, rowLife);
-        if (change.Deletes && address.IsShortened) record.Plan.Delete(address.IdKey, Reason.GrainId);
+        if (change.Deletes && address.IsShortened) record.Plan.Add(await PlanIdEndAsync(address, rowLife, token));
         else if (address.WholeId is { } whole) record.Plan.Put(address.IdKey, whole, Reason.GrainId);
         return record;
     }
+
+    /// <summary>Plans to remove the whole id of a shortened key, at once or after some time.</summary>
+    public async Task<WritePlan> PlanIdEndAsync(StateAddress address, TimeSpan? life, CancellationToken token) =>
+        life is not null
+        && (address.WholeId ?? (await store.GetAsync(address.IdKey, default, token))?.ToArray()) is { } whole
+            ? new WritePlan().Put(address.IdKey, whole, Reason.GrainId, life)
+            : new WritePlan().Delete(address.IdKey, Reason.GrainId);
 
     /// <summary>Plans the state's index entries and its deadline.</summary>
     /// <param name="shared">The keys of entries to leave out, in hexadecimal.</param>
@@ -29,7 +36,7 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
         foreach (StoredIndex index in indexes)
         {
             byte[] start = index.Entries(address.Kind.Service);
-            if (change.Value is null) ties.SetEntries(index, []);
+            if (change.Value is null) ties.Leave(index);
             else if (!change.Facts.Values.TryGetValue(index.Shape, out byte[][]? values)) ties.Mark(index);
             else ties.SetEntries(index, values.Select(value => index.EntryOf(value, address))
                 .Where(entry => shared?.Contains(Convert.ToHexString([.. start, .. entry])) != true));

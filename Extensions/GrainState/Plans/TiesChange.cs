@@ -52,6 +52,13 @@ internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row
         Entries = Array.FindAll(Ties.Entries, entry => Array.Exists(indexes, index => index.Id == entry.Index)),
     };
 
+    /// <summary>Removes the mark too, because an index that nobody queries would keep it.</summary>
+    public void Leave(StoredIndex index)
+    {
+        SetEntries(index, []);
+        if (!index.Shape.IsUnique) _writes.Delete(index.MarkKey(address), Reason.IndexEntry);
+    }
+
     public void Mark(StoredIndex index) => _writes.Put(index.MarkKey(address), "1"u8.ToArray(), Reason.IndexEntry);
 
     public void SetDeadline(StateDeadline? deadline)

@@ -6,7 +6,8 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Sends the states that exist to a feed. Any number of silos may do so at once, while grains write.</summary>
 /// <remarks>
 /// An event is stored only while its state has the version that was read. The guards are written by then, so a state that has
-/// changed meanwhile has the event of that change.
+/// changed meanwhile has the event of that change. The end is announced once the subscribers have all these events. A
+/// copy then knows that a state without such an event no longer exists.
 /// </remarks>
 /// <param name="kind">Must have its <see cref="RecordedKind.Since"/>, and states that are left to send.</param>
 internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind kind)
@@ -19,49 +20,80 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
 
     private const int LeastRowBytes = 1 << 10;
 
-    /// <summary>Finds a kind whose states are still to be sent; null if there is none.</summary>
-    public static ExistingStates? FindDue(StateRows rows, IndexCatalog catalog) => catalog.Recorders
-        .SelectMany(feed => feed.Kinds.Where(kind => kind is { Since: not null, SentThrough: not null })
-            .Select(kind => new ExistingStates(rows, feed, kind)))
-        // A feed whose subscriber is slow must not hold up the others.
-        .MinBy(_ => rows.Runtime.NextRandom());
+    public FeedStream Stream => feed.Feed!;
 
-    /// <returns>False if nothing was sent, because the subscribers are behind.</returns>
-    public async Task<bool> TrySendPageAsync(CancellationToken token)
+    public StateKind Kind => StateKind.Parse(kind.Prefix);
+
+    private QueueRowKeys Keys => Stream.KeysIn(rows.Service);
+
+    private StoreQueue Queue => new(rows.Store, Keys.Events);
+
+    /// <summary>Lists the kinds whose states are still to be sent.</summary>
+    public static IEnumerable<ExistingStates> ListDue(StateRows rows, IndexCatalog catalog) => catalog.Recorders
+        .SelectMany(feed => feed.Kinds.Where(kind => kind is { Since: not null, SentThrough: not null })
+            .Select(kind => new ExistingStates(rows, feed, kind)));
+
+    /// <summary>Sends a page of states, or takes a step towards the end.</summary>
+    /// <param name="announceEnd">Gets <see cref="ResendPlace.First"/>.</param>
+    /// <returns>False if the reader or the subscribers must catch up first.</returns>
+    public async Task<bool> TryAdvanceAsync(Func<long, Task> announceEnd, CancellationToken token)
+    {
+        ReaderRecord reader = await ReaderRecord.ReadAsync(rows.Records, Keys, token);
+        long unread = reader.Indexed.Sequence + 1;
+        long undelivered = Array.Find(reader.Waiting, one => one.Stream == Stream.Name)?.From.Sequence ?? unread;
+        ResendPlace place = ResendPlace.Parse(kind.SentThrough!) ?? new(After: "", unread);
+        ResendPlace? next = place switch
+        {
+            { Written: null } => await SendPageAsync(place, undelivered, token),
+            { Last: null } => await ListOutboxVersions(token).AnyAsync(version => version <= place.Written, token)
+                ? place
+                : place with { Last = await FindLastSequenceAsync(token) },
+            _ => undelivered > place.Last || rows.Runtime.Faults.Has(FaultPoint.ResendEndsEarly) ? null : place,
+        };
+        if (next == place) return false;
+        if (next is null) await announceEnd(place.First);
+        await rows.Catalog.ChangeAsync(catalog => catalog.ChangeKinds(
+            (one, now) => one.IsSame(feed) && now == kind ? kind with { SentThrough = next?.ToString() } : now), token);
+        return true;
+    }
+
+    private async Task<ResendPlace> SendPageAsync(ResendPlace place, long undelivered, CancellationToken token)
     {
         List<(StateAddress Address, KeyValueEntry Row)> page = [];
         int bytes = 0;
         await foreach (var state in new StateBrowser(rows.Store).ScanAsync(
-            kind.Prefix, keysOnly: false, kind.SentThrough is [_, ..] after ? ProviderKeys.Encode(after) : null, token))
+            kind.Prefix, keysOnly: false, ProviderKeys.Encode(place.After), token))
         {
             page.Add(state);
             if ((bytes += state.Row.Value.Length) >= PageBytes || page.Count == PageStates) break;
         }
-        if (page.Count > 0 && await CountWaitingAsync(token) * Math.Max(LeastRowBytes, bytes / page.Count) > MostWaitingBytes) return false;
+        int rowBytes = Math.Max(LeastRowBytes, bytes / Math.Max(page.Count, 1));
+        if (page.Count > 0 && await CountWaitingAsync(undelivered, token) * rowBytes > MostWaitingBytes) return place;
         await Together.AllAsync(page.Where(state => !RecordHead.IsCleared(state.Row.Value.Span))
             .Select(state => SendAsync(state.Address, state.Row, token)));
-        string? through = bytes >= PageBytes || page.Count == PageStates ? page[^1].Address.Path : null;
-        await rows.Catalog.ChangeAsync(catalog => catalog.ChangeKinds(
-            (one, now) => one.IsSame(feed) && now == kind ? kind with { SentThrough = through } : now), token);
-        return true;
+        if (bytes >= PageBytes || page.Count == PageStates) return place with { After = page[^1].Address.Path };
+        return new(ResendPlace.End, place.First, await ListOutboxVersions(token).Append(0).MaxAsync(null, token));
     }
 
     private async Task SendAsync(StateAddress address, KeyValueEntry row, CancellationToken token)
     {
         var existing = new FeedEvent(address, row.Version, FeedCause.Existing, rows.Runtime.Now, RecordHead.StampOf(row.Value.Span),
             await FeedEvent.ValueOfAsync(rows.Store, address.RowKey, row.Value, token));
-        WritePlan plan = feed.Feed!.AddTo(new WritePlan(), existing);
+        WritePlan plan = Stream.AddTo(new WritePlan(), existing);
         if (!rows.Runtime.Faults.Has(FaultPoint.FeedSendsOutdatedState)) plan.RequireVersion(address.RowKey, row.Version, Reason.Record);
         await plan.CommitAsync(rows.Store, token);
     }
 
     /// <summary>The rows of the feed's queue from the first event that a subscriber of the feed may lack.</summary>
-    private async Task<long> CountWaitingAsync(CancellationToken token)
-    {
-        QueueRowKeys keys = feed.Feed!.KeysIn(rows.Service);
-        ReaderRecord reader = await ReaderRecord.ReadAsync(rows.Records, keys, token);
-        long first = Array.Find(reader.Waiting, waiting => waiting.Stream == feed.Feed.Name)?.From.Sequence ?? reader.Indexed.Sequence + 1;
-        return await new StoreQueue(rows.Store, keys.Events).CountAsync(Math.Max(first, 1) - 1, token)
-            + await rows.Store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
-    }
+    private async Task<long> CountWaitingAsync(long undelivered, CancellationToken token) =>
+        await Queue.CountAsync(Math.Max(undelivered, 1) - 1, token)
+        + await rows.Store.CountAsync(KeyRange.Prefix(Keys.Outbox), default, token);
+
+    private IAsyncEnumerable<long> ListOutboxVersions(CancellationToken token) => rows.Store
+        .ScanAsync(KeyRange.Prefix(Keys.Outbox), new() { KeysOnly = true, WithVersions = true }, token)
+        .Select(row => row.Version);
+
+    private ValueTask<long> FindLastSequenceAsync(CancellationToken token) => rows.Store
+        .ScanAsync(Queue.Range, new(Limit: 1, Reverse: true) { KeysOnly = true }, token)
+        .Select(row => QueueKeys.SequenceOf(row.Key.Span, Keys.Events.Length)).FirstOrDefaultAsync(token);
 }

@@ -60,6 +60,12 @@ public sealed class SharedCluster : IAsyncLifetime
         return builder.BuildWithOrleansRaft();
     }
 
+    /// <summary>Takes a grain class out of a silo's build.</summary>
+    /// <param name="lacks">If false, the silo only learns that other silos may lack classes.</param>
+    public static void LackGrain<T>(ISiloBuilder silo, bool lacks) => silo.Services
+        .PostConfigure<SiloMessagingOptions>(options => options.AssumeHomogenousSilosForTesting = false)
+        .PostConfigure<GrainTypeOptions>(types => types.Classes.RemoveWhere(type => lacks && type == typeof(T)));
+
     public static void Quick(OrleansRaftStreamOptions options) =>
         (options.Queues, options.CheckpointInterval, options.DeadLetterAfter) =
             (2, TimeSpan.FromMilliseconds(100), TimeSpan.Zero);

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Journaling;
+using Orleans.Raft.Streaming;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -59,6 +60,10 @@ public sealed class RowFuzzTests
     {
         ["feed event"] = (RecordedFormatTests.Event.Encode(), row => FeedEvent.Decode(row).Encode()),
         ["history key"] = (RecordedFormatTests.Key.Of(RecordedFormatTests.State), row => HistoryKey.Parse(row).Of(RecordedFormatTests.State)),
+        ["spans"] = (HistorySpan.Encode([new("kind", 3, Time, TimeSpan.FromDays(1))]),
+            row => HistorySpan.Encode(HistorySpan.Decode(Key, row))),
+        ["subscriber"] = (FeedSubscribers.Encode(new(GuidId.GetGuidId(Id), default, GrainId.Create("type", "key"))),
+            row => FeedSubscribers.Encode(FeedSubscribers.Decode(default, Key, row))),
         ["recorders"] = (RecordedFormatTests.Catalog.Encode(), row => IndexCatalog.Decode(Key, row).Encode()),
     };
 

@@ -22,7 +22,17 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
     /// <summary>How long the customers' history keeps a version; zero if the build has none.</summary>
     public int HistoryDays { get; init; }
 
+    /// <summary>Whether it has the feed, and its subscriber.</summary>
     public bool HasFeed { get; init; }
+
+    /// <summary>Whether it has a second unique index, which can replace that of the emails.</summary>
+    public bool HasLowerIndex { get; init; }
+
+    /// <summary>The names of the customers' indexes.</summary>
+    public string[] ListIndexes() => [.. new[]
+    {
+        HasEmailIndex ? "email" : null, HasLowerIndex ? "lower" : null, HasTeamIndex ? "team" : null,
+    }.OfType<string>()];
 
     /// <summary>Changes one or two things.</summary>
     public TeamBuild Next(Random random) => Change(random).Change(random) is var next && next != this ? next : Change(random);
@@ -32,13 +42,14 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
         silo.Services.AddSingleton(this).AddSingleton<TypeResolver>(
             new Without([IsRenamed ? typeof(Customer) : typeof(Buyer), HasVouchers ? null : typeof(Voucher)]));
         silo.AddOrleansRaftStreams(SharedCluster.Streams, SharedCluster.Quick);
+        SharedCluster.LackGrain<CustomerFeedGrain>(silo, !HasFeed);
         if (HasVouchers)
             silo.AddStateIndex<Voucher>("amount", voucher => voucher.Amount).AddStateExpiry<Voucher>(TimeSpan.FromDays(1));
         if (IsRenamed) AddRules<Buyer>(silo);
         else AddRules<Customer>(silo);
     }
 
-    private TeamBuild Change(Random random) => random.Next(7) switch
+    private TeamBuild Change(Random random) => random.Next(8) switch
     {
         0 => this with { IsRenamed = !IsRenamed },
         1 => this with { HasEmailIndex = !HasEmailIndex },
@@ -46,12 +57,14 @@ internal sealed record TeamBuild(bool IsRenamed, bool HasEmailIndex, bool HasTea
         3 => this with { HasVouchers = !HasVouchers },
         4 => this with { HistoryDays = (HistoryDays + random.Next(1, 3)) % 3 },
         5 => this with { HasFeed = !HasFeed },
+        6 => this with { HasLowerIndex = !HasLowerIndex },
         _ => this with { Expiry = (Expiry)(((int)Expiry + random.Next(1, 3)) % 3) },
     };
 
     private void AddRules<T>(ISiloBuilder silo) where T : ICustomerState
     {
         if (HasEmailIndex) silo.AddStateIndex<T>("email", state => state.Get().Email, unique: true);
+        if (HasLowerIndex) silo.AddStateIndex<T>("lower", state => state.Get().Email.ToLowerInvariant(), unique: true);
         if (HasTeamIndex) silo.AddStateIndex<T>("team", state => state.Get().Team);
         if (HistoryDays > 0) silo.AddStateHistory<T>(TimeSpan.FromDays(HistoryDays));
         if (HasFeed) silo.AddStateFeed<T>(SharedCluster.Streams, CustomerFeedGrain.Namespace);

@@ -32,6 +32,9 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
     private TeamBuild _starting = null!;
     private int _writes;
 
+    /// <summary>Whether a rollback, or the deployment of a first unique index, is under way.</summary>
+    private bool _mayLackIndex;
+
     private IEnumerable<TeamBuild> Builds => _cluster.Silos.Select(BuildOf);
 
     private StateRows Rows => _cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>().Rows;
@@ -46,8 +49,28 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         return life;
     }
 
+    /// <summary>Follows the manual: an index is dropped before the build without it is deployed.</summary>
     /// <param name="silos">How many silos get the build at most.</param>
     public async Task DeployAsync(TeamBuild build, int silos = int.MaxValue)
+    {
+        foreach (IndexShape shape in await ReadShapesAsync())
+            if (!build.ListIndexes().Contains(shape.Name)) await RunAsync($"state drop {shape.Name}");
+        _mayLackIndex = !(await ReadShapesAsync()).Any(shape => shape.IsUnique);
+        await RestartAsync(build, silos);
+    }
+
+    /// <summary>Nobody prepares a rollback. Afterwards the team does only what a health check tells it.</summary>
+    public async Task RollBackAsync(TeamBuild build)
+    {
+        _mayLackIndex = true;
+        await RestartAsync(build, int.MaxValue);
+        while (await PassByAsync() is (WriteResult.SiloLacksIndex, var silo))
+            await RunAsync(await WaitForAdviceAsync(silo));
+        _mayLackIndex = false;
+        await WorkAsync();
+    }
+
+    private async Task RestartAsync(TeamBuild build, int silos)
     {
         _starting = build;
         foreach (InProcessSiloHandle silo in _cluster.Silos.Where(one => BuildOf(one) != build).Take(silos).ToArray())
@@ -60,12 +83,16 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             NoteExpiry(Builds);
             await WorkAsync();
         }
-        if (!Builds.Any(one => one.HasEmailIndex)) await DropAsync("email");
-        if (!Builds.Any(one => one.HasTeamIndex)) await DropAsync("team");
+        await Wait.UntilAsync(async () => Builds.Any(one => one != build)
+            || !build.ListIndexes().Except((await ReadShapesAsync()).Select(shape => shape.Name)).Any());
     }
 
     /// <summary>After a restart the events can take some seconds, so a test waits for them only once.</summary>
-    public Task CompareFeedAsync() => _records.CompareFeedAsync();
+    public async Task CompareFeedAsync()
+    {
+        await DeployAsync(_starting with { HasFeed = true }, silos: 1);
+        await _records.CompareFeedAsync();
+    }
 
     public async Task<long[]> ListIndexesAsync() =>
         [.. (await Rows.Catalog.ReadAsync(default)).Indexes.Select(index => index.Id).Order()];
@@ -85,21 +112,49 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             _mayExpire.UnionWith(_model.Where(one => one.Value.HasLeft).Select(one => one.Key));
     }
 
-    private async Task DropAsync(string index)
+    private async Task RunAsync(string command) =>
+        Assert.Equal("OK", await SharedCluster.RunAsync(_cluster.Client.ServiceProvider, command));
+
+    private async Task<IndexShape[]> ReadShapesAsync() => [.. (await Rows.Catalog.ReadAsync(default)).Indexes
+        .Select(index => index.Shape).Where(shape => shape.Name != "amount")];
+
+    /// <summary>Waits until a silo's health names a command for an index that exists.</summary>
+    private async Task<string> WaitForAdviceAsync(SiloAddress silo)
     {
-        if (Array.Exists((await Rows.Catalog.ReadAsync(default)).Indexes, one => one.Shape.Name == index))
-            Assert.Equal("OK", await SharedCluster.RunAsync(_cluster.Client.ServiceProvider, $"state drop {index}"));
+        var jobs = _cluster.Silos.Single(one => one.SiloAddress.Equals(silo)).ServiceProvider.GetService<JobBoard>()!;
+        string? advice = null;
+        await Wait.UntilAsync(async () => (advice = (await ReadShapesAsync()).Select(one => $"state drop {one.Name}")
+            .FirstOrDefault(command => jobs.Problem?.Contains(command) == true)) is not null);
+        return advice!;
+    }
+
+    /// <summary>A customer with a new key comes and goes, and must leave no row for good.</summary>
+    private async Task<(WriteResult Result, SiloAddress Silo)> PassByAsync()
+    {
+        string key = $"passer-{++_writes}-by";
+        var grain = _cluster.Client.GetGrain<ICustomerGrain>(key);
+        (WriteResult, SiloAddress) written = await grain.Write(new(key, key, "team 0", HasLeft: false), visit: null);
+        await grain.Write(facts: null, visit: null);
+        await foreach (KeyValueEntry row in Rows.Store.ScanAsync(KeyRange.Prefix(ProviderKeys.Root)))
+        {
+            if (ProviderKeys.Describe(row.Key) is var text && text.Contains(key) && !text.Contains("/directory/"))
+                Assert.False(await Rows.Store.ReadAsync(row.Key) is { TimeLeft: null }, $"{text} stays for good.");
+        }
+        return written;
     }
 
     private async Task WorkAsync()
     {
-        // After a query, the index is in the catalog and ready.
+        foreach (SiloStates silo in _cluster.Silos.Select(one => one.ServiceProvider.GetRequiredService<SiloStates>()))
+            foreach (StateRules rules in silo.AllRules) await silo.Indexes.RegisterAsync(rules, default);
+        // After a query, the index is ready.
         await CompareIndexesAsync();
         for (int call = 0; call < 30; call++)
         {
             int key = random.Next(Customers);
             await (random.Next(6) switch { 0 => Grain(key).Leave(), 1 => CompareAsync(key), _ => WriteAsync(key) });
         }
+        await PassByAsync();
         await UseVouchersAsync();
         foreach (int key in _mustExpire.ToArray()) await Wait.UntilAsync(async () => await Grain(key).Read() is null);
         for (int key = 0; key < Customers; key++) await CompareAsync(key);
@@ -113,7 +168,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
     {
         // Without the index, equal emails would rightly make its next build fail.
         int[] holders = [.. _model.Keys.Where(other => other != key && !_mayExpire.Contains(other)).Order()];
-        bool takes = random.Next(4) == 0 && holders.Length > 0 && Builds.Any(build => build.HasEmailIndex);
+        bool takes = random.Next(4) == 0 && holders.Length > 0 && (await ReadShapesAsync()).Any(one => one.IsUnique);
         string email = takes ? _model[holders[random.Next(holders.Length)]].Email : $"{++_writes}@example.org";
         CustomerFacts? facts = !takes && random.Next(8) == 0
             ? null
@@ -128,8 +183,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         {
             WriteResult.Written => !takes,
             WriteResult.ValueIsTaken => takes,
-            WriteResult.SiloLacksIndex => !build.HasEmailIndex && Array.Exists(
-                (await Rows.Catalog.ReadAsync(default)).Indexes, index => index.Shape.IsUnique),
+            WriteResult.SiloLacksIndex => _mayLackIndex && await WaitForAdviceAsync(silo) is not null,
             _ => _mayExpire.Contains(key),
         }, $"The model does not expect {result}.");
         if (result != WriteResult.Written) return;
@@ -178,7 +232,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
         {
             var states = silo.ServiceProvider.GetRequiredService<IGrainStates>();
             TeamBuild build = BuildOf(silo);
-            foreach (string index in new[] { "email", "team" }.Where(one => one == "team" ? build.HasTeamIndex : build.HasEmailIndex))
+            foreach (string index in build.ListIndexes().Intersect((await ReadShapesAsync()).Select(one => one.Name)))
                 await (build.IsRenamed ? CompareAsync(states.Index<Buyer>(index)) : CompareAsync(states.Index<Customer>(index)));
             if (!build.HasVouchers) continue;
             Assert.Equal(_vouchers.Where(amount => amount > 0).Order(),
@@ -208,7 +262,7 @@ internal sealed class TeamLife(Random random, ITestOutputHelper output) : IAsync
             {
                 found = await index.RangeAsync(null, null).ToListAsync();
             }
-            catch (UnavailableException building) when (building.Message.Contains("is being built"))
+            catch (UnavailableException building) when (building.Message.Contains(" built"))
             {
             }
             return found is not null;

@@ -17,9 +17,20 @@ public sealed class TeamLifeTests(ITestOutputHelper output)
         await using TeamLife life = await TeamLife.BeginAsync(first, new Random(1), output);
         long[] indexes = await life.ListIndexesAsync();
         await life.DeployAsync(first with { IsRenamed = true, HasVouchers = false, HistoryDays = 2, HasFeed = true });
-        await life.DeployAsync(first);
+        await life.RollBackAsync(first);
         Assert.Equal(indexes, await life.ListIndexesAsync());
         await life.CompareFeedAsync();
+    }
+
+    [Fact]
+    public async Task A_unique_index_is_replaced_while_all_silos_write_and_the_first_build_can_come_back()
+    {
+        var first = new TeamBuild(IsRenamed: false, HasEmailIndex: true, HasTeamIndex: false, Expiry.None);
+        await using TeamLife life = await TeamLife.BeginAsync(first, new Random(1), output);
+
+        await life.DeployAsync(first with { HasLowerIndex = true });
+        await life.DeployAsync(first with { HasLowerIndex = true, HasEmailIndex = false }, silos: 1);
+        await life.RollBackAsync(first);
     }
 
     /// <summary>Placement and the timing of jobs can differ between runs of one seed, so each step is printed.</summary>
@@ -32,9 +43,10 @@ public sealed class TeamLifeTests(ITestOutputHelper output)
         for (int step = 0; step < Effort.Of(3, thorough: 10); step++)
         {
             TeamBuild next = build.Next(random);
-            if (random.Next(3) == 0) await life.DeployAsync(next, silos: random.Next(1, 4));
+            bool fails = random.Next(3) == 0;
+            await life.DeployAsync(next, silos: fails ? random.Next(1, 4) : 3);
+            if (fails) await life.RollBackAsync(build);
             else build = next;
-            await life.DeployAsync(build);
         }
         await life.CompareFeedAsync();
     }

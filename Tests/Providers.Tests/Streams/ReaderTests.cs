@@ -3,6 +3,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Streaming;
+using Orleans.Raft.Testing;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -11,6 +12,7 @@ namespace Orleans.Raft.Providers.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class ReaderTests(SharedCluster cluster)
 {
+    private readonly VirtualTime _time = new();
     private readonly string _provider = $"{Guid.NewGuid():N}";
 
     [Fact]
@@ -47,9 +49,74 @@ public sealed class ReaderTests(SharedCluster cluster)
         Assert.Single(await queue.Events.ReadAsync().Where(item => !item.Value.IsEmpty).ToListAsync());
     }
 
+    [Fact]
+    public async Task One_round_moves_the_events_of_many_large_states()
+    {
+        (QueueContext queue, ReaderFence fence) = await FillOutboxAsync(events: 64, bytes: 8000);
+
+        await new OutboxMover(queue, fence).MoveAsync();
+
+        Assert.Equal(64, await queue.Events.CountAsync());
+    }
+
+    [Fact]
+    public async Task A_full_outbox_holds_writers_back_only_while_a_reader_empties_it()
+    {
+        (QueueContext queue, ReaderFence fence) = await FillOutboxAsync(events: 4, bytes: 1);
+        await PassAsync();
+        await PassAsync();
+
+        await fence.WriteAsync(ReaderRecord.Empty with { Indexed = new(1, 1) }, default);
+        Task writer = PassAsync();
+        await Wait.UntilAsync(() => Task.FromResult(writer.IsCompleted || _time.UntilNextTimer is not null));
+        Assert.False(writer.IsCompleted);
+
+        await new OutboxMover(queue, fence).MoveAsync();
+        await fence.WriteAsync(ReaderRecord.Empty with { Indexed = new(2, 2) }, default);
+        _time.Advance(_time.UntilNextTimer!.Value);
+        await writer;
+
+        Task PassAsync() => queue.Publisher.Brake.PassAsync(queue.Keys, 1 << 20, default).WaitAsync(Wait.Deadline);
+    }
+
+    [Fact]
+    public async Task A_queue_that_nobody_reads_shows_in_its_job_and_in_its_lag()
+    {
+        (QueueContext queue, ReaderFence fence) = await FillOutboxAsync(events: 1, bytes: 1);
+        using var job = new UnreadQueueJob(queue.Publisher);
+        await job.RunAsync(default);
+
+        await Wait.UntilAsync(async () => (await LookLaterAsync())?.Message.Contains("these queues: 0.") == true);
+        Assert.True(await new StreamInspector(cluster.Store).GetQueuesAsync()
+            .AnyAsync(one => one.Provider == _provider && one.Lag > TimeSpan.Zero));
+
+        await new OutboxMover(queue, fence).MoveAsync();
+        QueueItem moved = await queue.Events.ReadAsync().SingleAsync();
+        await fence.WriteAsync(ReaderRecord.Empty with { Indexed = new(moved.Sequence, 1) }, default);
+        await Wait.UntilAsync(async () => await LookLaterAsync() is null);
+
+        async Task<Exception?> LookLaterAsync()
+        {
+            _time.Advance(QueueWatch.TakeOverTime);
+            return await Record.ExceptionAsync(() => job.RunAsync(default));
+        }
+    }
+
+    private async Task<(QueueContext, ReaderFence)> FillOutboxAsync(int events, int bytes)
+    {
+        QueueContext queue = await QueueOnAsync(cluster.Store);
+        byte[] row = new EventRow(new("s", "k"), DateTimeOffset.UnixEpoch, [], [new byte[bytes]]).Encode();
+        await Task.WhenAll(Enumerable.Range(0, events)
+            .Select(state => cluster.Store.PutAsync(ProviderKeys.Encode($"{queue.Keys.Outbox}{state}/1"), row)));
+        var fence = new ReaderFence(queue, "silo");
+        await fence.TakeAsync();
+        return (queue, fence);
+    }
+
     private async Task<QueueContext> QueueOnAsync(IKeyValueStore store)
     {
         var publisher = new Publisher(new ServiceCollection().AddOptions().AddLogging().AddSingleton(store)
+            .AddSingleton(ProviderRuntime.System with { Time = _time })
             .AddSingleton(cluster.Silo.GetRequiredService<Serializer>()).BuildServiceProvider(), _provider);
         return new QueueContext(publisher, await publisher.GetQueuesAsync(), number: 0, CancellationToken.None);
     }

@@ -15,7 +15,8 @@ internal sealed class RecordingModel(StateWorld world)
 
     private readonly Dictionary<string, List<Acknowledged>> _versions = StateWorld.Addresses.ToDictionary(state => state.Path, _ => new List<Acknowledged>());
     private readonly Dictionary<string, List<FeedEvent>> _events = StateWorld.Addresses.ToDictionary(state => state.Path, _ => new List<FeedEvent>());
-    private readonly List<(StateAddress State, long Version, Person? Value)> _published = [];
+    private readonly List<(StateAddress State, long Replaced, long Version, Person? Value)> _published = [];
+    private readonly Dictionary<string, long> _lastSequence = [];
     private readonly HashSet<string> _seenRows = [];
     private readonly HashSet<string> _recordedKinds = [];
 
@@ -47,8 +48,12 @@ internal sealed class RecordingModel(StateWorld world)
     {
         var keeper = new RecorderKeeper(rows);
         if (resends) await keeper.ResendAsync(Recorders[1], default);
-        while (ExistingStates.FindDue(rows, await keeper.FinishAsync(default)) is { } due) await due.TrySendPageAsync(default);
+        while ((await Together.AllAsync(ExistingStates.ListDue(rows, await keeper.FinishAsync(default))
+            .Select(due => due.TryAdvanceAsync(first => CheckResentAsync(due.Kind, first), default)))).Contains(true))
+            continue;
     }
+
+    public void ForgetVersions(StateAddress state) => _versions[state.Path].Clear();
 
     /// <param name="replaced">The version that the write has expected.</param>
     public void NoteWrite(StateAddress state, RecordVersion replaced, long version, Person? value, DateTimeOffset now)
@@ -57,7 +62,7 @@ internal sealed class RecordingModel(StateWorld world)
         if (version == 0) return;
         _versions[state.Path].Add(new(version, value, now));
         // The move of a key has changed the version.
-        if (replaced.OldStamp is null) _published.Add((state, replaced.Number + 1, value));
+        if (replaced.OldStamp is null) _published.Add((state, replaced.Number, version, value));
     }
 
     /// <summary>Only the state's own writer may call this, so that no write is under way.</summary>
@@ -91,8 +96,9 @@ internal sealed class RecordingModel(StateWorld world)
     }
 
     /// <summary>Notes an event when it first arrives.</summary>
-    public void Take(FeedEvent change)
+    public void Take(FeedEvent change, long sequence = long.MaxValue)
     {
+        _lastSequence[change.State.Path] = sequence;
         List<FeedEvent> earlier = _events[change.State.Path];
         if (earlier is [.., var last] && last.Version > change.Version)
             world.Violation($"the feed has the version {change.Version} of the state {change.State} after {last.Version}");
@@ -116,9 +122,9 @@ internal sealed class RecordingModel(StateWorld world)
     public async Task CheckFeedAsync(StateRows rows)
     {
         await ConsumeAsync(rows);
-        foreach ((StateAddress state, long version, Person? value) in _published)
+        foreach ((StateAddress state, long replaced, long version, Person? value) in _published)
         {
-            if (!_events[state.Path].Exists(change => change.Version == version
+            if (!_events[state.Path].Exists(change => change.Version > replaced && change.Version <= version
                 && change.Cause == (value is null ? FeedCause.Cleared : FeedCause.Written)
                 && (change.Value is not { } bytes || Person.Decode(bytes) == value)))
                 world.Violation($"the feed lacks the change of the state {state} to {value}");
@@ -130,6 +136,18 @@ internal sealed class RecordingModel(StateWorld world)
             if (isNewer || (last is { } bytes ? Person.Decode(bytes) : null) != grain.Known)
                 world.Violation($"the feed's last event for the state {grain.Address} is not {grain.Known}");
         }
+    }
+
+    /// <summary>This feed loses nothing, so the end of a resend must make the copy drop nothing.</summary>
+    private Task CheckResentAsync(StateKind kind, long first)
+    {
+        foreach (StateAddress state in StateWorld.Addresses.Where(state => state.Kind == kind))
+        {
+            if (_events[state.Path] is [.., { Cause: FeedCause.Written or FeedCause.Existing }]
+                && _lastSequence[state.Path] < first)
+                world.Violation($"the end of a resend has overtaken the event of the state {state}");
+        }
+        return Task.CompletedTask;
     }
 
     private static async Task<bool> HasValueAsync(StateHistory history, KeptVersion version, Person? value)

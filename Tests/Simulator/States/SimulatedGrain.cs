@@ -29,6 +29,7 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     {
         SimulatedSilo silo = world.Silos[random.Next(world.Silos.Length)];
         await silo.TryAsync(rows => _wasRefused || random.Next(4) == 0 ? ReadAsync(rows)
+            : _version.IsFleeting && _unanswered is [] && random.Next(2) == 0 ? OutliveRowAsync(rows)
             : world.Recording.Records(address) && random.Next(6) == 0 ? world.Recording.CheckHistoryAsync(rows, address, random)
             : ChangeAsync(silo, rows));
     }
@@ -40,8 +41,18 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
         if (read == Known && _wasRefused && read is not null)
             world.Violation($"a write of the state {address} was refused, although it had not changed");
         if (read != Known) Explain(read);
+        if (record is { Value: null, Version.IsFleeting: false } && !StateWorld.KeepsRows(address.Kind))
+            world.Violation($"the state {address} has left an empty row for good");
         Note(read, record?.Version ?? default);
         world.Count("state reads");
+    }
+
+    /// <summary>Ends the empty row's time to live, so that the key is used again like a new one.</summary>
+    private Task<Refusal?> OutliveRowAsync(StateRows rows)
+    {
+        world.Recording.ForgetVersions(address);
+        return new WritePlan().RequireVersion(address.RowKey, _version.Number, Reason.Record)
+            .Delete(address.RowKey, Reason.Record).CommitAsync(rows.Store, default);
     }
 
     private void Explain(Person? read)

@@ -38,6 +38,7 @@ internal sealed class StateWorld : IExpiryRules
             new StateRows(client, Service, () => Task.FromResult(IsUpgraded), new(client, runtime))
             {
                 Catalog = { GuardWrites = guards },
+                Brake = { WindowRows = 4 },
             }))];
         Grains = [.. Addresses.Select(address => new SimulatedGrain(this, address, new Random(random.Next())))];
     }

@@ -46,10 +46,14 @@ internal sealed class AgentModel : ISubscriptions, IDisposable
         // The pub-sub grain answers only between its changes.
         do await _world.PauseAsync(_random.Next(10) == 0 ? 1500 : 30);
         while (Array.Exists(all, one => one.IsChanging));
-        Subscribers found = new([.. all.Where(one => one.IsSubscribed).Select(one => one.Subscription)], []);
+        Subscribers found = new([.. all.Where(one => one.IsSubscribed).Select(one => one.Subscription)],
+            [.. all.Where(one => one.IsImplicit && !one.IsAbsent).Select(one => one.Subscription)]);
         await _world.PauseAsync(30);
         return _random.Next(10) == 0 ? throw new TimeoutException() : found;
     }
+
+    public bool IsAbsent(GrainId subscriber, StreamId stream, bool isImplicit) =>
+        _world.Subscribers.Single(one => one.Subscription.Consumer == subscriber).IsAbsent;
 
     public Task AddAsync(PubSubSubscriptionState subscription)
     {

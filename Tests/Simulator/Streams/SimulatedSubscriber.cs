@@ -5,7 +5,8 @@ using Orleans.Streams;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>An explicit subscription that resumes without a token. It has outages, and refuses a few events.</summary>
-/// <param name="feed">Checks the events if the stream is a feed. Its subscriber is there from the start, and refuses nothing.</param>
+/// <param name="feed">Checks the events if the stream is a feed. Its subscriber is implicit, refuses nothing, and is
+/// missing from some builds.</param>
 internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, Random random, RecordingModel? feed = null) : IFeedDecoder
 {
     private readonly HashSet<int> _taken = [];
@@ -13,7 +14,7 @@ internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, 
     private readonly HashSet<EventPosition> _changes = [];
     private readonly int _refusesEvery = random.Next(2) == 0 ? int.MaxValue : 23;
     private EventPosition _newest;
-    private TimeSpan _downUntil;
+    private TimeSpan _downUntil, _absentUntil;
 
     // The events from this number on were published while the subscription stood.
     private int _first = int.MaxValue;
@@ -21,7 +22,11 @@ internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, 
     public PubSubSubscriptionState Subscription { get; } = new(GuidId.GetGuidId(world.Runtime.NewId()),
         new QualifiedStreamId(StreamWorld.Provider, stream.ToId()), GrainId.Create("subscriber", $"{world.Runtime.NextRandom()}"));
 
-    public bool IsSubscribed { get; private set; } = feed is not null;
+    public bool IsSubscribed { get; private set; }
+
+    public bool IsImplicit => feed is not null;
+
+    public bool IsAbsent => world.Now < _absentUntil;
 
     public bool IsChanging { get; private set; }
 
@@ -54,8 +59,10 @@ internal sealed class SimulatedSubscriber(StreamWorld world, StreamName stream, 
         {
             EventPosition position = ((StreamToken)token).Position;
             if (feed is null) Take(world.Ledger.Events[(int)item], position);
-            else if (_changes.Add(position)) feed.Take((FeedEvent)item);
+            else if (_changes.Add(position)) feed.Take((FeedEvent)item, position.Sequence);
         }
+        if (!IsHealed && _changes.Count > 0 && random.Next(12) == 0)
+            _absentUntil = world.Now + TimeSpan.FromMilliseconds(random.Next(5000));
         if (random.Next(30) == 0) throw new TimeoutException();
     }
 

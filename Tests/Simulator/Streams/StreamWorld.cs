@@ -171,7 +171,7 @@ internal sealed class StreamWorld
     /// <summary>Some subscribers come late, and one of them leaves again.</summary>
     private async Task SubscribeAsync(SimulatedSubscriber subscriber, int number, TimeSpan end)
     {
-        if (subscriber.IsSubscribed) return;
+        if (subscriber.IsImplicit) return;
         Func<Task> announce = () =>
             RequireAsync(silo => silo.Publisher.PublishAsync(new EventRow(subscriber.Stream, Runtime.Now, [], [])));
         if (number > 2) await PauseAsync((int)(end - Now).TotalMilliseconds / 2);

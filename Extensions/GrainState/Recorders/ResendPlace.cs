@@ -1,0 +1,28 @@
+using System.Globalization;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>
+/// How far a resend has come, as <see cref="RecordedKind.SentThrough"/> holds it. A space sorts before every character
+/// of a key, so version 0.4.0 can take the whole text for the last key.
+/// </summary>
+/// <param name="After">The last state that was sent, or <see cref="End"/>.</param>
+/// <param name="First">No event of the resend has a lower sequence number.</param>
+/// <param name="Written">After the last state: the highest version in the outbox at that time.</param>
+/// <param name="Last">Once those rows have left the outbox: the last sequence number of the queue.</param>
+internal sealed record ResendPlace(string After, long First, long? Written = null, long? Last = null)
+{
+    /// <summary>Sorts after the keys of all states.</summary>
+    public const string End = "~~";
+
+    /// <summary>Null if the resend must begin, also because 0.4.0 has sent a part of it.</summary>
+    public static ResendPlace? Parse(string text) =>
+        text.Split(' ') is [var after, var first, var written, var last] && NumberOf(first) is { } number
+            ? new(after, number, NumberOf(written), NumberOf(last))
+            : null;
+
+    public override string ToString() => $"{After} {First} {Written} {Last}";
+
+    private static long? NumberOf(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
+}

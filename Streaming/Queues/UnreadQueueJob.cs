@@ -1,0 +1,32 @@
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Streaming;
+
+/// <summary>Shows a provider's queues that nobody reads: in the health of jobs, and in the metric of the lag.</summary>
+internal sealed class UnreadQueueJob(Publisher publisher)
+    : Job($"queues-{publisher.Provider}", TimeSpan.FromSeconds(5)), IDisposable
+{
+    private (QueueContext Queue, QueueWatch Watch)[]? _queues;
+
+    public override async Task RunAsync(CancellationToken token)
+    {
+        Queues all = await publisher.GetQueuesAsync().WaitAsync(token);
+        _queues ??= [.. all.Keys.Select((keys, number) => (new QueueContext(publisher, all, number, token),
+            new QueueWatch(new(publisher.Store, publisher.Runtime), keys, publisher.Options.CheckpointInterval)))];
+        List<int> unread = [];
+        foreach ((QueueContext queue, QueueWatch watch) in _queues)
+        {
+            DateTimeOffset? oldest = await watch.FindUnreadAsync(token);
+            StreamMetrics.NoteUnread(queue, oldest);
+            if (oldest is not null) unread.Add(queue.Number);
+        }
+        if (unread is []) return;
+        throw new InvalidOperationException($"No silo reads the new events of the streams '{publisher.Provider}' in "
+            + $"these queues: {string.Join(", ", unread)}. See 'kv streams', and check the provider's queue balancer.");
+    }
+
+    public void Dispose()
+    {
+        foreach ((QueueContext queue, _) in _queues ?? []) StreamMetrics.NoteUnread(queue, oldest: null);
+    }
+}
