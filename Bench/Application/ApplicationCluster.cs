@@ -31,12 +31,15 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     /// <summary>Whether the silos have an index, and a storage that moves in.</summary>
     public bool HasIndex { get; init; }
 
+    /// <summary>Whether the silos have a feed. They then get no database.</summary>
+    public bool HasFeed { get; init; }
+
     /// <param name="longestRun">The longest duration that will be measured.</param>
     public async Task StartAsync(TimeSpan longestRun, CancellationToken cancellationToken)
     {
-        _server = await StartDatabaseAsync(_data.Path);
-        if (StreamSchema is not null) await _server.ExecuteAsync(StreamSchema);
-        string database = _server.ConnectionString();
+        if (!HasFeed) _server = await StartDatabaseAsync(_data.Path);
+        if (StreamSchema is not null) await _server!.ExecuteAsync(StreamSchema);
+        string database = _server?.ConnectionString() ?? "";
         int primary = Ports.FreePort();
         int[] gateways = new int[ApplicationSilo.Count];
         for (int i = 0; i < gateways.Length; i++)
@@ -47,6 +50,7 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
                 new ApplicationSilo(i, port, gateways[i], primary, _data.Path, database, StreamSchema is not null)
                 {
                     HasIndex = HasIndex,
+                    HasFeed = HasFeed,
                 });
         }
         foreach (Process silo in _silos)

@@ -30,6 +30,8 @@ internal sealed record ApplicationSilo(
 
     public bool HasIndex { get; init; }
 
+    public bool HasFeed { get; init; }
+
     /// <summary>Runs the silo until its standard input ends, which it does when the parent process dies.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -61,6 +63,8 @@ internal sealed record ApplicationSilo(
         });
         silo.AddOrleansRaftGrainStorage(RaftStorage);
         if (HasStreams) AddStreams(silo);
+        if (HasFeed)
+            silo.AddOrleansRaftGrainStorage("PubSubStore").AddOrleansRaftStreams("feed").AddStateFeed<FedState>("feed");
         if (!HasIndex) return;
         silo.AddStateIndex<IndexedState>("number", state => state.Number, unique: true)
             .AddAdoNetGrainStorage(AdoNetStorage, Connect).AddAdoNetGrainStorage(MovingStorage, Connect)

@@ -25,6 +25,7 @@ internal static class BenchCommands
         GrainStateCommand.CreateStep<CartSilo>(CartSilo.StepName, (silo, token) => silo.RunAsync(token)),
         StreamsCommand.Create(options),
         StatesCommand.Create(options),
+        FeedCommand.Create(options),
         JsonCommand.Create(options),
         StoreCommands.CreateTransactions(options),
         StoreCommands.CreateWatch(options),
