@@ -12,7 +12,8 @@ internal sealed class EmptyRowJob(SiloStates states) : StateJob("empty-rows", st
     public override async Task RunAsync(CancellationToken token)
     {
         if (Rows.Layout.Known != LayoutStage.Moved) return;
-        Pause = TimeSpan.FromHours(1);
+        // After a failure, the job's health must recover soon.
+        Pause = TimeSpan.FromMinutes(1);
         foreach (string storage in States.Storages)
         {
             byte[] key = ProviderKeys.Encode(
@@ -24,6 +25,7 @@ internal sealed class EmptyRowJob(SiloStates states) : StateJob("empty-rows", st
                 && await TryAloneAsync(Name, holding => SweepAsync(storage, holding), token))
                 await PutDueAsync(key, SweepPeriod, token);
         }
+        Pause = TimeSpan.FromHours(1);
     }
 
     public async Task SweepAsync(string storage, CancellationToken token)
