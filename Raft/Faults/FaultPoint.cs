@@ -837,4 +837,13 @@ internal enum FaultPoint
 
     /// <summary>The last chunk is stored behind, like the others. Breaks: a snapshot is installed only after all its chunks are stored.</summary>
     LastChunkNotAwaited,
+
+    /// <summary>A reader knows only running subscribers. Breaks: a feed waits for a subscriber it has had.</summary>
+    FeedForgetsSubscriber,
+
+    /// <summary>A new state's event has the version 1. Breaks: a feed's versions grow across a clear.</summary>
+    FeedVersionRestarts,
+
+    /// <summary>A resend does not wait for delivery. Breaks: the end of a resend follows all its events.</summary>
+    ResendEndsEarly,
 }

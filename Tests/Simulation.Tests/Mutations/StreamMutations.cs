@@ -25,4 +25,16 @@ public sealed class StreamMutations(ITestOutputHelper output)
     [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_loss_that_is_not_counted() => Mutation.IsFound(
         FaultPoint.RetentionHidesLoss, output);
+
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
+    public void Detects_a_feed_that_forgets_an_absent_subscriber() => Mutation.IsFound(
+        FaultPoint.FeedForgetsSubscriber, output);
+
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
+    public void Detects_a_feed_whose_versions_begin_again() => Mutation.IsFound(
+        FaultPoint.FeedVersionRestarts, output);
+
+    [Fact, Trait(Tier.Name, Tier.Hunt)]
+    public void Detects_a_resend_that_ends_before_its_events() => Mutation.IsFound(
+        FaultPoint.ResendEndsEarly, output);
 }
