@@ -47,19 +47,26 @@ internal sealed partial class UniqueIndexRollout(SiloStates states, ILocalSiloDe
     public async Task AdmitAsync(StateRules rules, CancellationToken token)
     {
         string[] own = [.. NamesIn(rules)];
+        // A build without unique indexes may always be the one from before the first.
         if (own is []) return;
         string name = await states.Names.FindAsync(rules.Class, token);
-        byte[] key = ProviderKeys.Encode($"{ProviderKeys.Root}indexes/{Rows.Service}/builds/{ProviderKeys.Part(name)}/"
-            + ProviderKeys.Part(string.Join('\n', own)));
+        string builds = $"{ProviderKeys.Root}indexes/{Rows.Service}/builds/{ProviderKeys.Part(name)}";
+        byte[] key = ProviderKeys.Encode($"{builds}/{ProviderKeys.Part(string.Join('\n', own))}");
         if (await Rows.Store.GetAsync(key, default, token) is not null) return;
         string[] stored = [.. NamesIn(await Rows.Catalog.ReadAsync(token), name)];
-        // A build with only the oldest indexes may have run before builds were recorded.
-        if (stored.Except(own).FirstOrDefault() is { } lacked && own.Except(stored.Take(own.Length)).Any())
+        // Builds from before the first record may have had any of the indexes that existed then.
+        byte[] earlierKey = ProviderKeys.Encode(builds);
+        string[] earlier = await Rows.Store.GetAsync(earlierKey, default, token) is { } row
+            ? RowFormat.Read(earlierKey, row, reader => reader.ReadList(_ => reader.ReadString()))
+            : stored;
+        if (stored.Except(own).FirstOrDefault() is { } lacked && own.Except(earlier).Any())
         {
             throw new OrleansConfigurationException($"This build lacks the unique index '{lacked}' of {name}, so it "
-                + "could not write those states. To replace a unique index, first deploy the new one beside it. Once "
-                + $"that is ready, run 'kv state drop {lacked}', and deploy this build.");
+                + $"could not write those states. Run 'kv state drop {lacked}' before you deploy this build. To "
+                + "replace the index, first deploy the new one beside it, and wait until that is ready.");
         }
+        await Rows.Store.Transaction().UseReserve().RequireAbsent(earlierKey)
+            .Put(earlierKey, RowFormat.Write(writer => writer.WriteList(earlier, writer.Write))).CommitAsync(token);
         await Rows.Store.Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync(token);
     }
 
@@ -97,7 +104,7 @@ internal sealed partial class UniqueIndexRollout(SiloStates states, ILocalSiloDe
     }
 
     private static IEnumerable<string> NamesIn(IndexCatalog catalog, string stateClass) => catalog.Indexes
-        .Where(index => index.Shape.IsUnique && index.Shape.Class == stateClass).OrderBy(index => index.Id)
+        .Where(index => index.Shape.IsUnique && index.Shape.Class == stateClass)
         .Select(index => index.Shape.Name).Distinct();
 
     [LoggerMessage(513, LogLevel.Information, "This silo checks its unique indexes only after its start. {Reason}")]
