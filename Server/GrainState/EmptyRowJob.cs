@@ -9,6 +9,8 @@ internal sealed class EmptyRowJob(SiloStates states) : StateJob("empty-rows", st
 {
     private static readonly TimeSpan SweepPeriod = TimeSpan.FromDays(30);
 
+    private int _failedSweeps;
+
     public override async Task RunAsync(CancellationToken token)
     {
         if (Rows.Layout.Known != LayoutStage.Moved) return;
@@ -33,19 +35,28 @@ internal sealed class EmptyRowJob(SiloStates states) : StateJob("empty-rows", st
         StateStore store = States.StoreOf(storage);
         if (!store.Options.DeleteStateOnClear) return;
         await States.Moves.RequireFinishedAsync(storage, token);
-        var empty = new EmptyRows(Rows, async state => await store.Kept.HasAnyAsync(token)
-            && (await States.FindIdAsync(state, token) is not (var grain, false)
-                || ProviderKeys.TextOf(state.Kind.Name) is not { } name
-                || await store.Kept.FindAsync(new(grain, name), token) is not null));
+        // Each attempt reads all states again, so the pause doubles with each failure, up to 17 hours.
+        Pause = TimeSpan.FromMinutes(1 << Math.Min(_failedSweeps++, 10));
         var filter = new StateFilter(Rows.Service, ProviderKeys.Part(storage));
         await foreach (StateKind kind in new StateBrowser(Rows.Store).KindsAsync(filter, token))
         {
             // The empty row of a transactional state keeps replaced activations from writing.
             string? stateClass = await States.Classes.ReadNoteAsync(kind, token)
                 ?? (await States.Classes.FindAsync(kind, token))?.ToString();
-            if (stateClass?.Contains(nameof(TransactionalStateRecord<>), StringComparison.Ordinal) == false)
-                await empty.SweepAsync(kind, token);
+            bool isPlain = stateClass?.Contains(nameof(TransactionalStateRecord<>), StringComparison.Ordinal) == false;
+            if (MayFence()) continue;
+            await new EmptyRows(Rows, async state => MayFence() || await CoversKeptRowAsync(state))
+                .SweepAsync(kind, token);
+
+            // A removed grain class has no activations, but it can come back during the sweep.
+            bool MayFence() => stateClass is null ? !States.Classes.IsRemoved(kind) : !isPlain;
         }
+        (_failedSweeps, Pause) = (0, TimeSpan.FromMinutes(1));
+
+        async Task<bool> CoversKeptRowAsync(StateAddress state) => await store.Kept.HasAnyAsync(token)
+            && (await States.FindIdAsync(state, token) is not (var grain, false)
+                || ProviderKeys.TextOf(state.Kind.Name) is not { } name
+                || await store.Kept.FindAsync(new(grain, name), token) is not null);
     }
 
     private Task<TransactionResult> PutDueAsync(byte[] key, TimeSpan after, CancellationToken token) =>

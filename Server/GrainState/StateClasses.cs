@@ -50,6 +50,19 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
 
     public bool HasGrainType(GrainType type) => services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out _);
 
+    /// <summary>Whether it is certain that no active silo has a kind's grain class.</summary>
+    public bool IsRemoved(StateKind kind)
+    {
+        if (ProviderKeys.BytesOf(kind.Type) is not [_, ..] bytes) return false;
+        var type = new GrainType(bytes);
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic))
+            type = generic.GetUnconstructedGrainType().GrainType;
+        ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
+        return !HasGrainType(type) && services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members
+            .Where(member => member.Value.Status == SiloStatus.Active)
+            .All(member => cluster.Silos.TryGetValue(member.Key, out var silo) && !silo.Grains.ContainsKey(type));
+    }
+
     /// <summary>Lists the prefixes of all kinds with this class, whether they have states or not.</summary>
     public async Task<string[]> KindsOfAsync(Type stateClass, CancellationToken token)
     {

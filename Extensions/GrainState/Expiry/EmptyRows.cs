@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 /// Deletes the empty rows that have no time to live, and whose reason has passed. Moves, edits without a silo,
 /// <c>DeleteStateOnClear = false</c> and earlier versions leave them. Any number of silos may do this at once.
 /// </summary>
-/// <param name="isNeeded">Whether a state's empty row still covers a row that a move has kept.</param>
+/// <param name="isNeeded">Whether a state's empty row still covers a kept row, or fences an activation.</param>
 internal sealed class EmptyRows(StateRows rows, Func<StateAddress, Task<bool>> isNeeded)
 {
     public Task SweepAsync(StateKind kind, CancellationToken token) => Together.ForEachAsync(

@@ -45,6 +45,18 @@ public sealed class EmptyRowTests(RecordingCluster cluster)
     }
 
     [Fact]
+    public async Task A_sweep_deletes_the_empty_rows_of_a_removed_grain_class()
+    {
+        var states = cluster.Silo().GetRequiredService<SiloStates>();
+        StateAddress state = states.AddressOf("Default", new StateRecord(GrainId.Create("removed", "a"), "state"));
+        await cluster.Store.PutAsync(state.RowKey, RecordHead.Cleared(stamp: 1));
+
+        await new EmptyRowJob(states).SweepAsync("Default", default);
+
+        Assert.Null(await cluster.Store.GetAsync(state.RowKey));
+    }
+
+    [Fact]
     public async Task A_sweep_deletes_lasting_empty_rows_outside_histories_and_their_active_grains_can_write()
     {
         IPurchaseGrain grain = await cluster.NewGrainAsync();
