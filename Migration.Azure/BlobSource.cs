@@ -25,6 +25,7 @@ internal sealed class BlobSource(BlobContainerClient container) : StateSource
             IsKeyUnclear = blob.Contains('\ufffd', StringComparison.Ordinal),
             // A text in a key may have had backslashes, or dots that the name has lost: "./a" is stored as "a".
             MayBeShared = blob.AsSpan().Count('/') > 1 || candidates.Any(one => one.State.MayHaveTextInKey),
+            IsRarelyShared = blob.AsSpan().Count('/') == 1,
         };
     }
 

@@ -37,7 +37,8 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
             if (writes) await ForgetAsync(listed.Row, token);
             return PairOutcome.Missing;
         }
-        RequireReadable(payload);
+        RequireFormats();
+        if (!(isSpare && listed.IsRarelyShared)) RequireReadable(payload);
         byte[] key = _rows.KeyOf(listed.Row.Key);
         StoredKeptRow? kept = await _rows.ReadAsync(key, token);
         if (kept is not null && kept.Row.Payload.AsSpan().SequenceEqual(payload)
@@ -113,13 +114,17 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
     private static bool IsUsual(IGrainStorageSerializer? serializer) =>
         serializer is StateJson or JsonGrainStorageSerializer or OrleansGrainStorageSerializer;
 
-    private void RequireReadable(byte[] payload)
+    private void RequireFormats()
     {
         if (!hasFormats)
         {
             throw new InvalidOperationException("it must be kept under the source's key, which version 0.3.0 cannot read. "
                 + "Upgrade all silos, run 'kv upgrade finish', and copy again");
         }
+    }
+
+    private void RequireReadable(byte[] payload)
+    {
         if (options.FormerSerializerOf != options.DefaultFormerSerializerOf
             && options.FormerSerializerOf?.Invoke(payload) is not null) return;
         IGrainStorageSerializer ours = options.GrainStorageSerializer;

@@ -88,6 +88,9 @@ internal sealed record ListedState(
     /// <summary>Whether the provider would give the row to other grains too.</summary>
     public bool MayBeShared { get; init; }
 
+    /// <summary>Whether only a key such as <c>./a</c> could share it. Its spare may then have any format.</summary>
+    public bool IsRarelyShared { get; init; }
+
     /// <summary>For a row without a grain type: the state's name, and its class or "".</summary>
     public (string Name, string Class)? Untyped { get; init; }
 }
