@@ -13,6 +13,9 @@ internal sealed class OutboxBrake(RecordStore records)
     /// <summary>An outbox is full with so many windows. A reader stores its progress at least that often.</summary>
     private const int MostWindows = 4;
 
+    /// <summary>An outbox can empty long before its reader's next checkpoint, so it is also scanned so often.</summary>
+    private const int ChecksPerScan = 5;
+
     /// <summary>Far less than the time after which Orleans gives up a grain's call.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
 
@@ -48,13 +51,14 @@ internal sealed class OutboxBrake(RecordStore records)
         // Without a reader, waiting would not help.
         if (first == (window.Progress ??= first)) return;
         long began = records.Runtime.Time.GetTimestamp(), progress = first;
+        int checks = 0;
         // While a large backlog shrinks, the writers of all silos together get half of the reader's rate.
         while (progress - first < 2 * bytes * CountSilos() && records.Runtime.Time.GetElapsedTime(began) < LongestWait)
         {
             await records.Runtime.DelayAsync(CheckPeriod, default);
             long before = progress;
             progress = await ReadProgressAsync();
-            if (progress != before && !await IsFullAsync()) break;
+            if ((++checks % ChecksPerScan == 0 || progress != before) && !await IsFullAsync()) break;
         }
         window.Progress = first;
 
