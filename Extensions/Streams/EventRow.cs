@@ -48,6 +48,9 @@ internal sealed record DeadLetterRow(string Stream, string Subscriber, DateTimeO
 
     private const int MostTextLength = 400;
 
+    /// <summary>How the ids of a row's letters begin. They sort by the sequence number.</summary>
+    public static string IdPrefixOf(int queue, long sequence) => $"{queue}-{sequence:x16}-";
+
     public static DeadLetterRow Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => RowFormat.Read(key, row,
         static reader => new DeadLetterRow(
             reader.ReadString(), reader.ReadString(), reader.ReadTime(), reader.ReadString(), reader.ReadRun()));

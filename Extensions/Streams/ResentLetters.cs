@@ -54,7 +54,8 @@ internal sealed class ResentLetters(IKeyValueStore store, QueueRowKeys keys)
     private static byte[] Resent(EventRow letter, bool toAll) =>
         (letter with { AsksAll = true, OnlyFor = toAll ? null : letter.OnlyFor }).Encode();
 
-    private static EventRow? TryDecode(byte[] row)
+    /// <summary>Null if a letter's row is unreadable.</summary>
+    public static EventRow? TryDecode(byte[] row)
     {
         try
         {

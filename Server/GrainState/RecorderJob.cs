@@ -12,6 +12,9 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
     private readonly Dictionary<FeedStream, QueueWatch> _watches = [];
     private bool _hasCompared;
 
+    /// <summary>A resend that could not advance in this silo's last turn.</summary>
+    private ExistingStates? _stalled;
+
     public override void Check()
     {
         foreach (StateRules rules in States.AllRules)
@@ -35,7 +38,17 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
             && await States.HaveArrivedAsync(token))
             await TryAloneAsync("recorders", SendAsync, token);
         foreach (Recorder recorder in catalog.Recorders) await RequireReaderAsync(recorder, token);
+        // This run began with that catalog, so a resend that any silo advances does not count as waiting.
+        if (_stalled is { } stalled && ExistingStates.ListDue(Rows, catalog)
+            .Any(due => (due.Stream, due.Progress) == (stalled.Stream, stalled.Progress)))
+            throw new JobWaitsException(ExplainWait(stalled));
     }
+
+    private static string ExplainWait(ExistingStates resend) =>
+        $"Sending the existing states to the feed '{resend.Stream.Namespace}' waits " + (resend.WaitsForDeadLetters
+            ? $"for its dead letters. Fix the subscriber, and run: kv streams resend {resend.Stream.Provider} all"
+            : $"for a subscriber that is behind or missing, or for the reader of queue {resend.Stream.Queue} of "
+                + $"'{resend.Stream.Provider}'. If this lasts, see 'kv streams' and the warning 404.");
 
     /// <summary>A stream provider watches its own queues, but a feed also outlasts its provider.</summary>
     private async Task RequireReaderAsync(Recorder recorder, CancellationToken token)
@@ -80,8 +93,10 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
                 if (States.Recorders.FindProvider(due.Stream.Provider) is not { } provider) continue;
                 string type = ProviderKeys.BytesOf(due.Kind.Type) is { } id ? $"{new GrainType(id)}" : due.Kind.Type;
                 string name = ProviderKeys.TextOf(due.Kind.Name) ?? due.Kind.Name;
-                advances |= await due.TryAdvanceAsync(
+                bool hasAdvanced = await due.TryAdvanceAsync(
                     first => provider.PublishAsync(due.Stream.ResentName, (type, name, first)), token);
+                if (hasAdvanced) advances = true;
+                else _stalled = due;
             }
         }
     }

@@ -14,7 +14,10 @@ internal static class FeedSubscribers
     public static string KeyOf(QueueRowKeys queue, StreamName stream, GrainId subscriber) =>
         queue.SubscribersOf(stream) + ProviderKeys.Part(subscriber.Type.AsSpan());
 
-    /// <summary>For a feed, stores the present subscribers, and adds the others that it has had.</summary>
+    /// <summary>
+    /// For a feed, stores the present subscribers, and adds the others that it has had. For a feed that was stopped,
+    /// deletes the rows of its subscribers.
+    /// </summary>
     public static async Task<PubSubSubscriptionState[]> MergeAsync(
         Publisher publisher, StreamName stream, PubSubSubscriptionState[] present, CancellationToken token)
     {

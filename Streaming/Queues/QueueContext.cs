@@ -45,7 +45,7 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
     public async Task SetAsideAsync(
         EventPosition position, Guid subscription, string stream, string subscriber, byte[] row, Exception failure)
     {
-        string id = $"{number}-{position.Sequence:x16}-{position.Index}-{subscription:N}";
+        string id = $"{DeadLetterRow.IdPrefixOf(number, position.Sequence)}{position.Index}-{subscription:N}";
         var letter = new DeadLetterRow(
             stream, subscriber, Runtime.Now, $"{failure.GetType().Name}: {failure.Message}", row);
         await PutAsync(ProviderKeys.Encode(Keys.DeadLetters + id), letter.Encode(), stopping);

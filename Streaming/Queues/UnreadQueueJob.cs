@@ -22,7 +22,8 @@ internal sealed class UnreadQueueJob(Publisher publisher)
         }
         if (unread is []) return;
         throw new InvalidOperationException($"No silo reads the new events of the streams '{publisher.Provider}' in "
-            + $"these queues: {string.Join(", ", unread)}. See 'kv streams', and check the provider's queue balancer.");
+            + $"these queues: {string.Join(", ", unread)}. See 'kv streams'. A reader pauses at its limit of waiting "
+            + "streams, so fix the subscribers if many streams wait. Otherwise check the provider's queue balancer.");
     }
 
     public void Dispose()

@@ -24,6 +24,11 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
 
     public StateKind Kind => StateKind.Parse(kind.Prefix);
 
+    public RecordedKind Progress => kind;
+
+    /// <summary>Whether dead letters have kept <see cref="TryAdvanceAsync"/> from announcing the end.</summary>
+    public bool WaitsForDeadLetters { get; private set; }
+
     private QueueRowKeys Keys => Stream.KeysIn(rows.Service);
 
     private StoreQueue Queue => new(rows.Store, Keys.Events);
@@ -41,14 +46,18 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
         ReaderRecord reader = await ReaderRecord.ReadAsync(rows.Records, Keys, token);
         long unread = reader.Indexed.Sequence + 1;
         long undelivered = Array.Find(reader.Waiting, one => one.Stream == Stream.Name)?.From.Sequence ?? unread;
-        ResendPlace place = ResendPlace.Parse(kind.SentThrough!) ?? new(After: "", unread);
+        ResendPlace start = new(After: "", unread, reader.Losses);
+        ResendPlace place = ResendPlace.Parse(kind.SentThrough!) ?? start;
         ResendPlace? next = place switch
         {
             { Written: null } => await SendPageAsync(place, undelivered, token),
             { Last: null } => await ListOutboxVersions(token).AnyAsync(version => version <= place.Written, token)
                 ? place
                 : place with { Last = await FindLastSequenceAsync(token) },
-            _ => undelivered > place.Last || rows.Runtime.Faults.Has(FaultPoint.ResendEndsEarly) ? null : place,
+            _ when undelivered <= place.Last && !rows.Runtime.Faults.Has(FaultPoint.ResendEndsEarly) => place,
+            // Beginning again any sooner could keep the last states from the subscribers that lose nothing.
+            _ when reader.Losses > place.Losses && reader.Removed.Sequence >= place.First => start,
+            _ => (WaitsForDeadLetters = await HasDeadLettersAsync(place.First, token)) ? place : null,
         };
         if (next == place) return false;
         if (next is null) await announceEnd(place.First);
@@ -72,7 +81,8 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
         await Together.AllAsync(page.Where(state => !RecordHead.IsCleared(state.Row.Value.Span))
             .Select(state => SendAsync(state.Address, state.Row, token)));
         if (bytes >= PageBytes || page.Count == PageStates) return place with { After = page[^1].Address.Path };
-        return new(ResendPlace.End, place.First, await ListOutboxVersions(token).Append(0).MaxAsync(null, token));
+        long written = await ListOutboxVersions(token).Append(0).MaxAsync(null, token);
+        return place with { After = ResendPlace.End, Written = written };
     }
 
     private async Task SendAsync(StateAddress address, KeyValueEntry row, CancellationToken token)
@@ -88,6 +98,13 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
     private async Task<long> CountWaitingAsync(long undelivered, CancellationToken token) =>
         await Queue.CountAsync(Math.Max(undelivered, 1) - 1, token)
         + await rows.Store.CountAsync(KeyRange.Prefix(Keys.Outbox), default, token);
+
+    private ValueTask<bool> HasDeadLettersAsync(long first, CancellationToken token)
+    {
+        byte[] start = ProviderKeys.Encode(Keys.DeadLetters + DeadLetterRow.IdPrefixOf(Stream.Queue, first));
+        return rows.Store.ScanAsync(KeyRange.Prefix(Keys.DeadLetters) with { Start = start }, default, token).AnyAsync(
+            row => ResentLetters.TryDecode(DeadLetterRow.Decode(row.Key, row.Value).Row)?.Stream == Stream.Name, token);
+    }
 
     private IAsyncEnumerable<long> ListOutboxVersions(CancellationToken token) => rows.Store
         .ScanAsync(KeyRange.Prefix(Keys.Outbox), new() { KeysOnly = true, WithVersions = true }, token)

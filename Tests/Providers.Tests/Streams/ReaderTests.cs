@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -89,17 +90,36 @@ public sealed class ReaderTests(SharedCluster cluster)
         await Wait.UntilAsync(async () => (await LookLaterAsync())?.Message.Contains("these queues: 0.") == true);
         Assert.True(await new StreamInspector(cluster.Store).GetQueuesAsync()
             .AnyAsync(one => one.Provider == _provider && one.Lag > TimeSpan.Zero));
+        Assert.Equal((queue.Runtime.Now - DateTimeOffset.UnixEpoch).TotalSeconds, Assert.Single(ReadLagGauge()));
 
         await new OutboxMover(queue, fence).MoveAsync();
         QueueItem moved = await queue.Events.ReadAsync().SingleAsync();
         await fence.WriteAsync(ReaderRecord.Empty with { Indexed = new(moved.Sequence, 1) }, default);
         await Wait.UntilAsync(async () => await LookLaterAsync() is null);
+        Assert.Empty(ReadLagGauge());
 
         async Task<Exception?> LookLaterAsync()
         {
             _time.Advance(QueueWatch.TakeOverTime);
             return await Record.ExceptionAsync(() => job.RunAsync(default));
         }
+    }
+
+    private List<double> ReadLagGauge()
+    {
+        List<double> lags = [];
+        using var meters = new MeterListener();
+        meters.InstrumentPublished = (instrument, listener) =>
+        {
+            if (instrument.Name == "raft.stream_lag_seconds") listener.EnableMeasurementEvents(instrument);
+        };
+        meters.SetMeasurementEventCallback<double>((_, lag, tags, _) =>
+        {
+            if (tags.ToArray().Any(tag => Equals(tag.Value, _provider))) lags.Add(lag);
+        });
+        meters.Start();
+        meters.RecordObservableInstruments();
+        return lags;
     }
 
     private async Task<(QueueContext, ReaderFence)> FillOutboxAsync(int events, int bytes)
