@@ -25,6 +25,7 @@ internal sealed class SiloStates(
         new StateRows(services.GetStore(), _service, IsUpgradedAsync, services.GetRequiredService<RecordStore>())
         {
             HaveArrived = HaveArrivedAsync,
+            Brake = { CountSilos = () => services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count },
         });
 
     public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
@@ -39,6 +40,9 @@ internal sealed class SiloStates(
 
     public IndexRegistrar Indexes => LazyInitializer.EnsureInitialized(ref field, () =>
         ActivatorUtilities.CreateInstance<IndexRegistrar>(services, this));
+
+    public UniqueIndexRollout Rollout => LazyInitializer.EnsureInitialized(ref field,
+        () => ActivatorUtilities.CreateInstance<UniqueIndexRollout>(services, this));
 
     public RecorderRegistrar Recorders => LazyInitializer.EnsureInitialized(ref field, () => new RecorderRegistrar(this, services));
 
