@@ -28,9 +28,9 @@ internal sealed class EmbeddedArguments
         "How many replicas each group has. Of 3 replicas any one may fail, of 5 any two.");
     private readonly Option<int?> _splitSize = StrictCommandLine.Number("--split-size", 1, 1 << 20,
         "The size of a group's keys and values above which it is split, in MiB (default 256 on disk, 64 in memory).");
-    private readonly Option<int> _mergeSize = StrictCommandLine.Number("--merge-size", 0, 0, 1 << 19,
+    private readonly Option<int?> _mergeSize = StrictCommandLine.Number("--merge-size", 0, 1 << 19,
         "The size below which two neighbouring groups together are merged, in MiB; at most half of --split-size. "
-        + "0: never.");
+        + "0: never. Without it, only groups that were split for load merge again.");
     private readonly Option<int> _goneAfter = StrictCommandLine.Number("--gone-after", 600, 5, 1 << 30,
         "After how many seconds without an answer a node's replicas are replaced.");
     private readonly Option<int> _moves = StrictCommandLine.Number("--moves", 4, 1, 1000,
@@ -93,10 +93,10 @@ internal sealed class EmbeddedArguments
         var placement = new PlacementOptions
         {
             ReplicaCount = parsed.GetValue(_replicas),
-            MergeBytes = (long)parsed.GetValue(_mergeSize) << 20,
             GoneAfter = TimeSpan.FromSeconds(parsed.GetValue(_goneAfter)),
             MaxMoves = parsed.GetValue(_moves),
         };
+        if (parsed.GetValue(_mergeSize) is { } merge) placement = placement with { MergeBytes = (long)merge << 20 };
         return parsed.GetValue(_splitSize) is { } size ? placement with { SplitBytes = (long)size << 20 } : placement;
     }
 

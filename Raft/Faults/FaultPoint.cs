@@ -837,4 +837,7 @@ internal enum FaultPoint
 
     /// <summary>The last chunk is stored behind, like the others. Breaks: a snapshot is installed only after all its chunks are stored.</summary>
     LastChunkNotAwaited,
+
+    /// <summary>Every boundary counts as made for load. Breaks: a person's split is not undone unasked.</summary>
+    AnySplitCountsAsForLoad,
 }

@@ -55,6 +55,7 @@ internal sealed class SimulatorCommand
             _seed, _seeds, _minutes, _nodes, _groups, _seconds, _faults, _keep, _storage, _engine, _verbose, _bug, _renewPins, _features,
         };
         foreach (Option flag in _flags.Values) Root.Add(flag);
+        Root.Add(CapacityCommand.Create());
         Root.SetAction(parsed => Run(parsed) ? 0 : 1);
     }
 

@@ -272,6 +272,9 @@ public sealed partial class StoreCluster : IStoreConnection
     /// <summary>Share of reads that go to any replica of the group instead of its leader, 0 to 1.</summary>
     public double ReadsAnywhere { get; set; }
 
+    /// <summary>Called when a client's request reaches a node.</summary>
+    public Action<NodeName, GroupRequest>? Requested { get; set; }
+
     private async Task<GroupReply> SendAsync(NodeName node, GroupId group, GroupRequest request)
     {
         if (_random.NextDouble() < ClientLoss)
@@ -295,6 +298,7 @@ public sealed partial class StoreCluster : IStoreConnection
         bool toEarlier = _earlier.TryGetValue(node, out NodeLife? life) && _random.Next(2) == 0;
         if (!toEarlier) life = _lives.GetValueOrDefault(node);
         if (life?.Node?.Find(group) is not { } replica) return GroupReply.Of(GroupReplyStatus.Unavailable);
+        Requested?.Invoke(node, request);
         // A paused node handles the request only after it resumes.
         Task<GroupReply> execution = life.Lane.IsPaused
             ? life.Lane.Start(() => replica.ExecuteAsync(request))

@@ -16,6 +16,9 @@ internal sealed record ClusterPicture(ClusterStatus Status, IReadOnlyList<GroupO
 
     public RetirementRecord? Retirement { get; init; }
 
+    /// <summary>Why the controller does not split a group that is too busy; null if there is none.</summary>
+    public string? HotSpot { get; init; }
+
     /// <summary>Predicts the controller's refusal of a drain; null if the other nodes can take the replicas.</summary>
     public string? WhyNoDrain(NodeName node)
     {
@@ -83,6 +86,7 @@ internal sealed class ClusterWatch(Backend backend)
     {
         Task<AdministrationAnswer?> groups = AskControllerAsync(new ListGroupsRequest());
         Task<AdministrationAnswer?> nodes = AskControllerAsync(new ListNodesRequest());
+        Task<AdministrationAnswer?> balance = AskControllerAsync(new BalanceStatusRequest());
         Task<ScheduleRecord?> backups = ReadAsync(BackupRecords.Schedule, _last?.Backups);
         Task<StandbyRecord?> standby = ReadAsync(BackupRecords.Standby, _last?.Standby);
         Task<RetirementRecord?> retirement = ReadAsync(BackupRecords.Retirement, _last?.Retirement);
@@ -90,6 +94,8 @@ internal sealed class ClusterWatch(Backend backend)
         {
             Standby = await standby is { IsPromoted: false } following ? following : null,
             Retirement = await retirement,
+            HotSpot = (await balance)?.Balance?.Recent
+                .FirstOrDefault(line => line.Contains(": a split cannot spread its load", StringComparison.Ordinal)),
         };
     }
 

@@ -32,7 +32,8 @@ internal sealed record Verdict(string Level, string Text)
         return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
             ? new("warning", warning)
             : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "
-                + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader.");
+                + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader."
+                + (cluster.HotSpot is { } hot ? $" But look at {hot}." : ""));
     }
 
     private static Verdict OfStandby(StandbyRecord standby, string? problem, DateTimeOffset now) =>

@@ -49,7 +49,11 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         GroupId id = group.Descriptor.Group;
         if (group.Descriptor.Start.AsSpan().SequenceEqual(key))
         {
-            return request.IsRepeat
+            // The boundary becomes a person's, and so it stays.
+            bool wasForLoad = registry.LoadBoundaries.Has(group.Descriptor);
+            if (wasForLoad && registry.MergeOf(id) is { } merge) return UnderWay(merge.Describe());
+            registry.LoadBoundaries.Remove(id);
+            return request.IsRepeat || wasForLoad
                 ? Done($"{id} begins at the key")
                 : Refused($"The key is a boundary already: {id} begins there.");
         }
@@ -57,40 +61,6 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         if (Groups().Count() >= PlacementOptions.MaxGroups) return Refused(TooMany());
         splits[id] = request.Key.ToArray();
         return UnderWay($"{id} is being split");
-    }
-
-    private AdministrationAnswer Grow(GrowGroupsRequest request)
-    {
-        int have = Groups().Count();
-        if (request.Target > PlacementOptions.MaxGroups) return Refused(TooMany());
-        if (have >= request.Target) return Done($"{have} groups");
-        int underWay = registry.Splitting(now).Count;
-        // Count the splits already requested. Otherwise a retry before the next decision could pick additional groups.
-        int missing = request.Target - have - underWay - splits.Count;
-        bool mayFollow = underWay + splits.Count > 0;
-        foreach (GroupEntry group in Groups().OrderByDescending(g => g.Report?.Bytes ?? 0)
-            .ThenBy(g => g.Descriptor.Group))
-        {
-            if (missing <= 0) break;
-            if (splits.ContainsKey(group.Descriptor.Group)) continue;
-            if (Obstacle(group) is not null)
-            {
-                mayFollow = true;
-                continue;
-            }
-            // A group with fewer than two keys is split in the middle of its range.
-            byte[]? key = group.Report is { Keys: > 1 }
-                ? null
-                : KeySpace.Middle(group.Descriptor.Start, group.Descriptor.End);
-            if (key is null && group.Report is not { Keys: > 1 }) continue;
-            splits[group.Descriptor.Group] = key;
-            missing--;
-            mayFollow = true;
-        }
-        return mayFollow
-            ? UnderWay($"{have} of {request.Target} groups")
-            : Refused($"There are {have} groups, and none of them can be divided: they hold at most one key, and their "
-                + "ranges have no key in the middle.");
     }
 
     private AdministrationAnswer Move(MoveReplicaRequest request)
@@ -283,7 +253,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         [
             .. registry.Groups.Values.Where(g => g.Move is not null).Select(g => Describe(g, g.Move!)),
             .. registry.Merges.Values.Select(merge => merge.Describe()),
-        ], recent);
+        ], [.. new LoadSplits(new PlacementRound(_model, options)).DescribeUseless(), .. recent]);
 
     private static string Describe(GroupEntry group, PlannedMove move)
     {

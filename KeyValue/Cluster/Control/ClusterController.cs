@@ -223,6 +223,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (ActiveRegistry() is not { } registry) return;
             controller = registry.Controller;
             TimeSpan now = node.Now;
+            registry.AdvanceLoads(now);
             if (now >= _decidesFrom || MustHurry(registry)) Decide(registry, now, orders);
             outlooks = MakeOutlooks(registry, now, orders);
         }
@@ -292,6 +293,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     {
         GroupId child = registry.TakeGroupId();
         registry.NoteSplit(split.Group, child, now);
+        registry.LoadBoundaries.RemoveUnused(registry.NextGroup, registry.Groups.ContainsKey);
+        if (split is { IsForLoad: true, Key: { } key }) registry.LoadBoundaries.Add(child, key);
         return split with { Child = child };
     }
 

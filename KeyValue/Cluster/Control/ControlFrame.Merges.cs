@@ -54,10 +54,11 @@ internal static partial class ControlFrame
     /// </summary>
     private static void WriteTroubles(ByteBuffer buffer, NodeReport report)
     {
-        buffer.Varint((ulong)(report.MergeTroubles.Count + (report.Level > 0 ? 1 : 0)));
-        foreach (MergeTrouble trouble in report.MergeTroubles) Write(buffer, trouble);
-        if (report.Level > 0)
-            Write(buffer, new MergeTrouble(LevelTag, report.Level.ToString(CultureInfo.InvariantCulture)));
+        List<MergeTrouble> all = [.. report.MergeTroubles];
+        if (EncodeLoads(report.Groups) is { } loads) all.Add(new MergeTrouble(LoadsTag, loads));
+        if (report.Level > 0) all.Add(new MergeTrouble(LevelTag, report.Level.ToString(CultureInfo.InvariantCulture)));
+        buffer.Varint((ulong)all.Count);
+        foreach (MergeTrouble trouble in all) Write(buffer, trouble);
     }
 
     private static void Write(ByteBuffer buffer, MergeTrouble trouble)

@@ -310,7 +310,8 @@ internal static partial class ControlFrame
             if (!reader.TryName(out NodeName name) || !reader.TryGuid(out Guid store)) return null;
             joining.Add(new FormationNode(name, new StoreId(store)));
         }
-        if (ReadTroubles(ref reader, out int level) is not { } troubles) return null;
+        if (ReadTroubles(ref reader, out int level) is not { } troubles || !TryTakeLoads(ref troubles, groups))
+            return null;
         var map = new MapRevision(new Term(controller), revision);
         return new NodeReport(boot, number, map, zone, isFull, groups, left, leaderless, joining)
         {

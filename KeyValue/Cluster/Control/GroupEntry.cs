@@ -14,6 +14,8 @@ internal sealed class GroupEntry(GroupDescriptor descriptor)
 
     public TimeSpan ReportedAt { get; set; }
 
+    public LoadHistory Load { get; } = new();
+
     /// <summary>
     /// The learner that the controller deals with first, and when it was first seen. The id is None if the group has no
     /// learner.

@@ -5,10 +5,20 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The groups that the controller knows, and how their ranges fit together. Not thread-safe.</summary>
 internal sealed class GroupTable
 {
+    private const double BurstSeconds = 10;
+
     private readonly SortedDictionary<GroupId, GroupEntry> _entries = [];
 
     // Null after a group's range has changed, or a group has come or gone.
     private KeyLayout? _layout;
+
+    private TimeSpan? _loadsAt;
+    private double _busySeconds;
+
+    /// <summary>Whether the cluster is busy, and has been for longer than a burst.</summary>
+    public bool HasLastingLoad { get; private set; }
+
+    public required LoadBoundaries LoadBoundaries { get; init; }
 
     /// <summary>Sorted by id.</summary>
     public IReadOnlyDictionary<GroupId, GroupEntry> Entries => _entries;
@@ -19,8 +29,20 @@ internal sealed class GroupTable
     public void Set(GroupEntry entry, GroupDescriptor descriptor)
     {
         if (!HasRangeOf(descriptor)) _layout = null;
+        if (entry.Descriptor.RangeVersion != descriptor.RangeVersion) entry.Load.Restart();
         entry.Descriptor = descriptor;
         _entries[descriptor.Group] = entry;
+    }
+
+    /// <summary>Adds the time since the last call to the history of the loads.</summary>
+    public void AdvanceLoads(TimeSpan now, Predicate<GroupEntry> isLost)
+    {
+        TimeSpan passed = now - (_loadsAt ?? now);
+        _loadsAt = now;
+        foreach (GroupEntry entry in _entries.Values) entry.Load.Advance(passed, isLost(entry));
+        bool isBusy = _entries.Values.Sum(entry => entry.Load.Latest.Total) >= RoundLoads.Busy;
+        _busySeconds = Math.Clamp(_busySeconds + (passed.TotalSeconds * (isBusy ? 1 : -0.5)), 0, 2 * BurstSeconds);
+        HasLastingLoad = isBusy && _busySeconds >= BurstSeconds;
     }
 
     public void Remove(GroupId group)

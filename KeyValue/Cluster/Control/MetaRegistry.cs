@@ -11,7 +11,7 @@ internal sealed partial class MetaRegistry
     private static readonly TimeSpan SplitPatience = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<NodeName, NodeEntry> _nodes = [];
-    private readonly GroupTable _groups = new();
+    private readonly GroupTable _groups;
     private readonly List<WriteOperation> _unwritten = [];
     private readonly Dictionary<GroupId, (GroupId Parent, TimeSpan At)> _splitting = [];
     private readonly PlacementOptions _options;
@@ -24,6 +24,7 @@ internal sealed partial class MetaRegistry
         Controller = controller;
         _options = options;
         _faults = faults;
+        _groups = new GroupTable { LoadBoundaries = new LoadBoundaries(state.LoadBoundaries, _unwritten) };
         NextGroup = state.NextGroup;
         IsBalanceOn = state.IsBalanceOn;
         Revision = revision;
@@ -61,6 +62,12 @@ internal sealed partial class MetaRegistry
     public IReadOnlyDictionary<NodeName, NodeEntry> Nodes => _nodes;
 
     public IReadOnlyDictionary<GroupId, GroupEntry> Groups => _groups.Entries;
+
+    public LoadBoundaries LoadBoundaries => _groups.LoadBoundaries;
+
+    /// <inheritdoc cref="GroupTable.AdvanceLoads"/>
+    public void AdvanceLoads(TimeSpan now) => _groups.AdvanceLoads(
+        now, entry => now - entry.ReportedAt >= _options.SuspectAfter && LeaderOf(entry, now) is null);
 
     /// <summary>Adds the initial rows of a new cluster.</summary>
     public void Found(FormationRecord formation, bool isBalanceOn, TimeSpan now)
@@ -200,7 +207,13 @@ internal sealed partial class MetaRegistry
             {
                 Unready = node.Unready,
             }, now))],
-        [.. Groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn);
+        [.. Groups.Values.Select(entry => ModelOf(entry, now))], IsBalanceOn)
+    {
+        HasLastingLoad = _groups.HasLastingLoad,
+        Splitting = [.. _splitting
+            .Where(split => !Groups.ContainsKey(split.Key) && now - split.Value.At < SplitPatience)
+            .Select(split => split.Value.Parent)],
+    };
 
     /// <summary>
     /// Whether the controller is still waiting for some node's first report. It waits a limited time for each node,
@@ -272,6 +285,9 @@ internal sealed partial class MetaRegistry
             Bytes = report?.Bytes ?? 0,
             OperationsPerSecond = report?.OperationsPerSecond ?? 0,
             LoadSplitKey = report?.LoadSplitKey,
+            Load = entry.Load.Current,
+            QuietFor = entry.Load.QuietFor,
+            WasSplitForLoad = LoadBoundaries.Has(entry.Descriptor) || _faults.Has(FaultPoint.AnySplitCountsAsForLoad),
             // A suspected member is assumed to stay unheard until the next report.
             Members = report is null ? [] : [.. report.Members.Select(member =>
                 member.SilentFor >= _options.SuspectAfter
@@ -306,6 +322,7 @@ internal sealed partial class MetaRegistry
         entry.Leader = from;
         entry.Report = report;
         entry.ReportedAt = now;
+        entry.Load.Take(report);
     }
 
     private static void NoteLearner(GroupEntry entry, TimeSpan now)

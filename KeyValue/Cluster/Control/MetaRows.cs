@@ -13,13 +13,17 @@ internal sealed record NodeRow(NodeName Name, StoreId Store, string Zone, NodeIn
 /// reported. <c>o/ID</c>: a group's planned move. <c>s/CHILD</c>: the parent in an ordered split. <c>m/ID</c>: an
 /// unfinished merge. <c>x/ID</c>: a group that was merged away. <c>id</c>: the next group number. <c>im</c>: the next
 /// merge number. <c>b</c>: whether balancing is on. <c>l</c>: the cluster's <see cref="FeatureLevel"/>, if any, which
-/// keeps an older program from becoming the controller. Each value begins with a version byte. Only the row
-/// <c>u</c>, a <see cref="HoldRow"/>, lies in <see cref="HiddenFamily"/>.
+/// keeps an older program from becoming the controller. Each value begins with a version byte. The row
+/// <c>u</c>, a <see cref="HoldRow"/>, lies in <see cref="HiddenFamily"/>. The rows <c>d/ID</c>, the
+/// <see cref="LoadBoundaries"/>, lie in <see cref="LoadFamily"/>.
 /// </summary>
 internal static class MetaRows
 {
     /// <summary>Controllers before 0.4.0 refuse unknown rows, but do not read this column family.</summary>
     public const ColumnFamily HiddenFamily = ColumnFamily.Write;
+
+    /// <summary>Controllers of 0.4.0 do not read this one either.</summary>
+    public const ColumnFamily LoadFamily = ColumnFamily.Lock;
 
     private const byte Version = 1;
     private const string NodePrefix = "n/";
@@ -28,6 +32,7 @@ internal static class MetaRows
     private const string MergePrefix = "m/";
     private const string MergedPrefix = "x/";
     private const string SplitPrefix = "s/";
+    private const string LoadBoundaryPrefix = "d/";
     private const string NextGroupKey = "id";
     private const string NextMergeKey = "im";
     private const string BalanceKey = "b";
@@ -101,6 +106,16 @@ internal static class MetaRows
     }
 
     public static WriteOperation DeleteSplit(GroupId child) => new(Key(SplitPrefix + Number(child)), null);
+
+    public static WriteOperation PutLoadBoundary(GroupId group, byte[] start)
+    {
+        ByteBuffer value = Begin();
+        value.Block(start);
+        return new WriteOperation(Key(LoadBoundaryPrefix + Number(group)), value.ToArray(), LoadFamily);
+    }
+
+    public static WriteOperation DeleteLoadBoundary(GroupId group) =>
+        new(Key(LoadBoundaryPrefix + Number(group)), null, LoadFamily);
 
     public static WriteOperation PutNextGroup(uint next)
     {
@@ -202,6 +217,13 @@ internal static class MetaRows
         {
             if (!TryParse(name, SplitPrefix, out GroupId child) || !reader.TryGroup(out GroupId parent)) return false;
             state.Splits[child] = parent;
+        }
+        else if (name.StartsWith(LoadBoundaryPrefix, StringComparison.Ordinal))
+        {
+            if (!TryParse(name, LoadBoundaryPrefix, out GroupId group)
+                || !reader.TryBlock(out ReadOnlySpan<byte> start))
+                return false;
+            state.LoadBoundaries[group] = start.ToArray();
         }
         else if (!TryLoadClusterValue(state, name, ref reader)) return false;
         return reader.IsAtEnd;
@@ -315,6 +337,9 @@ internal sealed class MetaState
 
     /// <summary>Maps the new group of each ordered split to its parent.</summary>
     public SortedDictionary<GroupId, GroupId> Splits { get; } = [];
+
+    /// <summary>The first key of each group that was split off for load.</summary>
+    public SortedDictionary<GroupId, byte[]> LoadBoundaries { get; } = [];
 
     /// <summary>The next group id. It is higher than every id used so far.</summary>
     public uint NextGroup { get; set; }

@@ -236,7 +236,7 @@ internal sealed class NodeAgent
     }
 
     /// <summary>
-    /// Whether a group must be reported again. Sizes and loads count once they change by more than 5%.
+    /// Whether a group must be reported again. Sizes and rates count once they change by more than 5%.
     /// </summary>
     private bool IsNews(GroupReport group)
     {
@@ -245,7 +245,7 @@ internal sealed class NodeAgent
         return !told.Descriptor.Equals(group.Descriptor) || told.Term != group.Term || told.Merges != group.Merges
             || Differs(told.Bytes, group.Bytes) || Differs(told.Keys, group.Keys)
             || Differs(told.OperationsPerSecond, group.OperationsPerSecond)
-            || (told.LoadSplitKey is null) != (group.LoadSplitKey is null)
+            || (told.LoadSplitKey is null) != (group.LoadSplitKey is null) || told.Load != group.Load
             || !told.Members.Select(Essence).SequenceEqual(group.Members.Select(Essence));
 
         static bool Differs(double before, double now) => Math.Abs(now - before) > 0.05 * before;

@@ -140,7 +140,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     public async Task<IReadOnlyList<KeyValueEntry>?> ReadRowsAsync()
     {
         var rows = new List<KeyValueEntry>();
-        foreach (ColumnFamily family in new[] { ColumnFamily.Default, MetaRows.HiddenFamily })
+        foreach (ColumnFamily family in new[] { ColumnFamily.Default, MetaRows.HiddenFamily, MetaRows.LoadFamily })
         {
             for (byte[]? start = []; start is not null;)
             {

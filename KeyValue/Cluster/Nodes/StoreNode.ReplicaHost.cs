@@ -30,6 +30,9 @@ public sealed partial class StoreNode : IReplicaHost
 
     double IReplicaHost.SplitOperationsPerSecond => SplitOperationsPerSecond;
 
+    // A simulated node has no real cores.
+    Func<bool>? IReplicaHost.HasIdleCores => _options.Time is StoreClock ? ProcessCores.AreSomeIdle : null;
+
     bool IReplicaHost.HasLongLogs => _replicas.HasLongLogs;
 
     long IReplicaHost.LogBytesShare => _replicas.LogBytesShare;

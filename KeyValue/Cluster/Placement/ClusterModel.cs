@@ -7,7 +7,14 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="IsBalanceOn">Whether load is balanced. Repairs and splits happen either way.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ClusterModel(
-    IReadOnlyList<ModelNode> Nodes, IReadOnlyList<ModelGroup> Groups, bool IsBalanceOn = true);
+    IReadOnlyList<ModelNode> Nodes, IReadOnlyList<ModelGroup> Groups, bool IsBalanceOn = true)
+{
+    /// <summary>Whether the cluster is busy, and has been for longer than a burst.</summary>
+    internal bool HasLastingLoad { get; init; }
+
+    /// <summary>The groups whose splits are ordered, but not reported yet.</summary>
+    internal HashSet<GroupId> Splitting { get; init; } = [];
+}
 
 /// <summary>The state that administrators have requested for a node. Stored and sent as one byte.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -95,6 +102,15 @@ public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
 
     /// <summary>The node where its last learner failed to catch up, or null. Other nodes are tried first.</summary>
     public NodeName? GaveUpOn { get; init; }
+
+    /// <summary>The smoothed load.</summary>
+    internal GroupLoad Load { get; init; }
+
+    /// <summary>How long the load has been below <see cref="GroupLoad.Quiet"/>.</summary>
+    internal TimeSpan QuietFor { get; init; }
+
+    /// <summary>Whether the group's first key became a boundary because of load.</summary>
+    internal bool WasSplitForLoad { get; init; }
 
     public bool IsMeta => Group == GroupId.Meta;
 }

@@ -71,6 +71,9 @@ public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Ke
     /// <summary>The new group's id. The controller sets it just before it sends the decision.</summary>
     internal GroupId Child { get; init; }
 
+    /// <summary>Whether the groups may merge again once they are quiet. It is not sent over the network.</summary>
+    internal bool IsForLoad { get; init; }
+
     public override string What => (Key is null ? "split" : $"split at {Convert.ToHexStringLower(Key)}")
         + (Child.Value == 0 ? "" : $" to create {Child}");
 }

@@ -12,10 +12,10 @@ internal sealed class LeaderBalance
     private readonly List<ModelGroup> _groups;
     private int _left;
 
-    public LeaderBalance(PlacementRound round)
+    public LeaderBalance(PlacementRound round, int most)
     {
         _round = round;
-        _left = round.Options.MaxTransfers;
+        _left = most;
         _groups =
         [
             .. round.Groups.Where(group => !group.IsMeta && !round.IsChanging(group)
@@ -57,16 +57,12 @@ internal sealed class LeaderBalance
         foreach (ModelGroup group in _groups)
         {
             NodeName leader = group.Leader!.Value;
-            foreach (ReplicaPlacement replica in group.Descriptor.Replicas)
+            foreach (RoundNode to in _round.Successors(group))
             {
-                if (replica.Node == leader || replica.Role != ReplicaRole.Voter
-                    || _round.Node(replica.Node) is not { IsTarget: true } node
-                    || node.Model.Unready?.Contains(group.Group) == true
-                    || !PlacementRound.IsCaughtUp(group, replica) || !_round.IsAlive(group, replica))
-                    continue;
+                if (!_round.Loads.Allows(group, RoundLoads.OfLeading(group), _round.Node(leader), to)) continue;
                 if (!steps.TryGetValue(leader, out SortedDictionary<NodeName, ModelGroup>? from))
                     steps[leader] = from = [];
-                from.TryAdd(replica.Node, group);
+                from.TryAdd(to.Name, group);
             }
         }
         return steps;

@@ -5,13 +5,13 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Decides where replicas and leaders should be, as a pure function of the model. It first finishes changes under way,
-/// then repairs groups, then splits or merges them. Only then does it balance zones, replica counts, bytes and leader
-/// counts.
+/// then repairs groups, then splits or merges them. Only then does it balance zones, load, replica counts, bytes and
+/// leader counts.
 /// </summary>
 /// <remarks>
-/// Balancing converges. There are four measures, in this order: the zones that groups lack, and the sums of squares of
-/// the nodes' replicas, of their bytes and of their leaders. Every balancing step lowers one measure and raises no
-/// earlier one.
+/// Balancing converges. There are five measures, in this order: the zones that groups lack, and the sums of squares of
+/// the nodes' work beyond the margin, of their replicas, of their bytes and of their leaders. Every balancing step
+/// lowers one measure and raises no earlier one.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementController
@@ -25,10 +25,18 @@ public static class PlacementController
         // Any other change could delay the stop.
         if (round.Stopping.Any()) return round.Decisions;
         new SizeSplits(round).Run();
-        if (model.IsBalanceOn && !needsRepair) new SmallMerges(round).Run();
+        if (!model.IsBalanceOn) return round.Decisions;
+        var byLoad = new LoadBalance(round);
         // Balancing while replicas are being replaced would move some of them twice.
-        if (model.IsBalanceOn && !needsRepair) new ReplicaBalance(round).Run();
-        if (model.IsBalanceOn) new LeaderBalance(round).Run();
+        if (!needsRepair)
+        {
+            new SmallMerges(round).Run();
+            var replicas = new ReplicaBalance(round);
+            replicas.RunForZones();
+            if (round.Loads.AreSteady && !byLoad.Run()) new LoadSplits(round).Run();
+            replicas.RunForSizes();
+        }
+        new LeaderBalance(round, options.MaxTransfers - byLoad.Transfers).Run();
         return round.Decisions;
     }
 

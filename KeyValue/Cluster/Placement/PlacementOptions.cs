@@ -12,7 +12,8 @@ public sealed record PlacementOptions
     /// <summary>Fewer groups make fewer and larger checkpoints. Larger ones would pause too long to split.</summary>
     private const long SplitBytesOnDisk = 256 << 20;
 
-    private readonly long? _splitBytes;
+    private readonly long? _splitBytes, _mergeBytes;
+    private readonly double? _splitOperationsPerSecond;
 
     /// <summary>
     /// Replicas that each group should have, 1 to 9; fewer while there are not enough nodes. Default 3.
@@ -58,17 +59,25 @@ public sealed record PlacementOptions
 
     /// <summary>
     /// A group with more operations per second is split near the median key of its recent requests. A read counts as a
-    /// quarter of an operation. Two groups cost more than one, so a split pays only if the group keeps a processor
-    /// busy. Default 100,000.
+    /// quarter of an operation. Default 100,000. If it is not set, a less busy group is split too when that lets idle
+    /// nodes or cores share its work.
     /// </summary>
-    public double SplitOperationsPerSecond { get; init; } = 100_000;
+    public double SplitOperationsPerSecond
+    {
+        get => _splitOperationsPerSecond ?? 100_000;
+        init => _splitOperationsPerSecond = value;
+    }
 
     /// <summary>
     /// Two neighbouring groups are merged if their keys and values total fewer bytes than this, and the smaller group
-    /// is within the size limit of a merge. At most half of <see cref="SplitBytes"/>. Default 0: groups are merged only
-    /// on request.
+    /// is within the size limit of a merge. At most half of <see cref="SplitBytes"/>. Default 0. Groups that were split
+    /// for load also merge once they are quiet, unless this is set to 0.
     /// </summary>
-    public long MergeBytes { get; init; }
+    public long MergeBytes
+    {
+        get => _mergeBytes ?? 0;
+        init => _mergeBytes = value;
+    }
 
     /// <summary>
     /// The fraction by which the fullest node's bytes may exceed the emptiest node's before replicas are moved. Default
@@ -78,6 +87,13 @@ public sealed record PlacementOptions
 
     /// <summary>A difference between nodes of up to this many bytes never causes a move. Default 1 MiB.</summary>
     public long ImbalanceBytesTolerated { get; init; } = 1 << 20;
+
+    internal bool SplitsToShareLoad => _splitOperationsPerSecond is null;
+
+    internal bool ForbidsMerges => _mergeBytes == 0;
+
+    /// <summary>How long groups that were split for load must be quiet before they merge. Tests shorten it.</summary>
+    internal TimeSpan MergeQuietAfter { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
     public IReadOnlyList<string> Validate()

@@ -20,7 +20,10 @@ internal sealed class PlacementRound
         Groups = [.. model.Groups.OrderBy(group => group.Group)];
         foreach (ModelGroup group in Groups) Count(group);
         Targets = [.. _nodes.Values.Where(node => node.IsTarget).OrderBy(node => node.Name)];
+        Loads = new RoundLoads(this, model);
     }
+
+    public RoundLoads Loads { get; }
 
     public PlacementOptions Options { get; }
 
@@ -123,6 +126,20 @@ internal sealed class PlacementRound
             replica.Role is ReplicaRole.Voter or ReplicaRole.Incoming && replica.Node != except;
     }
 
+    /// <summary>Whether balancing may change the group now.</summary>
+    public bool IsMovable(ModelGroup group) => !group.IsMeta && group.Leader is not null && !IsChanging(group)
+        && Voters(group).All(voter => IsAlive(group, voter));
+
+    /// <summary>Whether the group has a replica to move, and would keep its number of zones.</summary>
+    public bool CanMove(ModelGroup group, RoundNode from, RoundNode to) =>
+        HasMemberOn(group, from.Name) && !HasMemberOn(group, to.Name)
+        && ZonesWith(group, from.Name, to.Name) >= ZonesWith(group, null, null);
+
+    /// <summary>The nodes that could take over the group's leadership now.</summary>
+    public IEnumerable<RoundNode> Successors(ModelGroup group) => group.Descriptor.Replicas
+        .Where(r => r.Node != group.Leader && r.Role == ReplicaRole.Voter && IsCaughtUp(group, r) && IsAlive(group, r))
+        .Select(r => Node(r.Node)).Where(node => node.IsTarget && node.Model.Unready?.Contains(group.Group) != true);
+
     /// <summary>The best node for a new replica of the group, even if a move to that node cannot start yet.</summary>
     public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets
         .Where(node => !node.IsFull && !HasMemberOn(group, node.Name))
@@ -152,6 +169,7 @@ internal sealed class PlacementRound
         StartMove(group, to.Name);
         if (group.IsMeta) return;
         to.Add(group, +1);
+        if (from is { } leader && leader == group.Leader) Node(leader).PassLead(group, to);
         if (from is { } old) Node(old).Add(group, -1);
     }
 
@@ -175,6 +193,7 @@ internal sealed class PlacementRound
         Take(new TransferDecision(group.Group, to.Name, reason));
         if (group.IsMeta) return;
         if (group.Leader is { } leader) Node(leader).Leaders--;
+        if (group.Move is null && group.Leader is { } old) Node(old).PassLead(group, to);
         to.Leaders++;
     }
 
@@ -196,7 +215,9 @@ internal sealed class PlacementRound
             if (!goes) Node(replica.Node).Add(group, +1);
         }
         if (group.Move is { } move && !HasMemberOn(group, move.To)) Node(move.To).Add(group, +1);
-        if (group.Leader is { } leader) Node(leader).Leaders++;
+        if (group.Leader is not { } leader) return;
+        Node(leader).Leaders++;
+        Node(group.Move?.From == leader ? group.Move.To : leader).Lead(group, +1);
     }
 
     private void StartMove(ModelGroup group, NodeName to)
@@ -244,9 +265,29 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
     /// <summary>How many moving replicas this node receives or, as their leader, sends.</summary>
     public int Moves { get; set; }
 
+    /// <summary>The writes of its replicas, and the reads of its leaders.</summary>
+    public double Load { get; private set; }
+
+    /// <summary>Like <see cref="Load"/>, but with what a write costs its leader in addition.</summary>
+    public double Work { get; private set; }
+
+    public void Lead(ModelGroup group, int sign)
+    {
+        Load += sign * group.Load.Reads;
+        Work += sign * RoundLoads.OfLeading(group);
+    }
+
+    public void PassLead(ModelGroup group, RoundNode to)
+    {
+        Lead(group, -1);
+        to.Lead(group, +1);
+    }
+
     public void Add(ModelGroup group, int sign)
     {
         Replicas += sign;
         Bytes += sign * group.Bytes;
+        Load += sign * group.Load.Writes;
+        Work += sign * group.Load.Writes;
     }
 }

@@ -23,16 +23,19 @@ internal sealed class ReplicaBalance
     {
         _round = round;
         _zones = round.Targets.Select(node => node.Zone).Distinct().Count();
-        _movable =
-        [
-            .. round.Groups.Where(group => !group.IsMeta && group.Leader is not null && !round.IsChanging(group)
-                && PlacementRound.Voters(group).All(voter => round.IsAlive(group, voter))),
-        ];
+        _movable = [.. round.Groups.Where(round.IsMovable)];
     }
 
-    public void Run()
+    public void RunForZones()
     {
-        while (_round.HasFreeMove && (SpreadZones() || EvenReplicas() || EvenBytes()))
+        while (_round.HasFreeMove && SpreadZones())
+        {
+        }
+    }
+
+    public void RunForSizes()
+    {
+        while (_round.HasFreeMove && (EvenReplicas() || EvenBytes()))
         {
         }
     }
@@ -81,7 +84,7 @@ internal sealed class ReplicaBalance
                 ModelGroup[] candidates = [.. Movable.Where(group => CanMove(group, from, to))];
                 if (candidates.Length == 0) continue;
                 ModelGroup? chosen = candidates.Where(group => HasRoom(group, to))
-                    .OrderBy(group => Math.Abs(from.Bytes - to.Bytes - 2 * group.Bytes))
+                    .OrderBy(_round.Loads.IsBusy).ThenBy(group => Math.Abs(from.Bytes - to.Bytes - 2 * group.Bytes))
                     .ThenBy(group => group.Leader == from.Name).ThenBy(group => group.Group).FirstOrDefault();
                 if (chosen is null)
                 {
@@ -172,9 +175,8 @@ internal sealed class ReplicaBalance
         return _round.FreeMoves >= 2 && moves.Values.All(count => count <= options.MaxMovesPerNode);
     }
 
-    private bool CanMove(ModelGroup group, RoundNode from, RoundNode to) =>
-        PlacementRound.HasMemberOn(group, from.Name) && !PlacementRound.HasMemberOn(group, to.Name)
-        && _round.ZonesWith(group, from.Name, to.Name) >= _round.ZonesWith(group, null, null);
+    private bool CanMove(ModelGroup group, RoundNode from, RoundNode to) => _round.CanMove(group, from, to)
+        && (!from.HasSpareSpace || _round.Loads.Allows(group, RoundLoads.OfReplica(group, from), from, to));
 
     private static bool IsWorthwhile(long bytes, long difference) =>
         bytes >= difference * WorthwhileShare && bytes <= difference * (1 - WorthwhileShare);

@@ -13,7 +13,10 @@ internal sealed class SizeSplits(PlacementRound round)
             if (groups >= PlacementOptions.MaxGroups) return;
             if (group.IsMeta || group.Leader is null || round.IsChanging(group)) continue;
             if (ReasonFor(group) is not var (key, reason)) continue;
-            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason));
+            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason)
+            {
+                IsForLoad = key is not null,
+            });
             groups++;
         }
     }

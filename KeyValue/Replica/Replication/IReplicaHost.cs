@@ -42,6 +42,9 @@ internal interface IReplicaHost
     /// <summary>The load above which the controller may split a group.</summary>
     double SplitOperationsPerSecond { get; }
 
+    /// <summary>Says whether a further group would get a core of its own; null if it never would.</summary>
+    Func<bool>? HasIdleCores { get; }
+
     /// <summary>Whether all replicas of the node together keep more of their logs in memory than
     /// <see cref="ReplicaOptions.NodeLogBytes"/>.</summary>
     bool HasLongLogs { get; }

@@ -47,7 +47,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         _report = new LeaderReport(this);
         Silence = new SilenceKeeper(this, _duties.Expiry, _changes);
         _counters = new TurnCounters(host.Counters);
-        _requests = new RequestServer(this, _inbox, _duties.Clock, _changes, _report, _counters);
+        _requests = new RequestServer(this, _inbox, _duties.Clock, _changes, _report.Meter, _counters);
         Maintenance = new ReplicaMaintenance(this);
         _lastSeen = SeenNow;
         _summary = Summarize();

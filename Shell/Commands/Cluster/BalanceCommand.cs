@@ -15,7 +15,7 @@ internal sealed class BalanceCommand : ShellCommand
         status prints these lines:
         balance state=on|off
         under-way WHAT AND WHY
-        recent WHAT AND WHY      newest first
+        recent WHAT AND WHY      first the busy groups that no split can relieve, then decisions, newest first
         """;
 
     public override IReadOnlyList<string> Verbs => ["on", "off", "status"];

@@ -9,7 +9,7 @@ internal sealed class ListGroupsCommand : ShellCommand
 
     public override string Usage => "groups [add N [--from COUNT]]";
 
-    public override string Summary => "Prints the groups in key order, or splits the largest until there are N more.";
+    public override string Summary => "Prints the groups in key order, or adds N where the load and the data are.";
 
     public override string Details => """
         group g7 start= end= bytes= leader= replicas= ops_per_s=      and operation= while the group is changed

@@ -79,6 +79,12 @@ internal sealed class ControlFrameTarget : FuzzTarget
                 random.Below(int.MaxValue), random.Below(int.MaxValue), random.Below(1000) / 8.0,
                 random.OneIn(2) ? random.Bytes(9) : null, members)
             {
+                Load = random.OneIn(6) ? null : new GroupLoad(random.Below(100_000), random.Below(1000))
+                {
+                    IsUnknown = random.OneIn(2),
+                    NeedsCore = random.OneIn(2),
+                    Advice = new SplitAdvice((SplitVerdict)random.Below(5), random.OneIn(2) ? random.Bytes(9) : null),
+                },
                 Merges = random.OneIn(2) ? default : new MergeProgress(AnyMerge(random), random.OneIn(2),
                     AnyMerge(random), AnyMerge(random)),
             };

@@ -105,11 +105,11 @@ public sealed class MitShardTests
         }
         foreach (NodeName node in leaving)
             Assert.Equal(AdministrationStatus.Done, cluster.Complete(new DrainNodeRequest(node)).Status);
+        cluster.RunUntil(() => load.Answered > 200, Seconds(10), "the clients have made 200 calls");
         cluster.Network.Faults = new NetworkFaults();
         cluster.ClientLoss = 0;
         load.Stop();
         load.Check();
-        Assert.True(load.Answered > 200, $"{load.Answered} calls");
         Assert.All(leaving, node => Assert.Equal(0, cluster.MembersOn(node)));
         RequireNoStrays(cluster);
     }

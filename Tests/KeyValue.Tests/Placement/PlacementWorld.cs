@@ -23,6 +23,9 @@ internal sealed class PlacementWorld(PlacementOptions options)
     /// <summary>How many rounds a learner takes to catch up.</summary>
     public Func<int> CatchUpRounds { get; init; } = () => 1;
 
+    /// <summary>Multiplies each reported load.</summary>
+    public Func<double> Noise { get; init; } = () => 1;
+
     public static NodeName Name(int number) => new($"node-{number}");
 
     public PlacementWorld WithNodes(int count, Func<int, string>? zone = null)
@@ -51,7 +54,10 @@ internal sealed class PlacementWorld(PlacementOptions options)
         Nodes[Name(node)] = Nodes[Name(node)] with { Intent = intent };
 
     public ClusterModel Model() =>
-        new([.. Nodes.Values], [.. Groups.Values.Select(group => group.ToModel(this))], IsBalanceOn);
+        new([.. Nodes.Values], [.. Groups.Values.Select(group => group.ToModel(this))], IsBalanceOn)
+        {
+            HasLastingLoad = true,
+        };
 
     public IReadOnlyList<Decision> Decide() => PlacementController.Decide(Model(), Options);
 
@@ -150,10 +156,12 @@ internal sealed class PlacementWorld(PlacementOptions options)
 
     private void Split(WorldGroup group)
     {
+        group.Load = new GroupLoad(group.Load.Writes / 2, group.Load.Reads / 2) { Advice = group.Load.Advice };
         var child = new WorldGroup
         {
             Id = new GroupId(Groups.Keys.Max(g => g.Value) + 1),
             Bytes = group.Bytes / 2,
+            Load = group.Load,
             Leader = group.Leader,
             RangeVersion = group.RangeVersion + 1,
         };
@@ -214,6 +222,8 @@ internal sealed class WorldGroup
 
     public double OperationsPerSecond { get; set; }
 
+    public GroupLoad Load { get; set; }
+
     public byte[]? LoadSplitKey { get; set; }
 
     public NodeName? Leader { get; set; }
@@ -258,6 +268,7 @@ internal sealed class WorldGroup
     {
         Bytes = Bytes,
         OperationsPerSecond = OperationsPerSecond,
+        Load = Load with { Writes = Load.Writes * world.Noise(), Reads = Load.Reads * world.Noise() },
         LoadSplitKey = LoadSplitKey,
         Members = [.. Members.Where(m => m.Node != Leader)
             .Select(m => new ModelMember(m.Id, m.IsCaughtUp, world.Nodes[m.Node].SilentFor))],

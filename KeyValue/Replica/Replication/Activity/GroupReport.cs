@@ -11,6 +11,9 @@ internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long B
     public GroupId Group => Descriptor.Group;
 
     public MergeProgress Merges { get; init; }
+
+    /// <summary>The load of the last second; null from a node of version 0.4.0.</summary>
+    public GroupLoad? Load { get; init; }
 }
 
 /// <summary>A group's merge state, as reported to the controller.</summary>

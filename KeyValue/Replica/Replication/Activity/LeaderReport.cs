@@ -8,22 +8,12 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class LeaderReport(Replica replica)
 {
-    // This many reads cost about as much as one write.
-    private const int ReadsPerWrite = 4;
-
     // While nothing changes, a report may be this old.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan RateAge = TimeSpan.FromSeconds(1);
 
-    private readonly KeySample _sample = new();
     private volatile GroupReport? _current;
     private TimeSpan _madeAt;
     private MergeState _merges = MergeState.None;
-    private long _writes;
-    private long _reads;
-    private double _operationsPerSecond;
-    private double _loadPerSecond;
-    private (TimeSpan At, long Writes, long Reads) _rateStart;
 
     // The members that were present when the group fell silent. They were not expected to answer until it woke.
     private readonly HashSet<ReplicaId> _rested = [];
@@ -34,34 +24,15 @@ internal sealed class LeaderReport(Replica replica)
     /// </summary>
     public GroupReport? Current => _current;
 
-    /// <summary>
-    /// Whether the next request's key should be sampled. The caller need not parse the key otherwise.
-    /// </summary>
-    public bool WantsKey() => _sample.Wants();
+    public LoadMeter Meter { get; } = new();
 
-    public void AddKey(ReadOnlySpan<byte> key) => _sample.Add(QueueKeys.ForSplit(key));
-
-    public void CountWrites(int count) => _writes += count;
-
-    public void CountReads(int count) => _reads += count;
-
-    /// <summary>The median key of recent requests; null if no key divides them.</summary>
-    public ReadOnlyMemory<byte>? FindSplitKey() => _sample.Middle(key => replica.State.CanSplitAt(key));
-
-    /// <summary>Clears the key sample, which no longer applies once the range has changed.</summary>
-    public void ForgetKeys() => _sample.Clear();
-
-    /// <summary>
-    /// Resets the measured load, because it was measured while this replica was a follower or had a larger range.
-    /// </summary>
-    public void MeasureAnew()
-    {
-        _operationsPerSecond = _loadPerSecond = 0;
-        _rateStart = (replica.Now, _writes, _reads);
-    }
+    /// <summary>The key that divides the recent requests; null if none does.</summary>
+    public ReadOnlyMemory<byte>? FindSplitKey() =>
+        Meter.Keys.Advise(CanSplitAt).SplitKey is { } key ? key : default(ReadOnlyMemory<byte>?);
 
     /// <summary>Builds a new report if something has changed or the last report is too old.</summary>
-    public void Update()
+    /// <param name="turnBegan">Null if there was no report when the turn began.</param>
+    public void Update(TimeSpan? turnBegan)
     {
         RaftNode core = replica.Core;
         GroupState state = replica.State;
@@ -69,11 +40,12 @@ internal sealed class LeaderReport(Replica replica)
         GroupReport? before = _current;
         if (!leads && before is null) return;
         TimeSpan now = replica.Now;
+        if (turnBegan is { } began) Meter.CountTurn(now - began);
         bool isNews = !leads || before is null || before.Term != core.Term
             || !ReferenceEquals(before.Descriptor, state.Descriptor) || !ReferenceEquals(_merges, state.Merges);
         // A silent replica may have no turn for a long time, so its last report must be exact.
         if (!isNews && !core.IsSilent && now - _madeAt < MaxAge) return;
-        if (before is null) MeasureAnew();
+        if (before is null) Meter.Restart(now);
         _madeAt = now;
         _merges = state.Merges;
         _current = leads ? Make(now) : null;
@@ -94,7 +66,9 @@ internal sealed class LeaderReport(Replica replica)
     {
         RaftNode core = replica.Core;
         GroupState state = replica.State;
-        Measure(now);
+        double threshold = replica.Host.SplitOperationsPerSecond;
+        Meter.Measure(now, threshold, replica.Host.HasIdleCores, CanSplitAt);
+        if (core.IsSilent) Meter.NoteSilence();
         var members = new List<ModelMember>();
         _wokeAt = core.IsSilent ? null : _wokeAt ?? now;
         if (core.IsSilent || _current?.Term != core.Term) _rested.Clear();
@@ -109,25 +83,13 @@ internal sealed class LeaderReport(Replica replica)
             members.Add(new ModelMember(member.Id, (core.IsSilent && !progress.IsAbsent) || progress.IsCaughtUp,
                 now - heardAt));
         }
-        ReadOnlyMemory<byte>? middle = _loadPerSecond > replica.Host.SplitOperationsPerSecond ? FindSplitKey() : null;
-        return new GroupReport(state.Descriptor, core.Term, state.KeyValueBytes, state.KeyCount, _operationsPerSecond,
-            middle?.ToArray(), members)
+        return new GroupReport(state.Descriptor, core.Term, state.KeyValueBytes, state.KeyCount,
+            Meter.OperationsPerSecond, Meter.WeightedPerSecond > threshold ? Meter.Load.Advice.SplitKey : null, members)
         {
+            Load = Meter.Load,
             Merges = MergeProgress.Of(state.Merges),
         };
     }
 
-    private void Measure(TimeSpan now)
-    {
-        if (now - _rateStart.At >= RateAge)
-        {
-            double seconds = (now - _rateStart.At).TotalSeconds;
-            double writes = (_writes - _rateStart.Writes) / seconds, reads = (_reads - _rateStart.Reads) / seconds;
-            _operationsPerSecond = writes + reads;
-            _loadPerSecond = writes + (reads / ReadsPerWrite);
-            _rateStart = (now, _writes, _reads);
-        }
-        // Set a silent group's load to zero now, because no further measurement runs while it is silent.
-        if (replica.Core.IsSilent) _operationsPerSecond = _loadPerSecond = 0;
-    }
+    private bool CanSplitAt(byte[] key) => replica.State.CanSplitAt(key);
 }

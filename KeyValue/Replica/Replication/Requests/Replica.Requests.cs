@@ -60,7 +60,7 @@ public sealed partial class Replica
     internal void NoteEffects(in LogEntry entry, in EntryEffects effects)
     {
         _changes.NoteApplied(entry, effects);
-        _report.CountWrites(effects.Commands);
+        _report.Meter.CountWrites(effects.Commands, entry.Payload.Length);
         if (effects.SplitOff is { } splitOff) NoteSplit(entry.Index, splitOff);
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
         if (effects.Fill is { } fill) Maintenance.Fills.NoteApplied(fill, entry.Index);

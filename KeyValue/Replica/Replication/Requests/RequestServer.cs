@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// within the replica's turn.
 /// </summary>
 internal sealed class RequestServer(
-    Replica replica, ReplicaInbox inbox, GroupClock clock, ChangeKeeper changes, LeaderReport report,
+    Replica replica, ReplicaInbox inbox, GroupClock clock, ChangeKeeper changes, LoadMeter meter,
     TurnCounters counters)
 {
     private readonly AnswerBatchWriter _answers = new();
@@ -78,12 +78,12 @@ internal sealed class RequestServer(
             return;
         }
         if (Fetcher.TryHold(request)) return;
-        report.CountReads(count);
-        if (report.WantsKey()) SampleRead(batch);
         _answers.Reset();
         State.NotePresent(clock.Present);
         State.Read(batch, _answers, isStale: request.Request.Kind == RequestKind.StaleRead);
-        replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.LeaderNode));
+        byte[] answers = _answers.ToArray();
+        if (Core.Role == Role.Leader) meter.CountReads(batch, count, answers.Length);
+        replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, answers, replica.LeaderNode));
     }
 
     /// <summary>Proposes an operation that only the leader may issue, never a client.</summary>
@@ -168,7 +168,7 @@ internal sealed class RequestServer(
             AnswerFrozen(request, new CommandBatchReader(batch.Span).Count);
             return;
         }
-        if (report.WantsKey()) SampleWrite(batch.Span);
+        if (request.Request.Kind == RequestKind.Write) meter.Keys.OfferWrites(batch.Span, State.Limits);
         // A silent group may still be queued for the cluster's new level.
         if (replica.Core.IsSilent) replica.Level.Raise();
         if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span) || LacksTime(batch.Span))
@@ -254,19 +254,4 @@ internal sealed class RequestServer(
     /// </summary>
     private bool HasLease() => !replica.Host.Storage.NeedsConfirming && replica.Storage.IsCurrent
         && !replica.IsStalled && Core.HasLease(replica.Now);
-
-    /// <param name="batch">A batch that is known to be well formed.</param>
-    private void SampleWrite(ReadOnlySpan<byte> batch)
-    {
-        var commands = new CommandBatchReader(batch);
-        if (!commands.MoveNext() || commands.Session.IsNone) return;
-        report.AddKey(ParsedOperation.Parse(commands.Operation, State.Limits, out _).FirstKey(State.Limits));
-    }
-
-    /// <param name="batch">A batch that is known to be well formed.</param>
-    private void SampleRead(ReadOnlySpan<byte> batch)
-    {
-        var reads = new ReadBatchReader(batch);
-        if (reads.MoveNext()) report.AddKey(reads.IsScan ? reads.Start : reads.Key);
-    }
 }

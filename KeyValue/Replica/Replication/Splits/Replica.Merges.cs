@@ -87,7 +87,7 @@ public sealed partial class Replica
         }
         ReplicaLog.MergeEnded(Logger, Host.Name, Group, Id, index, now.Last, now.Outcome, State.Descriptor);
         // The key sample does not describe the larger range.
-        if (now.Outcome == MergeOutcome.Taken) _report.ForgetKeys();
+        if (now.Outcome == MergeOutcome.Taken) _report.Meter.Restart(Now);
     }
 
     private readonly record struct FrozenContent(GroupStateSnapshot Snapshot, IRowsOnDisk? Disk);

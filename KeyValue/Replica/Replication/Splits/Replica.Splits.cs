@@ -32,8 +32,7 @@ public sealed partial class Replica
     private void NoteSplit(LogIndex index, GroupStateSnapshot splitOff)
     {
         ReplicaLog.Split(Logger, Host.Name, Group, Id, index, State.Descriptor, splitOff.Descriptor);
-        _report.ForgetKeys();
-        _report.MeasureAnew();
+        _report.Meter.Restart(Now);
         splitOff.Changes = _changes.CopyRing();
         splitOff.Periods = (Maintenance.Changed.Mark(image: null), Maintenance.Unshipped.Mark(image: null));
         Snapshots.SplitOff.Add(splitOff);

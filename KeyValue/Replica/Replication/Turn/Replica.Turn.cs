@@ -33,6 +33,7 @@ public sealed partial class Replica
     internal void RunTurn()
     {
         List<ReplicaInput> inputs = _inbox.BeginTurn();
+        TimeSpan? began = Report is null ? null : Now;
         int done = 0;
         try
         {
@@ -61,7 +62,7 @@ public sealed partial class Replica
         _counters.EndTurn(before, _summary);
         if (!ReferenceEquals(before.Descriptor, State.Descriptor)) Host.Learn(State.Descriptor);
         Level.TellNode();
-        _report.Update();
+        _report.Update(began);
         _requests.Fetcher.EndTurn();
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();

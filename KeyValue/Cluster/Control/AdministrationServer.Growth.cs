@@ -1,0 +1,62 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>Adding groups where the load and the data are.</content>
+internal sealed partial class AdministrationServer
+{
+    private AdministrationAnswer Grow(GrowGroupsRequest request)
+    {
+        GroupEntry[] groups = [.. Groups()];
+        int have = groups.Length;
+        if (request.Target > PlacementOptions.MaxGroups) return Refused(TooMany());
+        if (have >= request.Target) return Done($"{have} groups");
+        AdministrationAnswer progress = UnderWay($"{have} of {request.Target} groups");
+        if (registry.IsListening(now)) return progress;
+        // Count the splits already requested. Otherwise a retry before the next decision could pick additional groups.
+        int underWay = registry.Splitting(now).Count + splits.Count;
+        int missing = request.Target - have - underWay;
+        (GroupEntry Group, byte[]? Key, bool MustWait)[] next = FindHeaviest(groups);
+        if (next is [] && registry.CoversAllKeys()) next = [.. DivideEmpty(groups)];
+        foreach ((GroupEntry group, byte[]? key, bool mustWait) in next)
+        {
+            if (missing <= 0) break;
+            if (!mustWait && Obstacle(group) is null && splits.TryAdd(group.Descriptor.Group, key)) missing--;
+        }
+        return underWay > 0 || next is not [] || !registry.CoversAllKeys()
+            ? progress
+            : Refused($"There are {have} groups, and none of them can be divided: they hold at most one key, and their "
+                + "ranges have no key in the middle.");
+    }
+
+    /// <summary>
+    /// Weighs each group by its shares of the load and of the data. Returns those that clearly outweigh a half of the
+    /// heaviest; the others wait until that one has been divided.
+    /// </summary>
+    private static (GroupEntry, byte[]?, bool)[] FindHeaviest(GroupEntry[] groups)
+    {
+        const double LeastWeight = 2.0 / 3;
+        double allBytes = Math.Max(1, groups.Sum(group => group.Report?.Bytes ?? 0));
+        double allLoad = groups.Sum(group => group.Load.Current.Total);
+        var weighed = groups.Select(group =>
+        {
+            GroupLoad load = group.Load.Current;
+            bool counts = allLoad >= RoundLoads.Busy && (load.IsUnknown || load.Advice.SplitKey is not null);
+            double ofLoad = counts ? load.Total / allLoad : 0;
+            // Fewer rows may all have the same key.
+            double ofBytes = group.Report is { Keys: > IRows.Families } report ? report.Bytes / allBytes : 0;
+            bool isByLoad = ofLoad > ofBytes / 2;
+            return (Group: group, Weight: ofLoad + ofBytes, Key: isByLoad ? load.Advice.SplitKey : null,
+                MustWait: isByLoad && load.Advice.SplitKey is null);
+        }).OrderByDescending(one => one.Weight).ToList();
+        return [.. weighed.TakeWhile(one => one.Weight > LeastWeight * weighed[0].Weight)
+            .Select(one => (one.Group, one.Key, one.MustWait))];
+    }
+
+    /// <summary>A group with fewer than two keys is split in the middle of its range.</summary>
+    private static IEnumerable<(GroupEntry, byte[]?, bool)> DivideEmpty(GroupEntry[] groups) =>
+        from entry in groups
+        let hasKeys = entry.Report is { Keys: > 1 }
+        let key = hasKeys ? null : KeySpace.Middle(entry.Descriptor.Start, entry.Descriptor.End)
+        where hasKeys || key is not null
+        orderby entry.Report?.Bytes ?? 0 descending, entry.Descriptor.Group
+        select (entry, key, false);
+}

@@ -1,0 +1,75 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Splits a group if an idle node or core could take a part of it. Small batches are dear, so the aim is as few
+/// busy groups as use all nodes.
+/// </summary>
+internal sealed class LoadSplits(PlacementRound round)
+{
+    // These are shares of the nodes' mean.
+    private const double Margin = 0.15, LeastGroup = 0.2;
+    private const int MostShownKeyBytes = 160;
+
+    public void Run()
+    {
+        // A move that is under way may make the next one possible.
+        if (!round.Options.SplitsToShareLoad || round.Loads.Groups.Any(round.IsChanging)) return;
+        int room = PlacementOptions.MaxGroups - round.Groups.Count(group => !group.IsMeta)
+            - round.Decisions.Count(decision => decision is SplitDecision);
+        List<ModelGroup> split = [];
+        foreach ((ModelGroup group, RoundNode node) in FindWanted())
+        {
+            if (split.Count >= room || group.Load.Advice.SplitKey is not { } key || !round.IsMovable(group)
+                || split.Exists(other => PlacementRound.HasMemberOn(other, node.Name))) continue;
+            string reason = group.Load.NeedsCore
+                ? $"it fills a core of {node.Name}, which has idle ones"
+                : $"other nodes can then share the load of {node.Name}";
+            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason) { IsForLoad = true });
+            split.Add(group);
+        }
+    }
+
+    /// <summary>Names the groups that are too busy, but that no split would relieve.</summary>
+    public IEnumerable<string> DescribeUseless() =>
+        from wanted in FindWanted().DistinctBy(wanted => wanted.Group.Group)
+        let why = WhyUseless(wanted.Group.Load.Advice)
+        where why is not null
+        select $"{wanted.Group.Group}: a split cannot spread its load, because {why}";
+
+    private IEnumerable<(ModelGroup Group, RoundNode Node)> FindWanted()
+    {
+        if (!round.Loads.AreLasting) yield break;
+        ModelGroup[] groups = [.. round.Loads.Groups.OrderByDescending(group => group.Load.Total)];
+        foreach (ModelGroup group in groups)
+        {
+            if (group is { Load: { NeedsCore: true, Total: >= RoundLoads.Busy }, Leader: { } leader })
+                yield return (group, round.Node(leader));
+        }
+        // That a leader works more than its followers is no reason to split.
+        double mean = round.Targets.Average(node => node.Load);
+        double least = Math.Max(LeastGroup * mean, 4 * GroupLoad.Quiet);
+        foreach (RoundNode node in round.Loads.Overloaded.Where(node => node.Load > mean * (1 + Margin)))
+        {
+            foreach (ModelGroup group in groups)
+            {
+                // If a half is too much for every other node, the next split makes a smaller part.
+                if (RoundLoads.OfReplica(group, node) >= least
+                    && LoadBalance.Takers(round, group, node).Any(to => round.Loads.Helps(least / 2, node, to)))
+                    yield return (group, node);
+            }
+        }
+    }
+
+    private static string? WhyUseless(SplitAdvice advice) => advice switch
+    {
+        (SplitVerdict.HotKey, { } key) => GrainKeys.FindGrain(key) is { } grain
+            ? $"most requests are for the grain {grain}"
+            : $"most requests are for the key {string.Concat(key.Take(MostShownKeyBytes).Select(Show))}",
+        (SplitVerdict.AscendingKeys, _) => "its keys are used in ascending or descending order",
+        (SplitVerdict.SpanningCommits, _) => "too many commits would span both groups",
+        _ => null,
+    };
+
+    private static string Show(byte part) =>
+        (char)part is > ' ' and <= '~' and not '\\' ? $"{(char)part}" : $"\\x{part:x2}";
+}
