@@ -840,4 +840,10 @@ internal enum FaultPoint
 
     /// <summary>Every boundary counts as made for load. Breaks: a person's split is not undone unasked.</summary>
     AnySplitCountsAsForLoad,
+
+    /// <summary>A client sends every call, however late. Breaks: an overloaded group keeps its rate.</summary>
+    BacklogIgnored,
+
+    /// <summary>An overload also refuses a write that got no answer. Breaks: a refused write was not applied.</summary>
+    UnansweredWriteIsShed,
 }

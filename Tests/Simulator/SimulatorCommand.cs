@@ -56,6 +56,7 @@ internal sealed class SimulatorCommand
         };
         foreach (Option flag in _flags.Values) Root.Add(flag);
         Root.Add(CapacityCommand.Create());
+        Root.Add(CapacityCommand.CreateOverload());
         Root.SetAction(parsed => Run(parsed) ? 0 : 1);
     }
 

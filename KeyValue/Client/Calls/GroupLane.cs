@@ -21,6 +21,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     // The range map against which failed calls were last checked for rerouting.
     private RangeMap? _seen;
 
+    // Null while all waiting calls fit into one batch.
+    private Backlog? _backlog;
+
     protected KvClient Client { get; } = client;
 
     protected GroupId Group { get; } = group;
@@ -39,6 +42,12 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     {
         lock (_lock)
         {
+            if (_backlog is not null && operation.MayBeShed && _queue.TryPeek(out PendingOperation? oldest)
+                && _backlog.IsTooLong(_queue.Count, oldest.Deadline - Client.Now))
+            {
+                Shed(operation);
+                return;
+            }
             _queue.Enqueue(operation);
             if (_pumping) return;
             _pumping = true;
@@ -72,6 +81,18 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             operation.Expire(IsWrite, operation.LockWaits > 0 ? KvClient.KeysLocked : LastProblem);
     }
 
+    /// <summary>Ends a call that is about to be sent, unless its answer can come in time.</summary>
+    private void EndIfLate(PendingOperation operation, TimeSpan now)
+    {
+        EndIfOverdue(operation, now);
+        if (_backlog is not null && operation.Deadline - now < _backlog.LeastTimeLeft
+            && operation is { IsEnded: false, MayBeShed: true })
+            Shed(operation);
+    }
+
+    private void Shed(PendingOperation operation) => operation.Fail(new UnavailableException(
+        $"{Group} has more calls than it can serve in time; nothing was changed. Send fewer at a time, or add silos."));
+
     /// <summary>Sends the batch once and deals with the reply.</summary>
     /// <returns>Null if the batch made progress; else how urgently to try again.</returns>
     protected abstract Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch);
@@ -93,7 +114,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             await Task.Yield();
         }
         int failures = 0;
-        while (TakeBatch())
+        while (TakeBatch(hasFailed: failures > 0))
         {
             Retry? retry = null;
             try
@@ -207,25 +228,29 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     }
 
     /// <summary>Fills the batch from the queue. Returns false if no calls are left, which ends the send loop.</summary>
-    private bool TakeBatch()
+    private bool TakeBatch(bool hasFailed)
     {
         lock (_lock)
         {
             // A call that has ended must not be resent much later, when its session may be gone.
             TimeSpan now = Client.Now;
-            foreach (PendingOperation operation in _batch) EndIfOverdue(operation, now);
-            _batch.RemoveAll(static o => o.IsEnded);
+            foreach (PendingOperation operation in _batch) EndIfLate(operation, now);
+            int ended = _batch.RemoveAll(static o => o.IsEnded);
+            if (hasFailed) _backlog?.NoteFailure();
+            else if (ended > 0) _backlog?.NoteAnswered(ended, now);
+            int mostBytes = _backlog?.BatchBytes ?? Client.Options.MaxBatchBytes;
             int bytes = _batch.Sum(static o => o.Encoded.Length);
             while (_batch.Count < Client.Options.MaxBatchOperations && _queue.TryPeek(out PendingOperation? next))
             {
-                if (!next.IsEnded && _batch.Count > 0 && bytes + next.Encoded.Length > Client.Options.MaxBatchBytes)
-                    break;
+                if (!next.IsEnded && _batch.Count > 0 && bytes + next.Encoded.Length > mostBytes) break;
                 _queue.Dequeue();
-                EndIfOverdue(next, now);
+                EndIfLate(next, now);
                 if (next.IsEnded) continue;
                 bytes += next.Encoded.Length;
                 _batch.Add(next);
             }
+            bool isBehind = _queue.Count > 0 && !Client.Options.Faults.Has(FaultPoint.BacklogIgnored);
+            _backlog = isBehind ? _backlog ?? new Backlog(Client.Options, now) : null;
             if (_batch.Count > 0)
             {
                 foreach (PendingOperation operation in _batch) operation.IsSent = true;

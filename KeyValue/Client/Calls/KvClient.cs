@@ -23,8 +23,6 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly ulong _ownNumber;
     private readonly KnownRoutes _known = new();
     private SplitMix64 _random;
-    private int _queued;
-    private int _queuedReads; // How many of the queued calls are linearizable reads.
     private volatile bool _disposed;
 
     /// <param name="scheduler">Where the client's own work runs.</param>
@@ -38,6 +36,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         Connection = connection;
         Scheduler = scheduler;
         Options = options;
+        Pending = new PendingCalls(options);
         _time = time;
         _startTimestamp = time.GetTimestamp();
         _random = new SplitMix64(seed);
@@ -62,7 +61,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     internal TaskScheduler Scheduler { get; }
 
     /// <summary>How many calls are queued or under way.</summary>
-    internal int WaitingCalls => Volatile.Read(ref _queued);
+    internal int WaitingCalls => Pending.Count;
+
+    internal PendingCalls Pending { get; }
 
     internal StoreLimits Limits => Routes!.Limits;
 
@@ -232,7 +233,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         // Pending reads count here too. If a few writes share their flushes, the silos have more time for the reads.
         RequestKind.Write when WaitingCalls >= Convoy.LeastCalls => _writeConvoy,
-        RequestKind.LinearizableRead when Volatile.Read(ref _queuedReads) >= Convoy.LeastCalls => _readConvoy,
+        RequestKind.LinearizableRead when Pending.Reads >= Convoy.LeastCalls => _readConvoy,
         _ => null,
     };
 
@@ -300,13 +301,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         token.ThrowIfCancellationRequested();
         ObjectDisposedException.ThrowIf(_disposed, this);
-        if (Interlocked.Increment(ref _queued) > Options.MaxQueuedOperations)
-        {
-            Interlocked.Decrement(ref _queued);
-            throw new UnavailableException($"{Options.MaxQueuedOperations} calls are already pending in this client; "
-                + "nothing was sent. Send fewer at a time.");
-        }
-        if (kind == RequestKind.LinearizableRead) Interlocked.Increment(ref _queuedReads);
+        Pending.Add(kind, encoded.Length);
         var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove)
         {
             MayUseReserve = mayUseReserve,
@@ -314,13 +309,6 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         operation.Observe(token);
         Enqueue(group, kind, operation);
         return operation.Task;
-    }
-
-    /// <summary>Records that a call has ended, which frees its place in the client's queue.</summary>
-    internal void NoteEnded(RequestKind kind)
-    {
-        Interlocked.Decrement(ref _queued);
-        if (kind == RequestKind.LinearizableRead) Interlocked.Decrement(ref _queuedReads);
     }
 
     private GroupLane LaneOf(GroupId group, RequestKind kind)
@@ -342,7 +330,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private void Sweep()
     {
         // An idle client can have many lanes, all empty, so skip them.
-        if (Volatile.Read(ref _queued) == 0) return;
+        if (WaitingCalls == 0) return;
         TimeSpan now = Now;
         foreach (GroupLane lane in AllLanes()) lane.Sweep(now);
     }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a <see cref="KvClient"/> behaves.</summary>
@@ -41,6 +43,11 @@ public sealed record KvClientOptions
 
     /// <summary><see cref="Timeout"/>, but at most a century, so that computing a deadline cannot overflow.</summary>
     internal TimeSpan BoundedTimeout => new(Math.Min(Timeout.Ticks, 36_500 * TimeSpan.TicksPerDay));
+
+    /// <summary>How many bytes of calls may wait: 256 MiB, or as much for every 5 s of a longer timeout.</summary>
+    internal long MaxQueuedBytes => (long)((256 << 20) * Math.Max(1, BoundedTimeout.TotalSeconds / 5));
+
+    internal FaultPoints Faults { get; init; }
 
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()

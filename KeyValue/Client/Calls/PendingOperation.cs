@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A call in progress. It is encoded once, sent as often as needed, and ended once.</summary>
@@ -68,6 +70,15 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
 
     public bool IsEnded => Task.IsCompleted;
 
+    /// <summary>
+    /// Whether an overloaded lane may end this call early, as not applied. The last steps of a transaction release
+    /// locks, and the writes that may use the reserve keep the cluster running.
+    /// </summary>
+    public bool MayBeShed => !IsSent && !MayUseReserve
+        && (!MayBeApplied || _client.Options.Faults.Has(FaultPoint.UnansweredWriteIsShed))
+        && (_kind != RequestKind.Write
+            || Operation.KindOf(Encoded) is not (OperationKind.Decide or OperationKind.Finish or OperationKind.Forget));
+
     public void Number(SessionId session, ulong sequence) => (Session, Sequence) = (session, sequence);
 
     /// <summary>
@@ -101,7 +112,7 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     private void NoteEnded(bool endedNow)
     {
         if (!endedNow) return;
-        _client.NoteEnded(_kind);
+        _client.Pending.Remove(_kind, Encoded.Length);
         _cancellation.Unregister();
     }
 

@@ -25,11 +25,22 @@ internal static class CapacityCommand
             for (int passed = 10; passed <= parsed.GetValue(seconds); passed += 10)
             {
                 CapacityFigures figures = run.Measure(10);
-                Console.WriteLine($"{passed} s: {figures.Rate / count:F0} writes/s for each node, "
-                    + $"p99 {figures.P99.TotalMilliseconds:F0} ms, {run.BusyGroups} busy groups, {run.Failures} failed");
+                Console.WriteLine($"{passed} s: {figures.Rate / count:F0} writes/s for each node, p99 "
+                    + $"{figures.P99.TotalMilliseconds:F0} ms, {run.BusyGroups} busy groups, {run.Failures} failed");
             }
             foreach (string decision in run.Decisions.Take(5)) Console.WriteLine(decision);
         });
+        return command;
+    }
+
+    public static Command CreateOverload()
+    {
+        Option<int> rate = Number("--rate", 5000, "Writes offered per second."),
+            clients = Number("--clients", 3, "Clients.");
+        var command =
+            new Command("overload", "Offers three such nodes large writes at a fixed rate.") { rate, clients };
+        command.SetAction(parsed =>
+            Console.WriteLine(OverloadRun.Run(parsed.GetValue(rate), parsed.GetValue(clients))));
         return command;
     }
 

@@ -9,14 +9,33 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class ProposedWrites(Replica replica)
 {
+    private const long LeastWindowBytes = 4 << 20;
+
     private readonly Queue<RequestInput> _waiting = new();
+    private long _waitingBytes;
+
+    // The bytes that were applied lately. They fade with time.
+    private (double Bytes, TimeSpan At) _applied;
 
     public bool IsEmpty => _waiting.Count == 0;
+
+    /// <summary>
+    /// Whether more bytes wait than the group applies in two fifths of an election timeout. Further ones would delay
+    /// heartbeats, and their callers would give up and send them again.
+    /// </summary>
+    public bool IsFull()
+    {
+        if (_waitingBytes < LeastWindowBytes) return false;
+        TimeSpan now = replica.Now;
+        _applied = (_applied.Bytes * Math.Exp((_applied.At - now) / (0.4 * replica.Options.ElectionTimeout)), now);
+        return _waitingBytes > _applied.Bytes;
+    }
 
     public void Add(RequestInput request, EntryId entry)
     {
         request.Entry = entry;
         _waiting.Enqueue(request);
+        _waitingBytes += request.Request.Batch.Length;
     }
 
     /// <summary>
@@ -30,7 +49,7 @@ internal sealed class ProposedWrites(Replica replica)
             bool isFor = request.Entry == entry
                 || (replica.Faults.Has(FaultPoint.WriteAnsweredByIndex) && request.Entry.Index == entry.Index);
             if (isFor) return true;
-            _waiting.Dequeue();
+            Dequeue();
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unknown));
         }
         request = null;
@@ -38,14 +57,22 @@ internal sealed class ProposedWrites(Replica replica)
     }
 
     /// <summary>Removes the write that <see cref="TryFind"/> found.</summary>
-    public void RemoveFound() => _waiting.Dequeue();
+    public void RemoveFound() => _applied.Bytes += Dequeue();
 
     /// <summary>
     /// Answers all waiting writes with Unknown, because another leader will decide whether they are applied.
     /// </summary>
     public void Abandon()
     {
+        _waitingBytes = 0;
         while (_waiting.TryDequeue(out RequestInput? request))
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unknown, replica.LeaderNode));
+    }
+
+    private int Dequeue()
+    {
+        int bytes = _waiting.Dequeue().Request.Batch.Length;
+        _waitingBytes -= bytes;
+        return bytes;
     }
 }

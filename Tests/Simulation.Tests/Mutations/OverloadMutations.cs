@@ -1,0 +1,61 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Simulator;
+using Orleans.Raft.Testing;
+using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
+
+namespace Orleans.Raft.Mutations;
+
+/// <summary>More calls than the store can serve.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class OverloadMutations
+{
+    private static readonly Lazy<int> s_bestRate = new(() => OverloadRun.Run(offered: 750, clientCount: 3).Rate);
+
+    [Fact]
+    public void Detects_a_rate_that_collapses_at_ten_times_the_capacity() => Mutation.IsFound(
+        FaultPoint.BacklogIgnored, "the overload hurts", faults => Overload(clients: 30, faults));
+
+    [Fact]
+    public void Detects_a_write_that_is_refused_although_it_was_applied() => Mutation.IsFound(
+        FaultPoint.UnansweredWriteIsShed, "was refused and applied", faults =>
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.02), Seconds(0.02)) };
+        cluster.ClientLoss = 0.1;
+        KvClient client = cluster.CreateClient(new() { MaxBatchOperations = 2, Timeout = Seconds(1), Faults = faults });
+        List<Running<bool>> puts = [];
+        foreach (int key in Enumerable.Range(0, 6000))
+        {
+            puts.Add(cluster.Begin(() => client.PutAsync($"{key}", "v")));
+            cluster.RunFor(Seconds(0.01));
+        }
+        cluster.RunFor(Seconds(5));
+        IRows rows = cluster.ReplicaOn(cluster.Leader()).State.Rows;
+        foreach ((int key, Running<bool> put) in puts.Index())
+        {
+            bool isApplied = rows.TryGet(ColumnFamily.Default, Text.Encode($"{key}").AsSpan(), out _, out _);
+            Assert.False(put.Failure is UnavailableException && isApplied, $"{key} was refused and applied");
+            Assert.True(put.Failure is not null || isApplied, $"{key} was lost");
+        }
+    });
+
+    [Fact]
+    public void A_client_that_holds_256_MiB_refuses_large_calls_and_takes_small_ones()
+    {
+        var pending = new PendingCalls(new KvClientOptions());
+        for (int i = 0; i < 256; i++) pending.Add(RequestKind.Write, 1 << 20);
+        Assert.Throws<UnavailableException>(() => pending.Add(RequestKind.Write, 2000));
+        pending.Add(RequestKind.Write, 100);
+        pending.Remove(RequestKind.Write, 1 << 20);
+        pending.Add(RequestKind.Write, 1 << 20);
+        Assert.Equal(257, pending.Count);
+    }
+
+    private static void Overload(int clients, FaultPoints faults)
+    {
+        OverloadFigures found = OverloadRun.Run(10 * s_bestRate.Value, clients, faults: faults);
+        Assert.True(found.Rate >= 0.8 * s_bestRate.Value && found is { Elections: 0, MostBytes: < 256 << 20 },
+            $"the overload hurts: {found}, and the best rate is {s_bestRate.Value}");
+    }
+}
