@@ -44,6 +44,9 @@ public static class OrleansRaftClientBuilderExtensions
             provider.GetRequiredService<IGrainFactory>()));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
+        var lostGateways = new LostGatewayFilter();
+        services.AddSingleton<IOutgoingGrainCallFilter>(lostGateways)
+            .AddSingleton<IClusterConnectionStatusObserver>(lostGateways);
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();
