@@ -1,0 +1,19 @@
+using System.Text;
+using Orleans.Configuration;
+using Orleans.Raft.Client;
+using Orleans.Raft.Grains.Interfaces;
+
+var builder = Host.CreateApplicationBuilder();
+builder.UseOrleansClient(client => client.UseGatewayHosts(args[0]).AddOrleansRaftClient()
+    .Configure<ClusterOptions>(cluster => cluster.ClusterId = "orleans-raft"));
+using IHost host = builder.Build();
+await host.StartAsync();
+
+IKvGrain kv = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
+CancellationToken stop = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+while (!stop.IsCancellationRequested)
+{
+    await Task.WhenAll(Enumerable.Range(0, 64).Select(_ =>
+        kv.Put(Encoding.UTF8.GetBytes($"users/{Random.Shared.Next(10_000):d4}"), "hello"u8.ToArray())));
+}
+await host.StopAsync();
