@@ -846,4 +846,13 @@ internal enum FaultPoint
 
     /// <summary>A resend does not wait for delivery. Breaks: the end of a resend follows all its events.</summary>
     ResendEndsEarly,
+
+    /// <summary>Every boundary counts as made for load. Breaks: a person's split is not undone unasked.</summary>
+    AnySplitCountsAsForLoad,
+
+    /// <summary>A client sends every call, however late. Breaks: an overloaded group keeps its rate.</summary>
+    BacklogIgnored,
+
+    /// <summary>An overload also refuses a write that got no answer. Breaks: a refused write was not applied.</summary>
+    UnansweredWriteIsShed,
 }
