@@ -72,7 +72,7 @@ internal static class JsonBenchmark
     {
         var settings = new JsonSerializerSettings(
             host.Services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings);
-        settings.ContractResolver = new StateContracts(new DefaultContractResolver(), settings.Converters, reads);
+        settings.ContractResolver = new StateContracts(new DefaultContractResolver(), settings, reads);
         return new(new OrleansJsonSerializer(
             Options.Create(new OrleansJsonSerializerOptions { JsonSerializerSettings = settings })));
     }

@@ -301,7 +301,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         token.ThrowIfCancellationRequested();
         ObjectDisposedException.ThrowIf(_disposed, this);
-        Pending.Add(kind, encoded.Length);
+        Pending.Add(kind, encoded.Length, mayUseReserve || PendingOperation.EndsTransaction(kind, encoded));
         var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove)
         {
             MayUseReserve = mayUseReserve,

@@ -18,12 +18,13 @@ internal sealed class PendingCalls(KvClientOptions options)
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <exception cref="UnavailableException">Too much is pending, and the call is not counted.</exception>
-    public void Add(RequestKind kind, int bytes)
+    /// <param name="isEssential">Whether the call passes the limit of bytes.</param>
+    public void Add(RequestKind kind, int bytes, bool isEssential = false)
     {
         if (kind == RequestKind.LinearizableRead) Interlocked.Increment(ref _reads);
         bool areTooMany = Interlocked.Increment(ref _count) > options.MaxQueuedOperations;
         bool areTooLarge = bytes > SmallBytes && Interlocked.Add(ref _bytes, bytes) > options.MaxQueuedBytes;
-        if (!areTooMany && !areTooLarge) return;
+        if (!areTooMany && (!areTooLarge || isEssential)) return;
         Remove(kind, bytes);
         string what = areTooMany ? $"{options.MaxQueuedOperations} calls" : $"{options.MaxQueuedBytes >> 20} MiB";
         throw new UnavailableException(

@@ -74,10 +74,11 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     /// Whether an overloaded lane may end this call early, as not applied. The last steps of a transaction release
     /// locks, and the writes that may use the reserve keep the cluster running.
     /// </summary>
-    public bool MayBeShed => !IsSent && !MayUseReserve
-        && (!MayBeApplied || _client.Options.Faults.Has(FaultPoint.UnansweredWriteIsShed))
-        && (_kind != RequestKind.Write
-            || Operation.KindOf(Encoded) is not (OperationKind.Decide or OperationKind.Finish or OperationKind.Forget));
+    public bool MayBeShed => !IsSent && !MayUseReserve && !EndsTransaction(_kind, Encoded)
+        && (!MayBeApplied || _client.Options.Faults.Has(FaultPoint.UnansweredWriteIsShed));
+
+    public static bool EndsTransaction(RequestKind kind, byte[] encoded) => kind == RequestKind.Write
+        && Operation.KindOf(encoded) is OperationKind.Decide or OperationKind.Finish or OperationKind.Forget;
 
     public void Number(SessionId session, ulong sequence) => (Session, Sequence) = (session, sequence);
 

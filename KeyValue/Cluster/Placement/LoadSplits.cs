@@ -31,10 +31,14 @@ internal sealed class LoadSplits(PlacementRound round)
 
     /// <summary>Names the groups that are too busy, but that no split would relieve.</summary>
     public IEnumerable<string> DescribeUseless() =>
-        from wanted in FindWanted().DistinctBy(wanted => wanted.Group.Group)
-        let why = WhyUseless(wanted.Group.Load.Advice)
+        from busy in FindWanted().Select(wanted => wanted.Group).Concat(round.Loads.Groups.Where(HasHotKey))
+            .DistinctBy(one => one.Group)
+        let why = WhyUseless(busy.Load.Advice)
         where why is not null
-        select $"{wanted.Group.Group}: a split cannot spread its load, because {why}";
+        select $"{busy.Group}: a split cannot spread its load, because {why}";
+
+    private bool HasHotKey(ModelGroup group) =>
+        round.Loads.AreLasting && group.Load is { Total: >= RoundLoads.Busy, Advice.Verdict: SplitVerdict.HotKey };
 
     private IEnumerable<(ModelGroup Group, RoundNode Node)> FindWanted()
     {
@@ -62,7 +66,7 @@ internal sealed class LoadSplits(PlacementRound round)
 
     private static string? WhyUseless(SplitAdvice advice) => advice switch
     {
-        (SplitVerdict.HotKey, { } key) => GrainKeys.FindGrain(key) is { } grain
+        (SplitVerdict.HotKey, { } key) => StateSplits.FindGrain(key) is { } grain
             ? $"most requests are for the grain {grain}"
             : $"most requests are for the key {string.Concat(key.Take(MostShownKeyBytes).Select(Show))}",
         (SplitVerdict.AscendingKeys, _) => "its keys are used in ascending or descending order",

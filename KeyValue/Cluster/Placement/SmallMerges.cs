@@ -37,8 +37,10 @@ internal sealed class SmallMerges(PlacementRound round)
     private bool AreSmall(ModelGroup left, ModelGroup right) =>
         left.Descriptor.End.Length > 0 && left.Descriptor.End.AsSpan().SequenceEqual(right.Descriptor.Start)
         && (right.WasSplitForLoad
-            ? IsQuiet(left) && IsQuiet(right) && Bytes(left, right) < round.Options.SplitBytes / 2
-            : Bytes(left, right) < round.Options.MergeBytes && left.Load.Total + right.Load.Total < RoundLoads.Busy)
+            ? IsQuiet(left) && IsQuiet(right)
+                && Bytes(left, right) < (round.Options.MergeBytes is > 0 and var set ? set : round.Options.SplitBytes / 2)
+            : Bytes(left, right) < round.Options.MergeBytes
+                && (!round.Options.SplitsToShareLoad || left.Load.Total + right.Load.Total < RoundLoads.Busy))
         // Leave room for the sessions and the rows' versions and deadlines.
         && Math.Min(left.Bytes, right.Bytes) <= MergeContent.MaxBytes / 2
         // Stay well below the load that would split the merged group.

@@ -46,7 +46,7 @@ internal sealed class KeySample
             {
                 if (keys.Key.SequenceCompareTo(first) < 0) first = keys.Key;
                 if (keys.Key.SequenceCompareTo(last) > 0) last = keys.Key;
-                if (!GrainKeys.IsState(key) && GrainKeys.IsState(keys.Key)) key = keys.Key;
+                if (!StateSplits.IsState(key) && StateSplits.IsState(keys.Key)) key = keys.Key;
             }
             Keep(key, first, last, times);
         }
@@ -108,7 +108,7 @@ internal sealed class KeySample
     {
         if (times == 0) return;
         byte[] named = QueueKeys.ForSplit(key).ToArray();
-        first = GrainKeys.ForSplit(QueueKeys.ForSplit(first));
+        first = StateSplits.ForSplit(QueueKeys.ForSplit(first));
         var drawn = new Drawn(named, first.SequenceEqual(named) ? named : first.ToArray(),
             last.SequenceEqual(named) ? named : last.ToArray());
         for (; times > 0; times--) _drawn.Enqueue(drawn);

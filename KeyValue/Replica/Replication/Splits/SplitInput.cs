@@ -30,8 +30,8 @@ internal sealed class SplitInput(byte[]? askedKey, GroupId child, ulong? rangeVe
             return;
         }
         byte[]? key = askedKey ?? (_middle.IsKnown ? _middle.Key : replica.State.MiddleKey());
-        if (askedKey is null && key is not null && replica.State.CanSplitAt(GrainKeys.ForSplit(key)))
-            key = GrainKeys.ForSplit(key).ToArray();
+        if (askedKey is null && key is not null && replica.State.CanSplitAt(StateSplits.ForSplit(key)))
+            key = StateSplits.ForSplit(key).ToArray();
         if (WhyNot(replica, key) is { } reason)
         {
             End(new SplitAnswer(SplitStatus.Refused, key, reason));

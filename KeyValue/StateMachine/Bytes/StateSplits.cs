@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// What splits must know of the keys of grain states, <c>~orleans/grains/SERVICE/PROVIDER/TYPE/NAME/BUCKET/KEY</c>.
 /// Each write of a state checks the guard row of its bucket, whose key ends with <c>BUCKET</c>.
 /// </summary>
-internal static class GrainKeys
+internal static class StateSplits
 {
     private const int TypePart = 4, KeyPart = 7;
 
