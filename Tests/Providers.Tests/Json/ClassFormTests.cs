@@ -168,10 +168,10 @@ public sealed class ClassFormTests(SharedCluster cluster)
     {
         private static readonly List<int> None = [];
         [Id(0)] private readonly List<int> _stored = [];
-        private readonly Lazy<List<int>> _deferred = new();
-        private readonly IReadOnlyList<int> _view;
-        private List<int> _replaced = None;
-        private List<int>? _onDemand;
+        [NonSerialized] private readonly Lazy<List<int>> _deferred = new();
+        [NonSerialized] private readonly IReadOnlyList<int> _view;
+        [NonSerialized] private List<int> _replaced = None;
+        [NonSerialized] private List<int>? _onDemand;
 
         public Keeper() => _view = _stored.AsReadOnly();
 
