@@ -37,7 +37,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
     {
         string[] keys =
             [.. Enumerable.Range(0, 4200).Select(n => $"{_name} {n}"), $"{_name}/\u00e9{new string('x', 300)}"];
-        await Task.WhenAll(keys.Select(key => Client.GetGrain<IStringNote>(key).Write(key)));
+        foreach (string[] some in keys.Chunk(200))
+            await Task.WhenAll(some.Select(key => Client.GetGrain<IStringNote>(key).Write(key)));
         List<StoredState<TextNote>> all = await States.ListAsync<IStringNote, TextNote>("a/string").ToListAsync();
         Assert.Equal(keys.Order(), all.Select(state => $"{state.Id.Key}").Order());
         Assert.All(all, state => Assert.Equal(($"{state.Id.Key}", false), (state.State.Text, state.IsIdShortened)));
