@@ -10,7 +10,7 @@ public sealed partial class DocumentTests
 
     public static TheoryData<string> Documents => ["docs/internals/safety.md", "docs/internals/parity.md"];
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Documents))]
     public void Every_test_named_in_the_documents_exists(string document)
     {

@@ -65,7 +65,7 @@ public sealed class OldDataTests : IAsyncLifetime
         Assert.Equal("x", await cluster.Client.GetTextAsync("log"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_store_of_the_first_release_keeps_its_rows_and_versions_through_conversions()
     {
         List<string>? first = null;

@@ -68,7 +68,7 @@ public class ReplayTests
     /// By default the seed selects the kind of storage. Specifying that same kind explicitly must not change the run,
     /// or a failure could not be reproduced.
     /// </summary>
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(8, SimulatedStorage.Disks)]
     [InlineData(7, SimulatedStorage.Databases)]
     public void A_seed_gives_the_same_run_with_random_or_explicit_storage(ulong seed, SimulatedStorage drawn)

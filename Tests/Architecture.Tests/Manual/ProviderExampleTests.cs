@@ -67,7 +67,7 @@ public sealed class ProviderExampleTests
         new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable,
             specificDiagnosticOptions: [new("ORLEANSEXP005", ReportDiagnostic.Suppress)]));
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData("docs/use/streams.md", "")]
     [InlineData("docs/use/states.md", "public sealed record Cart(List<string> Items, bool IsOrdered, TimeSpan KeepFor);")]
     [InlineData("docs/use/commits.md", "")]

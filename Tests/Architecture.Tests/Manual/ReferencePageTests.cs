@@ -19,7 +19,7 @@ public sealed partial class ReferencePageTests
             commands.Cast<object>().Select(command => (string)command.GetType().GetProperty("Usage")!.GetValue(command)!));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Every_error_code_is_listed() => AssertListed("docs/reference/errors.md",
     [
         .. ProductCode.Texts().Where(IsErrorCode).Select(text => text.ValueText),
@@ -27,7 +27,7 @@ public sealed partial class ReferencePageTests
             .Select(line => line.Groups[1].Value),
     ]);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Every_metric_is_listed() => AssertListed("docs/reference/metrics.md",
         ProductCode.Texts().Select(text => text.ValueText).Where(text => Metric().IsMatch(text)));
 

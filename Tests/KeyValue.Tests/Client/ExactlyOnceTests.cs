@@ -205,7 +205,7 @@ public class ExactlyOnceTests
         Assert.Equal(AnswerStatus.Ok, cluster.Execute(leader, PutOf(session, 2, "k", "v")).Only().Status);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Writes_whose_combined_answers_exceed_the_size_limit_are_retried_at_once()
     {
         StoreCluster cluster = StoreCluster.Start();

@@ -74,7 +74,7 @@ public sealed class MutationTests
         Assert.InRange(refused, 1000, 19_000);
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(6)]
     [InlineData(7)]
     public void Mutated_answers_descriptors_and_limits_cause_only_documented_exceptions(int seed)

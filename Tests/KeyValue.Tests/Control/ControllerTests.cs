@@ -337,7 +337,7 @@ public sealed class ControllerTests
         Assert.True(cluster.Administer(new BalanceStatusRequest()).Balance!.IsOn);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Groups_are_added_under_load_and_spread_over_five_nodes()
     {
         StoreCluster cluster = Start(nodes: 5, groups: 2, balance: true);

@@ -96,7 +96,7 @@ public sealed class MergeControlTests
     [MemberData(nameof(Seeds))]
     public void Merges_under_load_lose_nothing_while_nodes_crash(ulong seed) => RunLoad(seed, Disturbances.Crash);
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Seeds))]
     public void Merges_under_load_survive_changes_of_controller(ulong seed) => RunLoad(seed, (cluster, random) =>
     {
@@ -243,7 +243,7 @@ public sealed class MergeControlTests
         Assert.True(Controller(cluster).Registry!.NextGroup >= 6);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Small_groups_are_merged_automatically_and_stay_merged()
     {
         StoreCluster cluster = Start(nodes: 3, groups: 6, options: Options with
@@ -264,7 +264,7 @@ public sealed class MergeControlTests
         for (int i = 0; i < 90; i++) Assert.Equal(250, cluster.Get(client, $"{(char)('!' + i)}")!.Length);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_group_whose_encoded_content_is_too_large_to_merge_keeps_serving()
     {
         StoreCluster cluster = Start(nodes: 3, groups: 2);

@@ -77,7 +77,7 @@ public sealed class MergeProcessTests
     /// Checks the main safety property of merges while messages are lost, duplicated and delayed, and controllers
     /// change.
     /// </summary>
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(0.1)]
     [InlineData(0.4)]
     [InlineData(0.7)]

@@ -40,7 +40,7 @@ public sealed class UpgradeTests
         Assert.StartsWith("formats 0.4.0: older versions cannot", cluster.Administer(new UpgradeStatusRequest()).Text);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void The_old_formats_stay_for_the_set_time_and_a_new_controller_continues_the_count()
     {
         RestartAll(options => options);
@@ -131,7 +131,7 @@ public sealed class UpgradeTests
         Assert.Equal(FeatureLevel.Ranges, _cluster.Nodes[joining].Ranges.Level);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void The_way_back_stays_open_through_random_restarts_and_rollbacks()
     {
         for (int seed = 0; seed < 100; seed++) new FormatHoldModel(seed).Run();

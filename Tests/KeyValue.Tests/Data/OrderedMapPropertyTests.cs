@@ -45,7 +45,7 @@ public sealed class OrderedMapPropertyTests
             $"Seed {seed}: {checks} checks of {held.Count} snapshots are too few.");
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(11)]
     [InlineData(12)]
     public void Every_order_of_arrival_leads_to_the_same_content(int seed)
@@ -88,7 +88,7 @@ public sealed class OrderedMapPropertyTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(31, 3)]
     [InlineData(32, 70)]
     [InlineData(33, 5000)]
@@ -134,7 +134,7 @@ public sealed class OrderedMapPropertyTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(51, 3)]
     [InlineData(52, 70)]
     [InlineData(53, 5000)]

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue.Tests;
 /// <summary>A data directory changes its engine only when it is told to, and always keeps its state.</summary>
 public sealed class ConversionTests
 {
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(StoreEngine.Memory, StoreEngine.Disk, StoreEngine.Disk)]
     [InlineData(StoreEngine.Memory, StoreEngine.Disk, StoreEngine.Memory)]
     [InlineData(StoreEngine.Disk, StoreEngine.Memory, StoreEngine.Memory)]

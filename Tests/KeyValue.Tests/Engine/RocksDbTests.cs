@@ -112,7 +112,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         Assert.Equal(Rows, Count(_engine.Latest));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_space_of_a_deleted_range_returns_and_a_snapshot_keeps_its_rows_until_then()
     {
         await FillAsync();
@@ -127,7 +127,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         await WaitAsync(() => _engine.Status.DiskBytes < 20 * Rows);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_space_of_a_deleted_range_returns_even_if_the_engine_is_closed_before()
     {
         await FillAsync();
@@ -144,7 +144,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         Assert.Equal(10, Count(_engine.Latest));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_write_waits_while_RocksDB_stops_writes_and_then_takes_effect()
     {
         await FillAsync();

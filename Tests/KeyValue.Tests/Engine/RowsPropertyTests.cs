@@ -17,7 +17,7 @@ public sealed class RowsPropertyTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Runs))]
     public Task Rows_and_their_views_behave_like_sorted_lists_through_checkpoints_cuts_and_joins(
         RowsKind kind, int seed) => RunAsync(kind, seed);

@@ -189,7 +189,7 @@ public sealed class OldCopyTests
         cluster.WaitForEqualReplicas();
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_majority_of_nodes_can_serve_after_the_whole_cluster_restarts()
     {
         StoreCluster cluster = StoreCluster.Start();

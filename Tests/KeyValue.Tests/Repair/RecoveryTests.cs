@@ -157,7 +157,7 @@ public sealed class RecoveryTests
         held.RequireRows(rows);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_power_failure_at_any_write_of_a_recovery_loses_nothing()
     {
         for (int operations = 0; ; operations++)

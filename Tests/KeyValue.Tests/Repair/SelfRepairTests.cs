@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue.Tests;
 /// <summary>A platform stops and replaces nodes, and no administrator helps.</summary>
 public sealed class SelfRepairTests
 {
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
@@ -75,7 +75,7 @@ public sealed class SelfRepairTests
         Assert.Contains("must first get a replica on node-4", new ClusterOutlook(model, new()).WhyNotFilled(Node(4)));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Every_node_is_replaced_by_one_that_starts_first()
     {
         var stage = new PlatformStage(nodes: 3);
@@ -198,7 +198,7 @@ public sealed class SelfRepairTests
         Assert.Equal(before, stage.Groups);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_killed_node_is_rebuilt_after_one_delay_and_forgotten_after_a_longer_one()
     {
         var stage = new PlatformStage(nodes: 4, new SelfRepairOptions { ForgetAfter = Seconds(700) });
@@ -235,7 +235,7 @@ public sealed class SelfRepairTests
         Assert.Equal(NodeState.Suspect, stage.StateOf(Node(5)));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_new_disk_that_dies_at_its_admission_does_not_count_as_replaced_by_the_successor_of_the_old_one()
     {
         var stage = new PlatformStage(nodes: 3);

@@ -81,7 +81,7 @@ public class SnapshotPaceTests
     }
 
     /// <summary>The whole snapshot is never held in one array either.</summary>
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void No_part_of_a_large_snapshot_on_disk_or_on_the_wire_exceeds_a_mebibyte()
     {
         StoreCluster cluster =

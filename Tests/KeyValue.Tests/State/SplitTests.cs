@@ -211,7 +211,7 @@ public sealed class SplitTests
         Assert.Equal("k"u8, group.State.MiddleKey()!);
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(10)]
     [InlineData(100_000)]
     public void A_split_costs_about_the_same_however_many_keys_there_are(int keys)

@@ -184,7 +184,7 @@ public sealed class WatchTests
         Assert.Contains("another range", message, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_watch_starts_over_if_its_resume_token_is_too_old()
     {
         StoreCluster cluster = StoreCluster.Start();
@@ -244,7 +244,7 @@ public sealed class WatchTests
         }
     }
 
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(5, 5, 0)]
     [InlineData(20, 0, 1)]
     public void A_watcher_that_is_far_behind_does_not_disturb_the_others(int megabytes, int caughtUp, int starts)

@@ -18,7 +18,7 @@ public sealed class BackupPlaceTests
         A_large_file_is_created_only_once, A_log_gives_each_position_to_one_segment,
     ];
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_folder_keeps_the_contract()
     {
         await using var silos = new ApplicationSilos();

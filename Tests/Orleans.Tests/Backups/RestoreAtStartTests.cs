@@ -192,7 +192,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
     }
 
     /// <summary>Kubernetes links each name to <c>..data/NAME</c>, and <c>..data</c> to a hidden folder.</summary>
-    [UnixFact]
+    [UnixFact, Trait(Tier.Name, Tier.All)]
     public async Task Backups_and_their_key_are_reached_through_links_as_on_a_Kubernetes_volume()
     {
         string volume = _silos.DirectoryOf("volume"), key = Path.Combine(volume, "key");

@@ -44,7 +44,7 @@ public sealed class ApplicationChoicesTests : IAsyncLifetime
         await silo.Get<IKeyValueStore>().PutAsync("the store", "serves");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Classes_of_the_application_keep_the_grain_types_that_ours_would_have()
     {
         int[] seed = ReservedPorts.Next(1);

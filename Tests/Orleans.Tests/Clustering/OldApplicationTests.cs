@@ -65,7 +65,7 @@ public sealed class OldApplicationTests : IAsyncLifetime
         await RequireRowsAsync(await StartAsync("a", StoreEngine.Disk));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_backup_of_the_second_release_is_restored_and_its_watchers_start_again()
     {
         IHost silo = await StartAsync("new");

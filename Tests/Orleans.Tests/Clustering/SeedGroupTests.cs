@@ -16,7 +16,7 @@ public sealed class SeedGroupTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _seeds.DisposeAsync();
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_majority_of_seeds_serves_even_at_new_addresses_and_a_minority_does_not()
     {
         SeedGroup[] seeds = await _seeds.StartAllAsync(_ports);

@@ -87,7 +87,7 @@ public sealed class LargeCallTests : IDisposable
         Assert.True(result is { Finding: null, Accepted: > 0, Refused: > 0 }, $"{result} {result.Finding}");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Without_memory_every_kind_of_call_is_refused_and_changes_nothing()
     {
         await using var silos = new ApplicationSilos();

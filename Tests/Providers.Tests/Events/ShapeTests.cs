@@ -34,7 +34,7 @@ public sealed class ShapeTests(SharedCluster cluster)
     public void A_version_on_the_state_counts_too() =>
         Assert.False(ShapesOf(typeof(Versioned)).Fits(ShapesOf(typeof(Part)).ShapeOf([])));
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void Every_random_state_that_the_default_format_brings_back_gets_a_snapshot()
     {
         var check = new Check(new JsonSilo(cluster.Silo));

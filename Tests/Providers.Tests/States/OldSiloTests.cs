@@ -79,7 +79,7 @@ public sealed class OldSiloTests : IAsyncLifetime
         Assert.Contains("\"Age\":1", await RunAsync("state get user kept"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task An_imported_export_of_0_2_0_gets_new_keys_and_replaces_no_state()
     {
         await StartAsync();

@@ -38,7 +38,7 @@ public sealed class OperatorHistoryTests(OperatorHistoryTests.Silo silo) : IClas
         Assert.StartsWith("ERR Refused", await RunAsync("state history memo 1A text --at 2020-01-01T00:00Z"));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_list_of_versions_continues_after_its_first_page()
     {
         long[] versions = await WriteAsync(2, [.. Enumerable.Repeat("busy", 1026)]);

@@ -197,7 +197,7 @@ public sealed class RolloutTests(SharedCluster cluster)
         Assert.Equal(("new", 0), await EntriesAsync(built));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_build_takes_several_pages()
     {
         StateRows rows = Rows();

@@ -32,7 +32,7 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
 
     private IKeyValueStore Store => Client.ServiceProvider.GetRequiredService<IKeyValueStore>();
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_listing_has_each_state_once_and_goes_on_from_any_place()
     {
         string[] keys =

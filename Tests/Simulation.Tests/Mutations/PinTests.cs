@@ -13,7 +13,7 @@ public sealed class PinTests
         Assert.All<string>(SimulatorMutations.OftenFound, bug => pins.Of(Enum.Parse<FaultPoint>(bug)));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.All)]
     public void A_stale_pin_names_the_renewing_command_and_its_search_ends()
     {
         var pin = new Pin(SimulatorCommand.ReadRun("--seconds 0.1 --nodes 3 --groups 1 --features none --bug TornTailKept"), "no such finding");
