@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests.Control;
 using Orleans.Raft.Simulator;
@@ -10,15 +11,38 @@ namespace Orleans.Raft.Simulation.Tests;
 [Trait(Tier.Name, Tier.All)]
 public sealed class CapacityTests(ITestOutputHelper output)
 {
+    private const int Callers = 1536;
+
+    // Three quarters of what three nodes can serve.
+    private static readonly TimeSpan SteadyPeriod = TimeSpan.FromSeconds(Callers / 3900.0);
+
     [Fact]
-    public void Three_more_nodes_nearly_double_the_rate_and_no_request_fails_while_they_come_and_go()
+    public void No_request_of_a_steady_load_fails_while_three_nodes_become_six_and_three_again()
+    {
+        var run = new CapacityRun(3, KeyPattern.Random, seed: 1) { CallPeriod = SteadyPeriod };
+        run.StartCallers(Callers, clients: 3);
+        output.WriteLine($"{run.Grow()}");
+        output.WriteLine($"{run.Measure(() => Assert.True(run.TryShrink(seconds: 120)))}");
+        Assert.Equal(0, run.Failures);
+    }
+
+    [Fact]
+    public void Three_more_nodes_nearly_double_the_rate_and_their_removal_at_that_rate_harms_nothing()
     {
         var run = new CapacityRun(3, KeyPattern.Random, seed: 1);
-        run.StartCallers(1536, clients: 3);
-        CapacityFigures[] phases = run.GrowAndShrink();
-        output.WriteLine(string.Join('\n', phases.AsEnumerable()));
+        run.StartCallers(Callers, clients: 3);
+        (CapacityFigures three, _, CapacityFigures six) = run.Grow();
+        Assert.InRange(six.Rate / three.Rate, 1.6, 2.2);
+
+        // A new replica on a saturated node may not catch up, so the removal need only end once the load fits.
+        Term term = MetaTerm();
+        run.TryShrink(seconds: 20);
+        Assert.Equal(term, MetaTerm());
+        run.CallPeriod = SteadyPeriod;
+        Assert.True(run.TryShrink(seconds: 120));
         Assert.Equal(0, run.Failures);
-        Assert.InRange(phases[2].Rate / phases[0].Rate, 1.6, 2.2);
+
+        Term MetaTerm() => run.Cluster.Nodes.Values.Max(node => node.Find(GroupId.Meta)?.Status.Term ?? Term.Zero);
     }
 
     [Theory]

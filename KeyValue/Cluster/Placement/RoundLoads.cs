@@ -58,7 +58,7 @@ internal sealed class RoundLoads
     /// <summary>Whether a step for even counts or bytes may shift this work without being undone for load.</summary>
     public bool Allows(ModelGroup group, double work, RoundNode from, RoundNode to) => !_isBusy
         || (!group.Load.IsUnknown && !MayAwaitLeader(group)
-            && (!Matters(2 * work) || to.Work + work <= Math.Max(from.Work, Harmless)));
+            && (!Matters(2 * work) || to.Work + work <= Harmless || Helps(work, from, to)));
 
     /// <summary>A replica that was moved for its reads looks idle until the next steady round lets it lead.</summary>
     private bool MayAwaitLeader(ModelGroup group) => AreLasting && !AreSteady && Matters(group.Load.Reads);

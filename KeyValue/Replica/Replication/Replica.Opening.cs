@@ -56,6 +56,7 @@ public sealed partial class Replica
             ElectionTimeout = host.ReplicaOptions.ElectionTimeout,
             HeartbeatInterval = host.ReplicaOptions.HeartbeatInterval,
             LeaseDriftMargin = host.ReplicaOptions.ElectionTimeout / 10,
+            MaxInFlightBytes = host.ReplicaOptions.MaxInFlightBytes,
             Faults = host.Faults,
         };
         if (host.HasLateFollowers) options = options with { MaxInFlightAppends = PromptFollowers.MaxInFlightAppends };

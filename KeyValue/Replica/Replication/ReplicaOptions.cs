@@ -22,6 +22,9 @@ public sealed record ReplicaOptions
     /// </summary>
     internal int MostAwakeLeaders { get; init; } = 100;
 
+    /// <summary>The most bytes of a group's entries that can be ahead of a heartbeat on their way to a follower.</summary>
+    internal int MaxInFlightBytes { get; init; } = 8 << 20;
+
     /// <summary>A flush that takes longer makes the replica give up leadership and answer Busy. Default 2 s.</summary>
     public TimeSpan StallLimit { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -32,30 +32,39 @@ internal sealed class CapacityRun
     private const double Slowdown = 50;
 
     private static readonly byte[] s_value = new byte[100];
+    private static readonly NodeName[] s_added = [new("node-4"), new("node-5"), new("node-6")];
 
     private readonly KeyPattern _pattern;
     private readonly Random _random;
     private readonly List<TimeSpan> _latencies = [];
     private long _written;
-    private int _callers;
+    private int _removed;
 
     public CapacityRun(int nodes, KeyPattern pattern, ulong seed)
     {
         (_pattern, _random) = (pattern, new Random((int)seed));
+        var usual = new ReplicaOptions();
         Cluster = StoreCluster.Start(new StoreClusterOptions
         {
             Seed = seed,
             Nodes = nodes,
             Groups = StoreNodeOptions.DefaultGroups,
             Controller = new ControllerOptions(),
-            // Batches and logs of the usual sizes would take these slow nodes longer than the timeouts allow.
+            // Batches, logs and windows of the usual sizes would take these slow nodes longer than the timeouts allow.
             Client = new KvClientOptions { MaxBatchOperations = 256 },
-            Replica = new ReplicaOptions { SnapshotLogBytes = 256 << 10 },
+            Replica = new ReplicaOptions
+            {
+                SnapshotLogBytes = (long)(usual.SnapshotLogBytes / Slowdown),
+                MaxInFlightBytes = (int)(usual.MaxInFlightBytes / Slowdown),
+            },
         });
         new LimitedNodes(Cluster, Slowdown).Attach();
     }
 
     public StoreCluster Cluster { get; }
+
+    /// <summary>The mean time from the start of a caller's write to that of its next. With zero, callers never pause.</summary>
+    public TimeSpan CallPeriod { get; set; }
 
     public long Failures { get; private set; }
 
@@ -66,9 +75,8 @@ internal sealed class CapacityRun
     public void StartCallers(int callers, int clients)
     {
         KvClient[] all = [.. Enumerable.Range(0, clients).Select(_ => Cluster.CreateClient())];
-        _callers = callers;
         foreach (int caller in Enumerable.Range(0, callers))
-            Cluster.Begin(() => CallAsync(all[caller % clients], caller));
+            Cluster.Begin(() => CallAsync(all[caller % clients]));
     }
 
     public CapacityFigures Measure(double seconds) => Measure(() => Cluster.RunFor(TimeSpan.FromSeconds(seconds)));
@@ -83,43 +91,41 @@ internal sealed class CapacityRun
             _latencies.ElementAtOrDefault((int)(_latencies.Count * 0.99)));
     }
 
-    /// <summary>Measures three nodes, their growth to six, the six, and the removal of the new ones.</summary>
-    public CapacityFigures[] GrowAndShrink()
+    /// <summary>Measures three nodes, their growth to six, and the six.</summary>
+    public (CapacityFigures Three, CapacityFigures Growing, CapacityFigures Six) Grow()
     {
-        NodeName[] added = [new("node-4"), new("node-5"), new("node-6")];
         Measure(5);
         CapacityFigures three = Measure(10);
-        foreach (NodeName node in added) Cluster.StartJoiningNode(node);
-        return [three, Measure(20), Measure(10), Measure(() =>
-        {
-            // With all callers, the meta group can lose its leaders, and the removal then gets no answer.
-            _callers /= 4;
-            foreach (NodeName node in added)
-            {
-                Cluster.RunUntil(() => Ask(new RemoveNodeRequest(node)).Status == AdministrationStatus.Done
-                    || Wait(), TimeSpan.FromMinutes(1), $"{node} is removed");
-            }
-        })];
+        foreach (NodeName node in s_added) Cluster.StartJoiningNode(node);
+        return (three, Measure(20), Measure(10));
+    }
 
-        bool Wait()
+    /// <summary>Removes the added nodes one by one, and asks the controller every second whether that has ended.</summary>
+    public bool TryShrink(int seconds)
+    {
+        for (int passed = 0; passed < seconds && _removed < s_added.Length; passed++)
         {
+            if (Ask(new RemoveNodeRequest(s_added[_removed])).Status == AdministrationStatus.Done) _removed++;
             Cluster.RunFor(TimeSpan.FromSeconds(1));
-            return false;
         }
+        return _removed == s_added.Length;
     }
 
     private AdministrationAnswer Ask(AdministrationRequest request) =>
         Cluster.Run(() => Cluster.CreateAdministrator(TimeSpan.FromSeconds(30)).AskAsync(request));
 
-    private async Task CallAsync(KvClient client, int caller)
+    private async Task CallAsync(KvClient client)
     {
-        while (caller < _callers)
+        while (true)
         {
             TimeSpan began = Cluster.Time.Now;
             try
             {
                 await WriteAsync(client);
                 _latencies.Add(Cluster.Time.Now - began);
+                if (CallPeriod == TimeSpan.Zero) continue;
+                TimeSpan pause = began + (CallPeriod * (0.5 + _random.NextDouble())) - Cluster.Time.Now;
+                if (pause > TimeSpan.Zero) await Task.Delay(pause, Cluster.Time);
             }
             catch (KeyValueException)
             {
