@@ -199,7 +199,8 @@ public sealed class SiloNode : IAsyncDisposable
     {
         // These run until the node stops; the caller does not wait for them.
         _watch = Task.Run(WatchAsync, CancellationToken.None);
-        _ticking = Task.Run(TickAsync, CancellationToken.None);
+        _ticking = Task.WhenAll(Task.Run(TickAsync, CancellationToken.None),
+            new SpareThread(_store!, _loop, Options.Replica.HeartbeatInterval).RunAsync(_stopping.Token));
     }
 
     internal async Task StopWatchAsync()

@@ -72,7 +72,7 @@ internal sealed class SiloStore : IAsyncDisposable
 
     private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
         TaskScheduler.Default, _nodes.Options.Client,
-            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
+            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))) { BacklogScheduler = _nodes.Loop };
 
     /// <summary>
     /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This

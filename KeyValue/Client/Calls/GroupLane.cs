@@ -52,10 +52,12 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_pumping) return;
             _pumping = true;
         }
-        // Start at the end of the scheduler's queue, so that callers about to run still get into the first batch.
-        SharedWork.Start(static lane => ((GroupLane)lane!).PumpAsync(), this,
-            TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, Client.Scheduler);
+        StartPump(Client.Scheduler);
     }
+
+    // It starts at the end of the scheduler's queue, so that callers about to run still get into the first batch.
+    private void StartPump(TaskScheduler scheduler) => SharedWork.Start(static lane => ((GroupLane)lane!).PumpAsync(),
+        this, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, scheduler);
 
     /// <summary>Ends overdue calls, whether queued or in flight.</summary>
     public void Sweep(TimeSpan now)
@@ -116,6 +118,12 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         int failures = 0;
         while (TakeBatch(hasFailed: failures > 0))
         {
+            if (failures == 0 && _backlog is not null && Client.BacklogScheduler is { } other && other != TaskScheduler.Current)
+            {
+                Settle();
+                StartPump(other);
+                return;
+            }
             Retry? retry = null;
             try
             {

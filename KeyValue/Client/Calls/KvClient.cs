@@ -60,6 +60,11 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal TaskScheduler Scheduler { get; }
 
+    /// <summary>
+    /// If set, a lane moves here once it has a backlog. On <see cref="Scheduler"/>, each batch lets all callers run first.
+    /// </summary>
+    internal TaskScheduler? BacklogScheduler { get; init; }
+
     /// <summary>How many calls are queued or under way.</summary>
     internal int WaitingCalls => Pending.Count;
 

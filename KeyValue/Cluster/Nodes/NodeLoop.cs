@@ -24,6 +24,8 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
     /// </summary>
     internal static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(1);
 
+    internal static readonly TimeSpan LongestStart = TimeSpan.FromMilliseconds(20);
+
     private readonly long _slice = (long)(Slice.TotalSeconds * time.TimestampFrequency);
     private readonly Lock _lock = new();
 
@@ -34,8 +36,29 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
 
     // The workers that have not got a thread yet. They may wait long if the application blocks the thread pool.
     private int _starting;
+    private long _startingSince;
+
+    /// <summary>Raised for each new task, on the thread that has queued it.</summary>
+    internal event Action? Queued;
 
     public override int MaximumConcurrencyLevel => maxThreads;
+
+    /// <summary>Whether workers have waited for <see cref="LongestStart"/>, and none has got a thread.</summary>
+    internal bool IsStarved
+    {
+        get
+        {
+            lock (_lock) return _starting > 0 && time.GetElapsedTime(_startingSince) >= LongestStart;
+        }
+    }
+
+    /// <summary>Runs the queued tasks on the present thread, for up to a slice.</summary>
+    /// <returns>Whether no task is left.</returns>
+    internal bool Visit()
+    {
+        BeginVisit();
+        return RunAsVisitor();
+    }
 
     /// <summary>
     /// Counts the present thread as a worker, so that the tasks which it queues wake no other thread. It must call
@@ -60,31 +83,26 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
                 return;
             }
         }
-        if (RunSlice()) return;
-        lock (_lock)
-        {
-            if (_starting > 0)
-            {
-                _workers--;
-                return;
-            }
-            _starting++;
-        }
-        StartWorker(TaskCreationOptions.PreferFairness);
+        RunAsVisitor();
     }
 
     protected override void QueueTask(Task task)
     {
         long now = time.GetTimestamp();
+        bool needsWorker;
         lock (_lock)
         {
             _tasks.Enqueue(task);
-            if (_workers > 0 && (_workers >= maxThreads || now - _workersChanged < _slice)) return;
-            _workers++;
-            _starting++;
-            _workersChanged = now;
+            needsWorker = _workers == 0 || (_workers < maxThreads && now - _workersChanged >= _slice);
+            if (needsWorker)
+            {
+                _workers++;
+                NoteStarting();
+                _workersChanged = now;
+            }
         }
-        StartWorker(TaskCreationOptions.None);
+        if (needsWorker) StartWorker(TaskCreationOptions.None);
+        Queued?.Invoke();
     }
 
     protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
@@ -95,14 +113,36 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
         lock (_lock) return [.. _tasks];
     }
 
+    private bool RunAsVisitor()
+    {
+        if (RunSlice()) return true;
+        lock (_lock)
+        {
+            if (_starting > 0)
+            {
+                _workers--;
+                return false;
+            }
+            NoteStarting();
+        }
+        StartWorker(TaskCreationOptions.PreferFairness);
+        return false;
+    }
+
+    private void NoteStarting()
+    {
+        if (_starting++ == 0) _startingSince = time.GetTimestamp();
+    }
+
     private void StartWorker(TaskCreationOptions options) => Task.Factory.StartNew(
         static loop => ((NodeLoop)loop!).Work(), this, CancellationToken.None, options, threads);
 
     private void Work()
     {
-        lock (_lock) _starting--;
+        lock (_lock)
+            if (--_starting > 0) _startingSince = time.GetTimestamp();
         if (RunSlice()) return;
-        lock (_lock) _starting++;
+        lock (_lock) NoteStarting();
         StartWorker(TaskCreationOptions.PreferFairness);
     }
 

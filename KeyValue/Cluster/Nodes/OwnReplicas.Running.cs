@@ -5,10 +5,10 @@ internal sealed partial class OwnReplicas
 {
     private readonly Alarms _alarms = new();
     private readonly DamageReports _damageReports = new(node);
+    private readonly HashSet<Replica> _awakeLeaders = [];
     private bool _wasTroubled;
     private long _logBytes;
     private long _changedKeyBytes;
-    private int _awakeLeaders;
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
@@ -21,9 +21,16 @@ internal sealed partial class OwnReplicas
     /// <summary>Each replica's share of that limit.</summary>
     public long LogBytesShare => node.Space.Memory.LogLimitBytes / Math.Max(1, _open.Count);
 
-    public int AwakeLeaders => Volatile.Read(ref _awakeLeaders);
+    public int AwakeLeaders => _awakeLeaders.Count;
 
-    public void NoteAwakeLeaders(int change) => Interlocked.Add(ref _awakeLeaders, change);
+    public void NoteAwakeLeader(Replica replica, bool isAwakeLeader)
+    {
+        lock (nodeLock)
+        {
+            if (isAwakeLeader) _awakeLeaders.Add(replica);
+            else _awakeLeaders.Remove(replica);
+        }
+    }
 
     public void NoteLogBytes(long change) => Interlocked.Add(ref _logBytes, change);
 
@@ -46,6 +53,13 @@ internal sealed partial class OwnReplicas
         Elections.Tick(now, open, unopened: own - open);
         _wasTroubled = isTroubled;
         _damageReports.Tick(now);
+    }
+
+    public void TickOverdueLeaders()
+    {
+        Replica[] overdue;
+        lock (nodeLock) overdue = [.. _awakeLeaders.Where(leader => leader.Silence.Ticks.IsHeartbeatOverdue)];
+        foreach (Replica leader in overdue) leader.Tick();
     }
 
     public void StopRunning(string reason)

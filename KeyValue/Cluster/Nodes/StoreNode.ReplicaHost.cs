@@ -85,7 +85,8 @@ public sealed partial class StoreNode : IReplicaHost
 
     int IReplicaHost.AwakeLeaders => _replicas.AwakeLeaders;
 
-    void IReplicaHost.NoteAwakeLeaders(int change) => _replicas.NoteAwakeLeaders(change);
+    void IReplicaHost.NoteAwakeLeader(Replica replica, bool isAwakeLeader) =>
+        _replicas.NoteAwakeLeader(replica, isAwakeLeader);
 
     void IReplicaHost.SetAlarm(Replica replica, TimeSpan? time) => _replicas.SetAlarm(replica, time);
 

@@ -212,6 +212,14 @@ public sealed partial class StoreNode : IAsyncDisposable
         _replicas.Tick(now, isTroubled);
     }
 
+    /// <summary>Sends the heartbeats and liveness frames that late ticks have missed. It may run beside a tick.</summary>
+    internal void SendOverdueHeartbeats()
+    {
+        if (Refusal is not null || Storage.Failure is not null) return;
+        _cluster.LivenessSender?.SendIfOverdue(Now);
+        _replicas.TickOverdueLeaders();
+    }
+
     /// <summary>Takes a frame from the network; the buffer may be reused on return. Damaged and foreign frames are
     /// counted and dropped.</summary>
     public void Receive(ReadOnlySpan<byte> frame)

@@ -18,11 +18,15 @@ internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INet
 
     public void Update(NodeDirectory nodes) => _peers = [.. nodes.Nodes.Where(node => node.Name != self.Name)];
 
-    public void Tick(TimeSpan now)
+    public void Tick(TimeSpan now) => Send(now, leastDelay: TimeSpan.Zero);
+
+    public void SendIfOverdue(TimeSpan now) => Send(now, leastDelay: interval / 2);
+
+    private void Send(TimeSpan now, TimeSpan leastDelay)
     {
         lock (_lock)
         {
-            if (now < _next) return;
+            if (now < _next + leastDelay) return;
             _next = now + interval;
             _sequence++;
         }

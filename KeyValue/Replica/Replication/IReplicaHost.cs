@@ -124,7 +124,7 @@ internal interface IReplicaHost
     /// <summary>How many replicas on this node lead and are not silent.</summary>
     int AwakeLeaders { get; }
 
-    void NoteAwakeLeaders(int change);
+    void NoteAwakeLeader(Replica replica, bool isAwakeLeader);
 
     /// <summary>Sets the time from which a silent replica needs ticks again. Null cancels the alarm.</summary>
     void SetAlarm(Replica replica, TimeSpan? time);

@@ -32,4 +32,29 @@ public sealed class StarvationTests
         Assert.Equal((leader, term), (cluster.Leader(), cluster.ReplicaOn(leader).Status.Term));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(1, node.Slowness));
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_leader_without_ticks_keeps_its_term_for_as_long_as_its_overdue_heartbeats_are_sent(bool isSilent)
+    {
+        StoreCluster cluster = StoreCluster.Start(
+            new StoreClusterOptions { Replica = new() { SilenceAfter = isSilent ? Seconds(1) : null } });
+        cluster.RunFor(Seconds(3));
+        NodeName leader = cluster.Leader();
+        Term term = LatestTerm();
+
+        cluster.LifeOf(leader).StopTicking();
+        for (int interval = 0; interval < 50; interval++)
+        {
+            cluster.RunFor(Seconds(0.1));
+            cluster.Nodes[leader].SendOverdueHeartbeats();
+        }
+        Assert.Equal(term, LatestTerm());
+
+        cluster.RunFor(Seconds(3));
+        Assert.NotEqual(term, LatestTerm());
+
+        Term LatestTerm() => cluster.Names.Max(node => cluster.ReplicaOn(node).Status.Term);
+    }
 }

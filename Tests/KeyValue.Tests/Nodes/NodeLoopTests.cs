@@ -36,6 +36,21 @@ public sealed class NodeLoopTests
     }
 
     [Fact]
+    public void A_loop_is_starved_until_its_worker_gets_a_thread_and_a_visitor_can_run_it_meanwhile()
+    {
+        var loop = (NodeLoop)_loop.Scheduler!;
+        loop.Queued += () => _done.Add("queued");
+        Queue("turn");
+        Assert.False(loop.IsStarved);
+        _time.Advance(NodeLoop.LongestStart);
+        Assert.True(loop.Visit());
+        Assert.Equal(["queued", "turn"], _done);
+        Assert.True(loop.IsStarved);
+        _threads.RunUntilIdle();
+        Assert.False(loop.IsStarved);
+    }
+
+    [Fact]
     public void A_visitor_runs_the_tasks_that_it_has_queued_and_wakes_no_thread()
     {
         var loop = (NodeLoop)_loop.Scheduler!;

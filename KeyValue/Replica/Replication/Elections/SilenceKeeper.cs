@@ -88,7 +88,7 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         _alarm = alarm;
         bool isAsleep = isSilent || Election.IsWaiting || replica.StopReason is not null;
         bool isAwakeLeader = !isAsleep && replica.Core.Role == Role.Leader;
-        if (isAwakeLeader != _isAwakeLeader) replica.Host.NoteAwakeLeaders(isAwakeLeader ? 1 : -1);
+        if (isAwakeLeader != _isAwakeLeader) replica.Host.NoteAwakeLeader(replica, isAwakeLeader);
         _isAwakeLeader = isAwakeLeader;
         if (isAsleep == _isAsleep) return;
         _isAsleep = isAsleep;

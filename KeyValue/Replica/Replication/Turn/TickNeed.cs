@@ -9,9 +9,10 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
     /// <summary>Work that arrives during a pause waits for its end, so no pause is longer than this.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
 
-    // Both are TimeSpan.Ticks on the node's clock, and 0 while the replica needs every tick.
+    // Both are TimeSpan.Ticks on the node's clock, and 0 while they do not apply.
     private long _followsUntil;
     private long _nextHeartbeatAt;
+    private volatile bool _hasTimedWork;
     private volatile bool _isTickWaiting;
 
     /// <summary>Whether a tick has been posted and has not had its turn. Any thread may set this.</summary>
@@ -30,7 +31,7 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
         get
         {
             long heartbeatAt = Volatile.Read(ref _nextHeartbeatAt);
-            if (heartbeatAt == 0) return TimeSpan.Zero;
+            if (heartbeatAt == 0 || _hasTimedWork) return TimeSpan.Zero;
             TimeSpan left = new TimeSpan(heartbeatAt) - replica.Now;
             // If the heartbeat is due, the coming tick sends it.
             if (left <= TimeSpan.Zero) left = Heartbeat;
@@ -38,13 +39,18 @@ internal sealed class TickNeed(Replica replica, RowExpiry expiry)
         }
     }
 
+    /// <summary>Whether the tick for a leader's heartbeat is half an interval late.</summary>
+    public bool IsHeartbeatOverdue => !IsTickWaiting && Volatile.Read(ref _nextHeartbeatAt) is > 0 and var due
+        && (replica.Now - (Heartbeat / 2)).Ticks > due;
+
     private TimeSpan Heartbeat => replica.Options.HeartbeatInterval;
 
     /// <summary>Called after each turn.</summary>
     public void Update()
     {
         Volatile.Write(ref _followsUntil, replica.Core.FollowsUntil?.Ticks ?? 0);
-        Volatile.Write(ref _nextHeartbeatAt, replica.Core.NextHeartbeatAt is { } at && !HasTimedWork() ? at.Ticks : 0);
+        _hasTimedWork = replica.Core.NextHeartbeatAt is not null && HasTimedWork();
+        Volatile.Write(ref _nextHeartbeatAt, replica.Core.NextHeartbeatAt?.Ticks ?? 0);
     }
 
     /// <summary>Whether the leader has work that needs every tick.</summary>
