@@ -199,8 +199,11 @@ public sealed class SiloNode : IAsyncDisposable
     {
         // These run until the node stops; the caller does not wait for them.
         _watch = Task.Run(WatchAsync, CancellationToken.None);
-        _ticking = Task.WhenAll(Task.Run(TickAsync, CancellationToken.None),
-            new SpareThread(_store!, _loop, Options.Replica.HeartbeatInterval).RunAsync(_stopping.Token));
+        _ticking = Task.Run(TickAsync, CancellationToken.None);
+        // Slots need the thread pool for their database and their messages anyway.
+        if (Options.Slots is not null) return;
+        var spare = new SpareThread(_store!, _loop, Options.Replica.HeartbeatInterval);
+        _ticking = Task.WhenAll(_ticking, spare.RunAsync(_stopping.Token));
     }
 
     internal async Task StopWatchAsync()

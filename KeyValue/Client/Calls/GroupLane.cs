@@ -110,7 +110,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private async Task PumpAsync()
     {
         // A lane that was idle waits with the other lanes. Otherwise it would send its first call alone.
-        if (Convoy?.Boarding is { } boarding)
+        if (_batch.Count == 0 && Convoy?.Boarding is { } boarding)
         {
             await boarding;
             await Task.Yield();
@@ -118,12 +118,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         int failures = 0;
         while (TakeBatch(hasFailed: failures > 0))
         {
-            if (failures == 0 && _backlog is not null && Client.BacklogScheduler is { } other && other != TaskScheduler.Current)
-            {
-                Settle();
-                StartPump(other);
-                return;
-            }
+            if (failures == 0 && TryChangeScheduler()) return;
             Retry? retry = null;
             try
             {
@@ -147,6 +142,18 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             // Let the callers that were just answered run first, so that their next calls make it into the next batch.
             await Task.Yield();
         }
+    }
+
+    /// <summary>Leaves the batch to a new send loop if a backlog has begun or ended.</summary>
+    private bool TryChangeScheduler()
+    {
+        if (Client.BacklogScheduler is not { } forBacklog) return false;
+        TaskScheduler wanted = _backlog is null ? Client.Scheduler : forBacklog;
+        if (wanted == TaskScheduler.Current) return false;
+        // A call that expires meanwhile has not been sent.
+        Settle();
+        StartPump(wanted);
+        return true;
     }
 
     /// <summary>Sends the batch, and determines when the next batch should be sent.</summary>

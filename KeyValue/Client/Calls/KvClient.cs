@@ -60,9 +60,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal TaskScheduler Scheduler { get; }
 
-    /// <summary>
-    /// If set, a lane moves here once it has a backlog. On <see cref="Scheduler"/>, each batch lets all callers run first.
-    /// </summary>
+    /// <summary>If set, runs the lanes that have a backlog, so that their batches do not wait behind callers.</summary>
     internal TaskScheduler? BacklogScheduler { get; init; }
 
     /// <summary>How many calls are queued or under way.</summary>

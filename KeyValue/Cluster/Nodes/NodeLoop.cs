@@ -24,7 +24,8 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
     /// </summary>
     internal static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(1);
 
-    internal static readonly TimeSpan LongestStart = TimeSpan.FromMilliseconds(20);
+    /// <summary>A usual wait for a thread is far shorter.</summary>
+    internal static readonly TimeSpan StarvedAfter = TimeSpan.FromMilliseconds(20);
 
     private readonly long _slice = (long)(Slice.TotalSeconds * time.TimestampFrequency);
     private readonly Lock _lock = new();
@@ -43,12 +44,12 @@ public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxTh
 
     public override int MaximumConcurrencyLevel => maxThreads;
 
-    /// <summary>Whether workers have waited for <see cref="LongestStart"/>, and none has got a thread.</summary>
+    /// <summary>Whether workers have waited for <see cref="StarvedAfter"/>, and none has got a thread.</summary>
     internal bool IsStarved
     {
         get
         {
-            lock (_lock) return _starting > 0 && time.GetElapsedTime(_startingSince) >= LongestStart;
+            lock (_lock) return _starting > 0 && time.GetElapsedTime(_startingSince) >= StarvedAfter;
         }
     }
 

@@ -21,6 +21,7 @@ internal sealed partial class OwnReplicas
     /// <summary>Each replica's share of that limit.</summary>
     public long LogBytesShare => node.Space.Memory.LogLimitBytes / Math.Max(1, _open.Count);
 
+    /// <summary>Read without the lock, because a slightly old count is good enough.</summary>
     public int AwakeLeaders => _awakeLeaders.Count;
 
     public void NoteAwakeLeader(Replica replica, bool isAwakeLeader)

@@ -212,10 +212,14 @@ public sealed partial class StoreNode : IAsyncDisposable
         _replicas.Tick(now, isTroubled);
     }
 
-    /// <summary>Sends the heartbeats and liveness frames that late ticks have missed. It may run beside a tick.</summary>
+    /// <summary>
+    /// Sends the heartbeats and liveness frames that late ticks have missed. After ten election timeouts without a tick
+    /// the host counts as blocked, and other nodes should lead. This may run beside a tick.
+    /// </summary>
     internal void SendOverdueHeartbeats()
     {
         if (Refusal is not null || Storage.Failure is not null) return;
+        if (Liveness.SinceLastTick(Now) > 10 * _options.Replica.ElectionTimeout) return;
         _cluster.LivenessSender?.SendIfOverdue(Now);
         _replicas.TickOverdueLeaders();
     }

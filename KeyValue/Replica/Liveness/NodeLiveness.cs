@@ -69,7 +69,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         return _delays.FactorAt(now);
     }
 
-    private TimeSpan SinceLastTick(TimeSpan now) =>
+    public TimeSpan SinceLastTick(TimeSpan now) =>
         Volatile.Read(ref _lastTick) is not Never and var last ? now - new TimeSpan(last) : TimeSpan.Zero;
 
     /// <summary>Records that a valid frame of any kind came from a node.</summary>

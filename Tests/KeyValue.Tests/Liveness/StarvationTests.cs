@@ -36,7 +36,7 @@ public sealed class StarvationTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_leader_without_ticks_keeps_its_term_for_as_long_as_its_overdue_heartbeats_are_sent(bool isSilent)
+    public void A_leader_without_ticks_keeps_its_term_by_overdue_heartbeats_but_only_for_some_seconds(bool isSilent)
     {
         StoreCluster cluster = StoreCluster.Start(
             new StoreClusterOptions { Replica = new() { SilenceAfter = isSilent ? Seconds(1) : null } });
@@ -45,16 +45,48 @@ public sealed class StarvationTests
         Term term = LatestTerm();
 
         cluster.LifeOf(leader).StopTicking();
-        for (int interval = 0; interval < 50; interval++)
-        {
-            cluster.RunFor(Seconds(0.1));
-            cluster.Nodes[leader].SendOverdueHeartbeats();
-        }
+        RunWithoutTicks(seconds: 5);
         Assert.Equal(term, LatestTerm());
 
-        cluster.RunFor(Seconds(3));
+        RunWithoutTicks(seconds: 3);
         Assert.NotEqual(term, LatestTerm());
 
         Term LatestTerm() => cluster.Names.Max(node => cluster.ReplicaOn(node).Status.Term);
+
+        void RunWithoutTicks(int seconds)
+        {
+            for (int interval = 0; interval < 10 * seconds; interval++)
+            {
+                cluster.RunFor(Seconds(0.1));
+                cluster.Nodes[leader].SendOverdueHeartbeats();
+            }
+        }
+    }
+
+    [Fact]
+    public void A_backlog_is_sent_while_its_callers_scheduler_is_stuck()
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        NodeScheduler callers = cluster.Scheduler.CreateLane();
+        var client = new KvClient(cluster, cluster.Time, callers, new() { MaxBatchOperations = 1 }, seed: 1)
+        {
+            BacklogScheduler = cluster.Scheduler,
+        };
+        cluster.Put(client, "first", "v");
+        int done = 0;
+        foreach (int key in Enumerable.Range(0, 20))
+        {
+            cluster.Begin(async () =>
+            {
+                await client.PutAsync($"{key}", "v");
+                if (++done == 2) callers.Pause();
+            });
+        }
+        cluster.RunFor(Seconds(1));
+        // The last batch ends the backlog.
+        Assert.Equal(19, done);
+        callers.Resume();
+        cluster.RunFor(Seconds(1));
+        Assert.Equal(20, done);
     }
 }

@@ -42,7 +42,7 @@ public sealed class NodeLoopTests
         loop.Queued += () => _done.Add("queued");
         Queue("turn");
         Assert.False(loop.IsStarved);
-        _time.Advance(NodeLoop.LongestStart);
+        _time.Advance(NodeLoop.StarvedAfter);
         Assert.True(loop.Visit());
         Assert.Equal(["queued", "turn"], _done);
         Assert.True(loop.IsStarved);
