@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class LoadSplits(PlacementRound round)
 {
     // These are shares of the nodes' mean.
-    private const double Margin = 0.15, LeastGroup = 0.2;
+    private const double Margin = 0.22, MarginBesideIdle = 0.15, Idle = 0.5, LeastGroup = 0.2;
     private const int MostShownKeyBytes = 160;
 
     public void Run()
@@ -52,7 +52,9 @@ internal sealed class LoadSplits(PlacementRound round)
         // That a leader works more than its followers is no reason to split.
         double mean = round.Targets.Average(node => node.Load);
         double least = Math.Max(LeastGroup * mean, 4 * GroupLoad.Quiet);
-        foreach (RoundNode node in round.Loads.Overloaded.Where(node => node.Load > mean * (1 + Margin)))
+        // Once all nodes work, evening them out takes many small groups, which can cost more than it gains.
+        double margin = round.Targets.Any(node => node.Load < Idle * mean) ? MarginBesideIdle : Margin;
+        foreach (RoundNode node in round.Loads.Overloaded.Where(node => node.Load > mean * (1 + margin)))
         {
             foreach (ModelGroup group in groups)
             {

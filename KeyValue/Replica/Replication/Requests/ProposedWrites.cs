@@ -9,27 +9,16 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class ProposedWrites(Replica replica)
 {
-    private const long LeastWindowBytes = 4 << 20;
-
     private readonly Queue<RequestInput> _waiting = new();
     private long _waitingBytes;
-
-    // The bytes that were applied lately. They fade with time.
-    private (double Bytes, TimeSpan At) _applied;
 
     public bool IsEmpty => _waiting.Count == 0;
 
     /// <summary>
-    /// Whether more bytes wait than the group applies in two fifths of an election timeout. Further ones would delay
-    /// heartbeats, and their callers would give up and send them again.
+    /// Whether the writes fill half of what may be in flight to a follower. With the other half, a follower that lags
+    /// catches up. Further writes would also delay heartbeats, and their callers would give up and send them again.
     /// </summary>
-    public bool IsFull()
-    {
-        if (_waitingBytes < LeastWindowBytes) return false;
-        TimeSpan now = replica.Now;
-        _applied = (_applied.Bytes * Math.Exp((_applied.At - now) / (0.4 * replica.Options.ElectionTimeout)), now);
-        return _waitingBytes > _applied.Bytes;
-    }
+    public bool IsFull => _waitingBytes >= replica.Options.MaxInFlightBytes / 2;
 
     public void Add(RequestInput request, EntryId entry)
     {
@@ -57,7 +46,7 @@ internal sealed class ProposedWrites(Replica replica)
     }
 
     /// <summary>Removes the write that <see cref="TryFind"/> found.</summary>
-    public void RemoveFound() => _applied.Bytes += Dequeue();
+    public void RemoveFound() => Dequeue();
 
     /// <summary>
     /// Answers all waiting writes with Unknown, because another leader will decide whether they are applied.
@@ -69,10 +58,5 @@ internal sealed class ProposedWrites(Replica replica)
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unknown, replica.LeaderNode));
     }
 
-    private int Dequeue()
-    {
-        int bytes = _waiting.Dequeue().Request.Batch.Length;
-        _waitingBytes -= bytes;
-        return bytes;
-    }
+    private void Dequeue() => _waitingBytes -= _waiting.Dequeue().Request.Batch.Length;
 }

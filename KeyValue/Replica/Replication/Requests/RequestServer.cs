@@ -158,7 +158,7 @@ internal sealed class RequestServer(
         }
         // Writes are held back until a backup has reached all leaders. A held write then comes through here again.
         if (replica.Maintenance.Hold.TryHold(request)) return;
-        if (!request.IsOwn && request.Request.Kind == RequestKind.Write && _writes.IsFull())
+        if (!request.IsOwn && request.Request.Kind == RequestKind.Write && _writes.IsFull)
         {
             replica.Host.Counters.Add(StoreCount.BusyRequests, 1);
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
