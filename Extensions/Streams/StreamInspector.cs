@@ -73,7 +73,7 @@ public sealed class StreamInspector(IKeyValueStore store)
 
     /// <summary>Deletes a dead letter; false if it no longer exists.</summary>
     public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
-        LettersOf(letter).DeleteAsync(letter.Id, cancellationToken);
+        LettersOf(letter).DeleteAsync(letter.Id, isSettled: false, cancellationToken);
 
     internal async Task<string[]> ListProvidersAsync(CancellationToken token) =>
         await LayoutsAsync(token).Select(layout => layout.Provider).Distinct().ToArrayAsync(token);

@@ -8,6 +8,9 @@ internal sealed class StreamKeys(string service, string provider)
     /// <summary>Each provider has one row here, its <see cref="StreamLayout"/>.</summary>
     public const string LayoutPrefix = ProviderKeys.Root + "stream-providers/";
 
+    /// <summary>The key of every feed's stream.</summary>
+    public const string FeedKey = "changes";
+
     public byte[] Layout =>
         ProviderKeys.Encode($"{LayoutPrefix}{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}");
 
@@ -39,6 +42,9 @@ internal sealed class QueueRowKeys(string prefix)
 
     /// <summary>Holds a row for each implicit subscriber that a feed has had.</summary>
     public string SubscribersOf(StreamName feed) => $"{prefix}subscribers/{ProviderKeys.Part(feed.Namespace)}/";
+
+    /// <summary>Holds the id of a feed's last dead letter that its subscriber may never get.</summary>
+    public byte[] AbandonedOf(StreamName feed) => ProviderKeys.Encode($"{prefix}abandoned/{ProviderKeys.Part(feed.Namespace)}");
 
     /// <summary>Two readers may write a segment with the same end, so each has keys of its own.</summary>
     public byte[] Segment(long last, Guid reader) => ProviderKeys.Encode($"{prefix}segments/{last:x16}/{reader:N}");

@@ -190,7 +190,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     private Plan Discard(LetterBody body) => Simple(
         "The dead letter is deleted, and can never be sent again. This cannot be undone.", async token =>
         {
-            if (!await LettersOf(body).DeleteAsync(body.Id, token)) throw NoLetter();
+            if (!await LettersOf(body).DeleteAsync(body.Id, isSettled: false, token)) throw NoLetter();
         });
 
     private ResentLetters LettersOf(LetterBody body) =>

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Extensions;
 /// <param name="Queue">The stream's queue, which never changes. With it, a writer needs no stream provider.</param>
 internal sealed record FeedStream(string Provider, string Namespace, int Queue)
 {
-    public const string Key = "changes";
+    public const string Key = StreamKeys.FeedKey;
 
     public StreamName Name => NameOf(Namespace);
 

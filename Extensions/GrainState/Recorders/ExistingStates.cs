@@ -57,7 +57,9 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
             _ when undelivered <= place.Last && !rows.Runtime.Faults.Has(FaultPoint.ResendEndsEarly) => place,
             // Beginning again any sooner could keep the last states from the subscribers that lose nothing.
             _ when reader.Losses > place.Losses && reader.Removed.Sequence >= place.First => start,
-            _ => (WaitsForDeadLetters = await HasDeadLettersAsync(place.First, token)) ? place : null,
+            _ => (WaitsForDeadLetters = await HasDeadLettersAsync(place.First, token)) ? place
+                : await HasAbandonedLetterAsync(place.First, token) ? start
+                : null,
         };
         if (next == place) return false;
         if (next is null) await announceEnd(place.First);
@@ -105,6 +107,10 @@ internal sealed class ExistingStates(StateRows rows, Recorder feed, RecordedKind
         return rows.Store.ScanAsync(KeyRange.Prefix(Keys.DeadLetters) with { Start = start }, default, token).AnyAsync(
             row => ResentLetters.TryDecode(DeadLetterRow.Decode(row.Key, row.Value).Row)?.Stream == Stream.Name, token);
     }
+
+    private async Task<bool> HasAbandonedLetterAsync(long first, CancellationToken token) =>
+        await rows.Store.GetAsync(Keys.AbandonedOf(Stream.Name), default, token) is { } id
+        && string.CompareOrdinal(ProviderKeys.Describe(id), DeadLetterRow.IdPrefixOf(Stream.Queue, first)) >= 0;
 
     private IAsyncEnumerable<long> ListOutboxVersions(CancellationToken token) => rows.Store
         .ScanAsync(KeyRange.Prefix(Keys.Outbox), new() { KeysOnly = true, WithVersions = true }, token)
