@@ -43,6 +43,22 @@ public sealed class UniqueRolloutTests : IAsyncLifetime
         await Wait.UntilAsync(() => Task.FromResult(jobs.Problem?.Contains("kv state drop email") == true));
     }
 
+    [Fact]
+    public async Task A_build_without_unique_indexes_starts_and_writes_nothing_until_they_are_dropped()
+    {
+        await _silo.DeployAsync(_ => { });
+        IPurchaseGrain grain = _silo.Grains.GetGrain<IPurchaseGrain>("a");
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => grain.WriteAsync("a"));
+
+        Assert.Contains("'email'", $"{refusal}");
+        var jobs = _silo.Silo.GetRequiredService<JobBoard>();
+        await Wait.UntilAsync(() => Task.FromResult(jobs.Problem?.Contains("kv state drop email") == true));
+        await _silo.RunAsync("state drop email");
+        await _silo.RunAsync("state drop lower");
+        await grain.WriteAsync("a");
+    }
+
     private async Task DeployAsync(params string[] indexes)
     {
         await _silo.DeployAsync(silo =>
