@@ -16,8 +16,9 @@ import { tree } from "./tree.js";
 const MOST_SHOWN_BYTES = 1 << 20;
 
 const UNADJUSTED =
-  " $defaults may not be adjusted, because a silo is older than 0.4.0 or none has told the grain's class. The grain then " +
-  "ignores a zero, false or null that $defaults does not name, and any other value that it does name.";
+  " $defaults may not be adjusted, because a silo is older than 0.4.0 or none has told the grain's class. A silo of " +
+  "0.4.0 or earlier then ignores a zero, false or null that $defaults does not name, and any other value that it does " +
+  "name. Later versions read your values, but may ignore such a null in a class that they leave to Json.NET.";
 
 /** @param {Place} place */
 export const queryOf = ({ type, name, provider, service }) => ({
