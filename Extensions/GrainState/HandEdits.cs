@@ -22,6 +22,8 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
         var expected = new RecordVersion(row?.Version ?? 0, row is not null && RecordHead.HasChunks(row.Value.Span));
         if (!allows(expected.Number, row is null || RecordHead.IsCleared(row.Value.Span))) return new(false, expected);
         if (silos is not null && await silos.PutAsync(address, value, expected, token) is { } there) return there;
+        if (value is { } json && json.Span.IndexOf("\"$binary\""u8) >= 0 && json.Span.IndexOf("\"$json\""u8) >= 0)
+            throw Refuse("has a binary copy that must agree with its '$json'");
         try
         {
             RecordWrite write = await rows.ChangeAsync(address, expected, new StateChange(value, StateFacts.None)

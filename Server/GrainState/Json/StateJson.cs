@@ -19,53 +19,39 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
 
     /// <remarks>Blocks for one read of the store when this silo first meets a name that it lacks. Grains use
     /// <see cref="DeserializeAsync"/>.</remarks>
-    public T? Deserialize<T>(BinaryData input) => TryRead(input.ToMemory(), mayLackClass: true, out T? state, out _)
+    public T? Deserialize<T>(BinaryData input) => TryRead(input.ToMemory(), new(Codecs), mayLackClass: true, out T? state)
         ? state
         : services.GetRequiredService<ProviderRuntime>()
             .Start(() => DeserializeAsync<T>(input.ToMemory(), CancellationToken.None).AsTask()).GetAwaiter().GetResult();
 
     public async ValueTask<T?> DeserializeAsync<T>(ReadOnlyMemory<byte> stored, CancellationToken token)
     {
+        var names = new NameMatcher(Codecs);
         T? state;
-        for (bool mayLackClass = true; !TryRead(stored, mayLackClass, out state, out UnknownName[] unknown);)
+        for (bool mayLackClass = true; !TryRead(stored, names, mayLackClass, out state);)
         {
-            await (unknown is [] ? Codecs.LearnRenamesAsync(token) : LookUpAsync(unknown, token));
-            mayLackClass &= unknown is not [];
+            mayLackClass &= names.Needed is not null;
+            await (names.Needed is null ? Codecs.LearnRenamesAsync(token) : names.LoadAsync(token));
         }
         return state;
     }
 
-    private async Task LookUpAsync(UnknownName[] unknown, CancellationToken token)
-    {
-        foreach (IGrouping<FormerNames, UnknownName> some in unknown.GroupBy(name => name.Class))
-        {
-            var rows = new List<ClassRow>();
-            foreach (ClassRow own in some.Key.Rows) rows.Add(await Codecs.Names.ReadAsync(own, token));
-            foreach (UnknownName name in some) some.Key.Settle(name.Name, [.. rows]);
-        }
-    }
-
     /// <param name="mayLackClass">If false, a missing class is an error.</param>
     /// <returns>False if the names of members, or else of classes, must be looked up first.</returns>
-    private bool TryRead<T>(ReadOnlyMemory<byte> stored, bool mayLackClass, out T? state, out UnknownName[] unknown)
+    private bool TryRead<T>(ReadOnlyMemory<byte> stored, NameMatcher names, bool mayLackClass, out T? state)
     {
-        var reader = new StateReader(Codecs, stored);
-        state = default;
         try
         {
-            state = (T?)(Codecs.IsCompiled ? reader.Read(typeof(T)) : reader.ReadWholeByJsonNet(typeof(T)));
+            state = (T?)new StateReader(Codecs, stored, names).Read(typeof(T));
+            // An application's error handler may have caught the request.
+            return names.Needed is null;
         }
-        catch (Exception) when (reader.Unknown.Length > 0)
+        catch (Exception failure) when (
+            names.Needed is not null || (mayLackClass && failure.GetBaseException() is MissingClassException))
         {
-            // An object may have lacked the value of a renamed member. Any other failure comes again.
-        }
-        catch (Exception failure) when (mayLackClass && failure.GetBaseException() is MissingClassException)
-        {
-            unknown = [];
+            state = default;
             return false;
         }
-        unknown = reader.Unknown;
-        return unknown.Length == 0;
     }
 
     /// <summary>With an application's own settings, only reading shows whether a state can be read.</summary>
@@ -74,16 +60,8 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         Codecs.Log.LeavesToJsonNet(
             state?.GetType() ?? declared, "the silo has JSON settings or a contract resolver of its own");
         byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
-        MemberRenamer.NoteClasses(Codecs, json, declared);
-        try
-        {
-            Codecs.Json.Read(json, declared, isTrial: true);
-            return json;
-        }
-        catch (Exception failure)
-        {
-            throw new ArgumentException(
-                $"A {declared} could not be read back, so nothing was written. {failure.Message}");
-        }
+        return ApplicationCode.FailureOf(() => Codecs.Json.Read(json, declared, isTrial: true)) is { } failure
+            ? throw new ArgumentException($"A {declared} could not be read back, so nothing was written. {failure.Message}")
+            : json;
     }
 }

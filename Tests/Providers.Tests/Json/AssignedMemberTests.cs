@@ -1,4 +1,5 @@
 using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
 
@@ -73,6 +74,24 @@ public sealed class AssignedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void The_rule_holds_with_a_resolver_that_chooses_its_contracts_and_those_stay_unchanged()
+    {
+        var resolver = new Choosing();
+        var plain = new JsonSerializerSettings { ContractResolver = resolver };
+        Box<List<Account>> accounts = new() { Value = [new Account().With(10)], Number = 0 };
+        string before = JsonConvert.SerializeObject(accounts, plain);
+        var silo = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = resolver);
+
+        Account read = silo.Copy(accounts).Value![0];
+
+        Assert.Equal((10, 0, "read"), (read.Balance.Amount, Money.Zero.Amount, Assert.Single(read.Rights)));
+        Assert.Equal((120, false), (silo.Copy(new Offer(100, 3)).Cents, silo.Copy(new Next { Mail = false }).Mail));
+        Assert.Equal(before, JsonConvert.SerializeObject(accounts, plain));
+        resolver.Chosen = new() { NamingStrategy = new CamelCaseNamingStrategy() };
+        Assert.Contains("\"balance\"", silo.Write(accounts));
+    }
+
+    [Fact]
     public void A_setter_does_not_change_another_stored_member() =>
         Assert.Equal(250, NewSilo(false).Copy(new Rounded { Cents = 250 }).Cents);
 
@@ -98,7 +117,14 @@ public sealed class AssignedMemberTests(SharedCluster cluster)
     private JsonSilo NewSilo(bool byJsonNet) =>
         new(cluster.Silo, settings => settings.Formatting = byJsonNet ? Formatting.Indented : Formatting.None);
 
-    private sealed class OwnResolver : Newtonsoft.Json.Serialization.DefaultContractResolver;
+    private sealed class OwnResolver : DefaultContractResolver;
+
+    private sealed class Choosing : IContractResolver
+    {
+        public DefaultContractResolver Chosen { get; set; } = new();
+
+        public JsonContract ResolveContract(Type type) => Chosen.ResolveContract(type);
+    }
 
     [GenerateSerializer]
     public sealed class Money

@@ -1,6 +1,7 @@
 using System.Collections;
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -21,6 +22,18 @@ public sealed class ExactValueTests(SharedCluster cluster)
         Odd[] copy = _silo.Copy(new Box<Odd[]> { Value = [shared, new Odd(0) { Value = 1.5m, Other = shared }] }).Value!;
         Assert.Same(copy[0], copy[1].Other);
         Assert.Equal(1.5m, copy[1].Value);
+    }
+
+    [Fact]
+    public void An_edit_by_hand_reaches_each_binary_copy_for_a_rollback()
+    {
+        var shared = new Picky("a") { Count = 1 };
+        string edited = _silo.Write<Picky[]>([shared, shared]).Replace("\"Count\":1", "\"Count\":2");
+        var stored = new BinaryData(EditedDefaults.Fix(_silo.Json.Codecs, new BinaryData(edited), typeof(Picky[]))!);
+        // Version 0.4.0 skips this member.
+        Picky[] read = _silo.Read<Picky[]>($"{stored}".Replace("$json", "skipped"));
+        Assert.Equal([2, 2], read.Select(one => one.Count));
+        Assert.NotSame(read[0], read[1]);
     }
 
     [Fact]
@@ -177,6 +190,16 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
         [Id(1)]
         public Odd? Other { get; set; }
+    }
+
+    /// <summary>Its constructor throws at each read.</summary>
+    [GenerateSerializer]
+    public sealed class Picky
+    {
+        public Picky(string unrelated) => ArgumentNullException.ThrowIfNull(unrelated);
+
+        [Id(0)]
+        public int Count { get; set; }
     }
 
     [GenerateSerializer]

@@ -25,7 +25,7 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
             silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings);
         configure?.Invoke(settings);
         _options = new() { JsonSerializerSettings = settings };
-        var resolver = (DefaultContractResolver?)settings.ContractResolver ?? new();
+        IContractResolver resolver = settings.ContractResolver ?? new DefaultContractResolver();
         _oldWrites =
             new(settings) { ContractResolver = new StateContracts(resolver, settings, reads: false) };
         _oldReads = new(settings) { ContractResolver = new StateContracts(resolver, settings, reads: true) };
@@ -36,6 +36,9 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
     public StateJson Json { get; }
 
     public ConcurrentQueue<string> Warnings { get; } = [];
+
+    /// <summary>Null for the silo's own.</summary>
+    public KeyValue.IKeyValueStore? Store { get; init; }
 
     public string Write<T>(T state) => Json.Serialize(state).ToString();
 
@@ -52,6 +55,7 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         serviceType == typeof(ILogger<StateJsonLog>) ? this
         : serviceType == typeof(IOptions<OrleansJsonSerializerOptions>) ? Options.Create(_options)
         : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
+        : serviceType == typeof(KeyValue.IKeyValueStore) && Store is not null ? Store
         : _silo.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) =>

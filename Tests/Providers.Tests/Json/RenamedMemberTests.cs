@@ -5,6 +5,7 @@ using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
@@ -75,6 +76,43 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await SaveOtherAsync(typeof(Box<>), (0, "Value"), (2, "Number"));
         await SaveOwnAsync<Box<int>>();
         Assert.Contains(".Number' had another id", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_save_of_the_names_that_was_cancelled_runs_again()
+    {
+        var store = new InterceptedStore(cluster.Store) { Before = _ => Task.FromCanceled(new(canceled: true)) };
+        var silo = new JsonSilo(cluster.Silo) { Store = store };
+        silo.Write(new Cell(1, 2));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => silo.Json.Codecs.Names.SaveAsync(default));
+        store.Before = _ => Task.CompletedTask;
+        await silo.Json.Codecs.Names.SaveAsync(default);
+        Assert.NotEmpty((await silo.Json.Codecs.Names.ReadAsync(new(typeof(Cell).FullName!, []), default)).Names);
+    }
+
+    [Fact]
+    public async Task Concurrent_writers_share_one_save_of_the_names()
+    {
+        (var gate, int commits) = (new TaskCompletionSource(), 0);
+        var store = new InterceptedStore(cluster.Store)
+        {
+            Before = _ => gate.Task,
+            BeforeCommit = _ => Interlocked.Increment(ref commits),
+        };
+        var silo = new JsonSilo(cluster.Silo) { Store = store };
+        silo.Write(new Cell(1, 2));
+        Task[] saves = [.. Enumerable.Range(0, 20).Select(_ => silo.Json.Codecs.Names.SaveAsync(default))];
+        gate.SetResult();
+        await Task.WhenAll(saves);
+        Assert.Equal(1, commits);
+    }
+
+    [Fact]
+    public async Task Json_NET_reads_neither_a_getter_that_a_rename_left_behind_nor_an_outdated_default()
+    {
+        await SaveOtherAsync(typeof(Demanding), (0, "FullName"));
+        Demanding read = await ReadAsync<Demanding>("""{"FullName":"Ada King","Sum":3,"Name":"Ada","$defaults":"Sum"}""");
+        Assert.Equal(("Ada King", 3), (read.Name, read.Sum));
     }
 
     [Fact]

@@ -208,6 +208,17 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Equal("b", text);
     }
 
+    [Fact]
+    public async Task An_edit_with_a_binary_copy_needs_a_silo_that_can_renew_it()
+    {
+        StateAddress address = fixture.Cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>()
+            .AddressOf("Default", new StateRecord(GrainId.Create("unknown", _name), "state"));
+        await WriteAsync("a", null);
+        byte[] edited = """{"$type":"$binary","$value":"AA==","$json":{}}"""u8.ToArray();
+        Assert.Contains("$json", (await Assert.ThrowsAsync<AdministrationRefusedException>(
+            () => new HandEdits(Store, silos: null).ChangeAsync(address, edited, (_, _) => true, default))).Message);
+    }
+
     private IStateIndex<User> Index(string name) => States.Index<User>(name);
 
     private IUserGrain Grain(string key) => Client.GetGrain<IUserGrain>(_name + key);

@@ -15,10 +15,15 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
     }
 
     /// <summary>Reads a value in Orleans' binary format, from the value of its <c>$type</c>.</summary>
-    public static object? ReadValue(ref Utf8JsonReader json, StateReader reader, Codec declared) =>
-        !json.Read() || ReadBytes(ref json) is not { } bytes ? null
-        : json.Read() && json.ValueSpan.SequenceEqual("$json"u8) && json.Read() ? reader.Read(ref json, declared)
-        : reader.Codecs.Binary.Read(bytes);
+    public static object? ReadValue(ref Utf8JsonReader json, StateReader reader, Codec declared)
+    {
+        if (!json.Read() || ReadBytes(ref json) is not { } bytes) return null;
+        int offset = reader.OffsetOf(ref json);
+        if (!json.Read() || !json.ValueSpan.SequenceEqual("$json"u8) || !json.Read()) return reader.Codecs.Binary.Read(bytes);
+        object? value = reader.Read(ref json, declared);
+        reader.Copies?[offset] = value;
+        return value;
+    }
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {

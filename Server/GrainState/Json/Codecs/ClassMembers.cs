@@ -2,20 +2,19 @@ using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The members of one class, by their present and their other names. Thread-safe.</summary>
+/// <summary>The members of one class. Thread-safe.</summary>
 internal sealed class ClassMembers
 {
-    private readonly JsonObjectContract _contract;
+    private readonly string[] _unserialized;
 
     public ClassMembers(JsonObjectContract contract, StateCodecs codecs)
     {
-        _contract = contract;
         All = [.. contract.Properties.Where(member => member.ValueProvider is StateMember)
             .Select(member => MemberCodec.Create(contract, member, codecs))];
         foreach ((int index, MemberCodec member) in All.Index()) member.Index = index;
         Former = codecs.Classes.NamesOf(contract);
         InOrderOfAssignment = [.. All.OrderBy(member => (!member.Access.CanAssign, member.Access.IsFacade))];
-        Unserialized = [.. contract.Properties.Select(member => member.PropertyName!).Except([.. Former.Present, "$defaults"])];
+        _unserialized = [.. contract.Properties.Select(member => member.PropertyName!).Except([.. Former.Present, "$defaults"])];
     }
 
     /// <summary>In the order in which they are written.</summary>
@@ -24,8 +23,9 @@ internal sealed class ClassMembers
     /// <summary>Facades and getters come last, because they may use the other members.</summary>
     public MemberCodec[] InOrderOfAssignment { get; }
 
-    /// <summary>The names that have no id in this build.</summary>
-    public string[] Unserialized { get; }
+    /// <summary>Whether a name that has no id in this build may have had that of a present member.</summary>
+    public bool MayHideFormerName =>
+        Array.Exists(_unserialized, name => !Former.TryFind(name, isCurrent: false, out string? present) || present is not null);
 
     public FormerNames Former { get; }
 
@@ -41,14 +41,5 @@ internal sealed class ClassMembers
             return All[at];
         }
         return null;
-    }
-
-    /// <summary>Like Json.NET, this ignores the case of a name that has no exact match.</summary>
-    /// <param name="member">Null for a member that is not stored.</param>
-    public bool Has(string name, out MemberCodec? member)
-    {
-        JsonProperty? match = _contract.Properties.GetClosestMatchProperty(name);
-        member = Array.Find(All, one => one.Property == match);
-        return match is not null || name.StartsWith('$');
     }
 }

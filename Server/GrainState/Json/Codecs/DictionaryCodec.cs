@@ -45,7 +45,9 @@ internal sealed class DictionaryCodec<TKey, TValue>(JsonDictionaryContract contr
                 ReadPairs(reader, ref json, pairs);
                 continue;
             }
-            TKey key = keys is TKey[] exact && i < exact.Length ? exact[i] : _names.Parse(reader.PresentKeyOf(typeof(TKey), name));
+            TKey key = keys is TKey[] exact && i < exact.Length
+                ? exact[i]
+                : _names.Parse(reader.Names.PresentKeyOf(typeof(TKey), name));
             Put(pairs, key, reader.ReadItem<TValue>(ref json, Value));
         }
         return End(reader, head, pairs, comparer);

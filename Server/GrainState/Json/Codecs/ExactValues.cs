@@ -18,17 +18,11 @@ internal enum ExactKind
 
 /// <summary>What JSON loses of the value at <paramref name="Offset"/>.</summary>
 /// <param name="SameAs">The offset of the earlier list.</param>
-internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs)
-{
-    /// <summary>While the state is written: the <c>$id</c>s inside a whole value, after the first and up to the last.
-    /// </summary>
-    public (int After, int Last) Ids { get; init; }
-
-    /// <summary>Where the value ends, if the entry is only for 0.4.0; otherwise zero.</summary>
-    public int End { get; init; }
-
-    public bool IsForRollback => End > 0;
-}
+/// <param name="End">While the state is written: where a whole value ends.</param>
+/// <param name="Ids">While the state is written: the <c>$id</c>s inside it, after the first and up to the last.</param>
+/// <param name="IsForRollback">Whether only 0.4.0 reads the entry.</param>
+internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs,
+    int End = 0, (int After, int Last) Ids = default, bool IsForRollback = false);
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.

@@ -6,15 +6,12 @@ namespace Orleans.Raft.Server;
 /// matches no member. If that would not bring a value back, a binary copy is stored too, which only 0.4.0 reads.</summary>
 internal sealed class GuardedCodec(JsonObjectContract contract, StateCodecs codecs) : ObjectCodec(contract, codecs)
 {
-    private bool _mayLieInCopy;
-
     public override void Write(StateWriter writer, object value, Codec declared)
     {
-        _mayLieInCopy |= writer.IsInCopy;
         (byte[]? binary, bool isReadable) = (null, true);
         // Version 0.4.0 cannot follow a reference into $json, so there a repeated object gets a copy too.
         bool isRepeated = writer.IsReferenced(writer, value);
-        if (!writer.IsInCopy && (isRepeated ? _mayLieInCopy : !writer.IsComputed))
+        if (!writer.IsInCopy && (isRepeated ? writer.HasCopy : !writer.IsComputed))
         {
             var trial = new Trial(Codecs, value, declared.Type);
             isReadable = trial.Failure is null;
@@ -22,13 +19,13 @@ internal sealed class GuardedCodec(JsonObjectContract contract, StateCodecs code
             else if (!isRepeated) trial.Loses(mayBeBinary: true, out binary);
         }
         if (binary is null) base.Write(writer, value, declared);
-        else if (isReadable) writer.KeepForRollback(binary, () => base.Write(writer, value, declared));
+        else if (isReadable) writer.WriteAndKeep(binary, isForRollback: true, () => base.Write(writer, value, declared));
         else
         {
             BytesCodec.Write(writer.Output, "\"$binary\""u8, binary);
             writer.Output.Length--;
             writer.Output.Add(",\"$json\":"u8);
-            _mayLieInCopy = writer.IsInCopy = true;
+            writer.HasCopy = writer.IsInCopy = true;
             base.Write(writer, value, declared);
             writer.IsInCopy = false;
             writer.Output.Add('}');

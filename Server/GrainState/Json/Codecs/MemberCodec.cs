@@ -63,6 +63,7 @@ internal sealed class MemberCodec<T> : MemberCodec
     private readonly byte[] _label;
     private readonly Func<object, T>? _get;
     private readonly bool _omitsDefault;
+    private readonly Lazy<byte[]?> _zeroBytes;
 
     // The members of a struct that is zero may become nullable, so the default alone does not tell their values.
     private readonly bool _hasMembers = default(T) is not (null or Enum) && MemberIds.IsOwn(typeof(T))
@@ -73,6 +74,7 @@ internal sealed class MemberCodec<T> : MemberCodec
     {
         _label = [.. ",\""u8, .. EscapedName, .. "\":"u8];
         _get = property.Readable ? CompileGetter(property) : null;
+        _zeroBytes = new(() => ToBinary(codecs, _default));
         // Json.NET compares a character with the number zero, which it never equals.
         _omitsDefault = (property.DefaultValueHandling != DefaultValueHandling.Include && typeof(T) != typeof(char))
             || (_default is null && property.NullValueHandling != NullValueHandling.Include);
@@ -117,9 +119,7 @@ internal sealed class MemberCodec<T> : MemberCodec
     private void KeepExact(StateWriter writer, T value)
     {
         if (IsComputed || writer.IsComputed) return;
-        // An application's converter alone decides what is stored.
-        if (Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false }
-            || writer.Codecs.Binary.TryWrite(value!, out _) is not { } exact)
+        if ((Access.DefaultIsZero && IsExactDefault(value) ? _zeroBytes.Value : ToBinary(writer.Codecs, value)) is not { } exact)
         {
             if (!IsExactDefault(value))
                 writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
@@ -130,6 +130,12 @@ internal sealed class MemberCodec<T> : MemberCodec
         writer.Output.Add(':');
         writer.Output.AddBase64(exact);
     }
+
+    /// <summary>Null with an application's converter, which alone decides what is stored.</summary>
+    private byte[]? ToBinary(StateCodecs codecs, T value) =>
+        Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false }
+            ? null
+            : codecs.Binary.TryWrite(value, out _);
 
     private void WriteNested(StateWriter writer, object? value)
     {

@@ -12,7 +12,8 @@ internal class ObjectCodec : Codec
 
     protected ObjectCodec(JsonObjectContract contract, StateCodecs codecs) : base(contract.CreatedType, codecs)
     {
-        (Contract, Maker) = (contract, ((StateContracts)codecs.Json.Settings.ContractResolver).Makers[contract]);
+        ((StateContracts)codecs.Json.Settings.ContractResolver).Makers.TryGetValue(contract, out ObjectMaker? maker);
+        (Contract, Maker) = (contract, maker!);
         _members = new(() => new ClassMembers(contract, codecs));
     }
 

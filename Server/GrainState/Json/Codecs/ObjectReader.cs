@@ -17,9 +17,8 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     // Not null until the constructor has run.
     private object?[]? _arguments;
 
-    /// <summary>A missing class is never skipped: the error tells how to get its value back.</summary>
-    public static bool IsMismatch(Exception failure) =>
-        failure is Newtonsoft.Json.JsonException && failure.GetBaseException() is not MissingClassException;
+    // Whether the object has names that may compete for a member, so that NameMatcher has found all its values.
+    private bool _isMatched;
 
     public object Read(ref Utf8JsonReader json, object? existing)
     {
@@ -31,130 +30,115 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         {
             if (_members.Find(json.ValueSpan, ref next) is { } member) ReadMember(ref json, member);
             else if (json.ValueSpan.SequenceEqual("$defaults"u8)) ReadDefaults(ref json);
-            else ReadOther(ref json, StateReader.TextOf(ref json)!);
+            else ReadOther(ref json, next);
         }
-        if (_members.Unserialized is not [] && LacksSerialized()) FindFormerlySerialized();
-        // The read is repeated after the lookup, so no constructor or callback needs to see half an object.
-        if (reader.Unknown is not []) return _target;
+        foreach (MemberCodec member in _members.All)
+            if (_found[member.Index].Name is null && member.Access.IsSerialized && _members.MayHideFormerName) Match();
         if (_arguments is not null) Construct();
         foreach (MemberCodec member in _members.InOrderOfAssignment) Assign(member);
         codec.Call(codec.Contract.OnDeserializedCallbacks, _target);
         return _target;
     }
 
-    private readonly void ReadMember(ref Utf8JsonReader json, MemberCodec member)
+    private void ReadMember(ref Utf8JsonReader json, MemberCodec member)
     {
         json.Read();
+        if (MayTake(member, member.Name)) _found[member.Index] = new(member.Name, reader.OffsetOf(ref json));
         bool isDue = _arguments is null ? member.Access is { CanAssign: true, IsFacade: false } : member.Parameter >= 0;
-        if (TryFind(member, member.Name, reader.OffsetOf(ref json)) && isDue)
-        {
-            ReadValue(ref json, member);
-            if (_arguments is null) Assign(member);
-        }
-        else json.Skip();
+        if (!isDue || _found[member.Index].Offset != reader.OffsetOf(ref json)) json.Skip();
+        else if (TryRead(member, ref json) && _arguments is null) Assign(member);
     }
 
-    private readonly void ReadDefaults(ref Utf8JsonReader json, string? only = null)
+    private void ReadDefaults(ref Utf8JsonReader json)
     {
         json.Skip();
         if (json.TokenType != JsonTokenType.String) return;
-        ReadOnlySpan<byte> names =
-            json.ValueIsEscaped ? Encoding.UTF8.GetBytes(StateReader.TextOf(ref json)!) : json.ValueSpan;
-        (int nulls, int next) = (names.IndexOf(DefaultsMember.Utf8Nulls), 0);
-        foreach (Range range in names.Split((byte)','))
+        if (json.ValueIsEscaped) Match();
+        (int nulls, int next) = (json.ValueSpan.IndexOf(DefaultsMember.Utf8Nulls), 0);
+        foreach (Range range in json.ValueSpan.Split((byte)','))
         {
-            if (range.Start.Value == nulls) continue;
-            MemberCodec? member = _members.Find(names[range], ref next);
-            string name = member?.Name ?? Encoding.UTF8.GetString(names[range]);
-            if (only is not null) member = name == only ? Renamed(name) : null;
-            else if (member is null) member = Named(ref name);
-            // A value beside the name counts. One under another name is a getter's, because those are never listed.
-            if (member is null || _found[member.Index].Name == name || _found[member.Index].Name?[0] == '#') continue;
-            bool isZero = nulls < 0 ? reader.WasZero(_members.Former, member.Property) : range.Start.Value < nulls;
-            _found[member.Index] = new(name, Value: member.Access.DefaultOf(isZero));
+            if (_isMatched || range.Start.Value == nulls) continue;
+            MemberCodec? member = _members.Find(json.ValueSpan[range], ref next);
+            string name = member?.Name ?? Encoding.UTF8.GetString(json.ValueSpan[range]);
+            member ??= FindRenamed(name);
+            if (member is not null && MayTake(member, name) && _found[member.Index].Name is null)
+                TakeDefault(member, name, nulls < 0 ? null : range.Start.Value < nulls);
         }
     }
 
-    private readonly void ReadOther(ref Utf8JsonReader json, string name)
+    private void ReadOther(ref Utf8JsonReader json, int next)
     {
+        string name = StateReader.TextOf(ref json)!;
         // An edit by hand may have moved them. Json.NET accepts them in any order, but only at the start.
         if (name is "$id" or "$type" or "$values") throw new JsonException($"{name} is not in its usual place.");
+        MemberCodec? exact = !_isMatched && name.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal)
+            ? _members.Find(json.ValueSpan[MemberCodec.ExactPrefix.Length..], ref next)
+            : null;
         json.Read();
-        int offset = reader.OffsetOf(ref json);
-        json.Skip();
-        if (name.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal))
-        {
-            name = name[MemberCodec.ExactPrefix.Length..];
-            if (Named(ref name) is { } owner) ReadExact(owner, name, offset);
-            return;
-        }
-        bool isTaken = Named(ref name) is { } member && TryFind(member, name, offset);
-        if (_members.Has(name, out _)) return;
-        if (_arguments is not null && codec.Contract.CreatorParameters.GetClosestMatchProperty(name) is { } parameter)
+        if (exact is not null && _found[exact.Index].Name is null) TakeExact(exact, json);
+        else if (name != "$exact") TakeRenamed(name, reader.OffsetOf(ref json));
+        if (_arguments is not null && codec.Contract.Properties.GetClosestMatchProperty(name) is null
+            && codec.Contract.CreatorParameters.GetClosestMatchProperty(name) is { } parameter)
         {
             _arguments[codec.Contract.CreatorParameters.IndexOf(parameter)] =
-                reader.ReadAt(offset, reader.Codecs.Of(parameter.PropertyType!));
+                reader.ReadAt(reader.OffsetOf(ref json), reader.Codecs.Of(parameter.PropertyType!));
         }
-        else if (!isTaken && reader.Unknown is []) reader.Codecs.Log.Drops(codec.Type, name);
+        json.Skip();
     }
 
-    private readonly void ReadExact(MemberCodec member, string name, int offset)
+    private void TakeRenamed(string name, int offset)
     {
-        Utf8JsonReader json = reader.OpenAt(offset);
-        if (_found[member.Index].Name == name || json.TokenType != JsonTokenType.String
-            || !json.TryGetBytesFromBase64(out byte[]? exact)) return;
+        if (FindRenamed(name) is { } member && MayTake(member, name)) _found[member.Index] = new(name, offset);
+        else if (!_isMatched) reader.Codecs.Log.Drops(codec.Type, name);
+    }
+
+    /// <summary>Finds the member for a name that the class has lost. Any other name needs the slower match.</summary>
+    private MemberCodec? FindRenamed(string name)
+    {
+        if (name.StartsWith('$') || codec.Contract.Properties.GetClosestMatchProperty(name) is not null
+            || codec.Contract.CreatorParameters.GetClosestMatchProperty(name) is not null) Match();
+        return !_isMatched && reader.Names.PresentNameOf(_members.Former, name) is { } present
+            ? Array.Find(_members.All, member => member.Name == present)
+            : null;
+    }
+
+    /// <summary>False if the match decides, as it does once the object has a second name for the member.</summary>
+    private bool MayTake(MemberCodec member, string name)
+    {
+        if ((_found[member.Index].Name ?? name) != name) Match();
+        return !_isMatched;
+    }
+
+    private void Match()
+    {
+        if (_isMatched) return;
+        _isMatched = true;
+        var matches = reader.Names.Match(StoredValue.Parse(reader.Stored, head.Start), codec.Contract);
+        foreach (MemberCodec member in _members.All)
+        {
+            if (!matches.TryGetValue(member.Property, out StoredMember? stored)) continue;
+            if (stored is { Value: null, IsListed: true }) TakeDefault(member, stored.Name, stored.IsZero);
+            if (stored is { Value: null, Exact: { } exact }) TakeExact(member, StateReader.Open(exact.Bytes));
+            if (stored.Value is { } value && value.Start != _found[member.Index].Offset)
+                _found[member.Index] = new(stored.Name, value.Start);
+        }
+    }
+
+    private readonly void TakeDefault(MemberCodec member, string name, bool? isZero) => _found[member.Index] = new(name,
+        IsRead: true, Value: member.Access.DefaultOf(isZero ?? reader.Names.WasZero(_members.Former, member.Property)));
+
+    private readonly void TakeExact(MemberCodec member, Utf8JsonReader json)
+    {
+        if (json.TokenType != JsonTokenType.String || !json.TryGetBytesFromBase64(out byte[]? exact)) return;
         try
         {
             if (reader.Codecs.Binary.Read(exact) is var value && member.Access.Type.IsInstanceOfType(value))
-                _found[member.Index] = new(name, Value: value);
+                _found[member.Index] = new(member.Name, IsRead: true, Value: value);
         }
         catch (InvalidDataException failure)
         {
             reader.Codecs.Log.Loses($"{member}", failure.Message.TrimEnd('.'));
         }
-    }
-
-    private readonly bool LacksSerialized()
-    {
-        foreach (MemberCodec member in _members.All)
-            if (member.Access.IsSerialized && _found[member.Index].Name is null) return true;
-        return false;
-    }
-
-    /// <summary>A member that is renamed, or becomes a private field, often leaves a property with its name behind.</summary>
-    private readonly void FindFormerlySerialized()
-    {
-        foreach (string name in _members.Unserialized)
-        {
-            if (reader.FindMember(head, name) is not int offset || Renamed(name) is not { } member
-                || _found[member.Index].Name is not null) continue;
-            if (offset > 0) _found[member.Index] = new(name, offset);
-            else if (reader.FindMember(head, MemberCodec.ExactPrefix + name) is int exact) ReadExact(member, name, exact);
-            if (offset > 0) continue;
-            Utf8JsonReader defaults = reader.OpenAt(reader.FindMember(head, "$defaults")!.Value);
-            ReadDefaults(ref defaults, only: name);
-        }
-    }
-
-    /// <param name="name">Becomes the member's own name, if only its case differs.</param>
-    private readonly MemberCodec? Named(ref string name)
-    {
-        if (!_members.Has(name, out MemberCodec? member)) return Renamed(name);
-        name = member?.Name ?? name;
-        return member;
-    }
-
-    private readonly MemberCodec? Renamed(string name) =>
-        reader.PresentNameOf(_members.Former, name) is { } present && _members.Has(present, out MemberCodec? member)
-            ? member
-            : null;
-
-    /// <summary>If an object has two names of one id, one is a getter. Those are public, and are written last.</summary>
-    private readonly bool TryFind(MemberCodec member, string name, int offset)
-    {
-        if (_found[member.Index].Name is { } earlier && earlier != name && !name.StartsWith('#')) return false;
-        _found[member.Index] = new(name, offset);
-        return true;
     }
 
     private void Construct()
@@ -172,7 +156,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         ref Found found = ref _found[member.Index];
         if (found.Name is null || found.IsAssigned) return;
         if (!member.Access.CanAssign
-            && (found.Offset == 0 || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
+            && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
         if (!TryReadSkipped(member) || found.IsAssigned) return;
         if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value);
         else member.Access.Set(_target, found.Value);
@@ -185,51 +169,44 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     /// <returns>False if the object has no value for the member.</returns>
     private readonly bool TryReadSkipped(MemberCodec member)
     {
-        ref Found found = ref _found[member.Index];
-        if (found.Offset == 0) return found.Name is not null;
-        (int outer, reader.Origin) = (reader.Origin, found.Offset);
-        try
-        {
-            Utf8JsonReader json = reader.OpenAt(found.Offset);
-            ReadValue(ref json, member);
-        }
-        catch (Exception failure) when (IsMismatch(failure) && (found.Name != member.Name || member.IsComputed))
-        {
-            // The id, or the getter, now has another type.
-            if (reader.Unknown is []) reader.Codecs.Log.Drops(codec.Type, found.Name!);
-            found = default;
-        }
-        finally
-        {
-            reader.Origin = outer;
-        }
-        return found.Name is not null;
+        if (_found[member.Index] is { IsRead: true } or { Name: null }) return _found[member.Index].IsRead;
+        Utf8JsonReader none = default;
+        return TryRead(member, ref none);
     }
 
-    private readonly void ReadValue(ref Utf8JsonReader json, MemberCodec member)
+    /// <param name="json">Is at the value, or has no token if the value was skipped.</param>
+    private readonly bool TryRead(MemberCodec member, ref Utf8JsonReader json)
     {
-        bool mayFill = json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray
-            || (member.Property.Converter is not null && json.TokenType != JsonTokenType.Null);
+        ref Found found = ref _found[member.Index];
+        bool isSkipped = json.TokenType == JsonTokenType.None;
+        JsonTokenType token = isSkipped ? reader.TokenAt(found.Offset) : json.TokenType;
+        bool mayFill = token is JsonTokenType.StartObject or JsonTokenType.StartArray
+            || (member.Property.Converter is not null && token != JsonTokenType.Null);
         object? initial = mayFill && _arguments is null ? member.Access.InitialOf(_target) : null;
+        bool mayHaveOtherType = isSkipped && (found.Name != member.Name || member.IsComputed);
         try
         {
-            object? value = json.TokenType == JsonTokenType.Null ? null
-                : member.Property.Converter is { } converter ? reader.ReadByJsonNet(ref json, member.Declared, initial, converter)
-                : reader.Read(ref json, member.Declared, initial);
-            _found[member.Index] = new(_found[member.Index].Name, Value: value ?? member.Access.Default,
-                IsAssigned: initial is not null && value == member.Access.Get(_target));
+            object? value = token == JsonTokenType.Null ? null
+                : isSkipped ? reader.ReadAt(found.Offset, member.Declared, initial, member.Property.Converter)
+                : reader.Read(ref json, member.Declared, initial, member.Property.Converter);
+            (found.Value, found.IsRead) = (value ?? member.Access.Default, true);
+            found.IsAssigned = initial is not null && value == member.Access.Get(_target);
         }
-        catch (Exception failure) when (IsMismatch(failure) && failure.Source != NamesMember)
+        // A missing class is never skipped: the error tells how to get its value back.
+        catch (Newtonsoft.Json.JsonException failure) when (
+            failure.GetBaseException() is not MissingClassException && (mayHaveOtherType || failure.Source != NamesMember))
         {
-            throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}", failure)
-            {
-                Source = NamesMember,
-            };
+            if (!mayHaveOtherType)
+                throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}", failure)
+                { Source = NamesMember };
+            reader.Codecs.Log.Drops(codec.Type, found.Name!);
+            found = default;
         }
+        return found.IsRead;
     }
 
     /// <summary>What the stored object has for one member.</summary>
     /// <param name="Name">The stored name; null if the object lacks the member.</param>
-    /// <param name="Offset">Where the value stands, until it has been read.</param>
-    private record struct Found(string? Name, int Offset = 0, object? Value = null, bool IsAssigned = false);
+    /// <param name="Offset">Where the value stands; zero for a default.</param>
+    private record struct Found(string? Name, int Offset = 0, bool IsRead = false, object? Value = null, bool IsAssigned = false);
 }

@@ -31,20 +31,15 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     /// <param name="mayBeBinary">False leaves only a warning or a refusal.</param>
     public static void WriteChecked(StateWriter writer, object value, Codec declared, bool mayBeBinary)
     {
-        if (!writer.IsComputed && !writer.IsReferenced(writer, value))
+        Trial? trial = writer.IsComputed || writer.IsReferenced(writer, value) ? null : new(writer.Codecs, value, declared.Type);
+        if (trial?.Failure is { } failure)
         {
-            var trial = new Trial(writer.Codecs, value, declared.Type);
-            if (trial.Failure is { } failure)
-            {
-                if (!mayBeBinary) throw writer.Refuse(value, failure);
-                WriteUnreadable(writer, value, declared, failure);
-                return;
-            }
-            MemberRenamer.NoteClasses(writer.Codecs, trial.Json, declared.Type);
-            if (trial.Loses(mayBeBinary, out byte[]? better))
-                writer.Keep(ExactKind.Value, better, $"JSON does not hold all of a {value.GetType()}");
+            if (!mayBeBinary) throw writer.Refuse(value, failure);
+            WriteUnreadable(writer, value, declared, failure);
         }
-        writer.WriteByJsonNet(value, declared.Type);
+        else if (trial is null || !trial.Loses(mayBeBinary, out byte[]? better)) writer.WriteByJsonNet(value, declared.Type);
+        else if (!writer.WriteAndKeep(better, isForRollback: false, () => writer.WriteByJsonNet(value, declared.Type)))
+            writer.Warn($"JSON does not hold all of a {value.GetType()}");
     }
 
     /// <summary>Writes a value that Json.NET cannot read. Earlier versions fail on it, and so do not erase

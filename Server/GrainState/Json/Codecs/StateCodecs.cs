@@ -20,7 +20,7 @@ internal sealed class StateCodecs
     {
         _types = services.GetRequiredService<TypeResolver>();
         Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
-        Json = new(services, Log);
+        Json = new(services, Log, written => Classes!.Add(written));
         IsCompiled = Json.IsUsual;
         Binary = new(services.GetRequiredService<Serializer>());
         Names = new(services, Log);
@@ -50,7 +50,7 @@ internal sealed class StateCodecs
     {
         if (!_byName.TryGetValue(name, out Codec? codec))
         {
-            Type? type = TypeName.Bind(name, Json.Settings, out _) ?? Resolve(name);
+            Type? type = TypeName.TryBind(name, Json.Settings) ?? Resolve(name);
             if (type is null || type.ContainsGenericParameters) return null;
             if (!type.IsAssignableTo(declared.Type)) return StoredClasses.MayBecome(type, declared.Type) ? declared : null;
             _byName[name] = codec = Of(type);
@@ -68,17 +68,8 @@ internal sealed class StateCodecs
             if ((Resolve(alias) ?? Json.Aliases.GetValueOrDefault(alias)) is { } type) Json.Aliases.TryAdd(name, type);
     }
 
-    private Type? Resolve(string name)
-    {
-        try
-        {
-            return _types.TryResolveType(name, out Type? type) ? type : null;
-        }
-        catch (Exception failure) when (failure is TypeLoadException or IOException or ArgumentException)
-        {
-            return null;
-        }
-    }
+    private Type? Resolve(string name) =>
+        ApplicationCode.ResultOf(() => _types.TryResolveType(name, out Type? type) ? type : null);
 
     private Codec Create(Type type)
     {

@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
-using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 using JsonSerializationException = Newtonsoft.Json.JsonSerializationException;
 
 namespace Orleans.Raft.Server;
@@ -12,23 +11,26 @@ namespace Orleans.Raft.Server;
 /// <summary>Reads one state. A value that is not as its codec expects goes to Json.NET, which converts it or names the
 /// error.</summary>
 /// <remarks>A method that reads a value begins on its first token, and ends on its last.</remarks>
-internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> stored) : IReferenceResolver
+internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> stored, NameMatcher names) : IReferenceResolver
 {
     private readonly Dictionary<int, object> _objects = [];
     private readonly HashSet<object> _collections = new(ReferenceEqualityComparer.Instance);
     private Dictionary<int, object>? _lists;
     private Dictionary<int, ExactValue>? _exact;
-    private HashSet<UnknownName>? _unknown;
     private Dictionary<string, int>? _offsetsById;
 
     /// <summary>Where the present <see cref="Utf8JsonReader"/> begins. It is above zero while a skipped value is read.
     /// </summary>
-    public int Origin { get; set; }
+    private int _origin;
 
     public StateCodecs Codecs => codecs;
 
-    /// <summary>The stored names that their classes lack, and that this silo has not looked up yet.</summary>
-    public UnknownName[] Unknown => _unknown is null ? [] : [.. _unknown];
+    public NameMatcher Names => names;
+
+    public ReadOnlyMemory<byte> Stored => stored;
+
+    /// <summary>If set, gets the value of each <c>$json</c>, by the offset of its binary copy.</summary>
+    public Dictionary<int, object?>? Copies { get; init; }
 
     public static Utf8JsonReader Open(ReadOnlySpan<byte> json)
     {
@@ -38,10 +40,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         return reader;
     }
 
-    public Utf8JsonReader OpenAt(int offset) => Open(stored.Span[offset..]);
-
     public object? Read(Type declared)
     {
+        if (!codecs.IsCompiled) return ReadRenamed(stored, declared);
         try
         {
             _exact = ExactValues.Find(stored.Span);
@@ -53,15 +54,15 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         catch (JsonException)
         {
             // Json.NET accepts more, such as names without quotes.
-            return ReadWholeByJsonNet(declared);
+            return ReadRenamed(stored, declared);
         }
     }
 
-    public object? ReadWholeByJsonNet(Type declared) => ReadRenamed(stored.Span, declared, references: null, existing: null);
-
     /// <param name="existing">The member's initial value, if that is to be filled.</param>
-    public object? Read(ref Utf8JsonReader json, Codec declared, object? existing = null)
+    /// <param name="converter">The member's converter.</param>
+    public object? Read(ref Utf8JsonReader json, Codec declared, object? existing = null, JsonConverter? converter = null)
     {
+        if (converter is not null) return ReadByJsonNet(ref json, declared, existing, converter);
         int start = OffsetOf(ref json);
         ExactValue? exact = _exact?.GetValueOrDefault(start);
         object? value = _lists?.GetValueOrDefault(start)
@@ -84,21 +85,21 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     }
 
     /// <summary>Reads a value that was skipped.</summary>
-    public object? ReadAt(int offset, Codec declared)
+    public object? ReadAt(int offset, Codec declared, object? existing = null, JsonConverter? converter = null)
     {
-        (int outer, Origin) = (Origin, offset);
+        (int outer, _origin) = (_origin, offset);
         try
         {
-            Utf8JsonReader json = OpenAt(offset);
-            return Read(ref json, declared);
+            Utf8JsonReader json = Open(stored.Span[offset..]);
+            return Read(ref json, declared, existing, converter);
         }
         finally
         {
-            Origin = outer;
+            _origin = outer;
         }
     }
 
-    public object? ReadByJsonNet(
+    private object? ReadByJsonNet(
         ref Utf8JsonReader json, Codec declared, object? existing, JsonConverter? converter = null)
     {
         int start = OffsetOf(ref json);
@@ -106,7 +107,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         json.Skip();
         return hasMembers
             ? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing)
-            : codecs.Json.Read(TextFrom(start, ref json), declared.Type, this, converter, existing);
+            : codecs.Json.Read(TextFrom(start, ref json).Span, declared.Type, this, converter, existing);
     }
 
     /// <summary>Reads an item of a collection.</summary>
@@ -116,12 +117,14 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         : default(T) is null ? default!
         : throw new JsonSerializationException($"A stored item is null, which no {typeof(T)} can be.");
 
-    public int OffsetOf(ref Utf8JsonReader json) => Origin + (int)json.TokenStartIndex;
+    public JsonTokenType TokenAt(int offset) => Open(stored.Span[offset..]).TokenType;
+
+    public int OffsetOf(ref Utf8JsonReader json) => _origin + (int)json.TokenStartIndex;
 
     /// <summary>Lets later references find an object.</summary>
     public void Add(ValueHead head, object value)
     {
-        if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && Origin == 0 && !value.GetType().IsValueType
+        if (head.Id != 0 && !_objects.TryAdd(head.Id, value) && _origin == 0 && !value.GetType().IsValueType
             && value is not System.Collections.IEnumerable)
             throw new JsonSerializationException($"Two stored objects have the $id {head.Id}.");
     }
@@ -154,49 +157,6 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     }
 
     public bool HasRead(object collection) => _collections.Contains(collection);
-
-    /// <summary>The name of the member that has a stored name's id. Null if none has, or until the name is looked up.
-    /// </summary>
-    public string? PresentNameOf(FormerNames names, string name)
-    {
-        if (!names.TryFind(name, out string? present)) (_unknown ??= []).Add(new(names, name));
-        return present;
-    }
-
-    /// <summary>A member of an enum may be renamed, because Orleans stores its number.</summary>
-    public string PresentKeyOf(Type key, string name) => !key.IsEnum || Enum.TryParse(key, name, ignoreCase: true, out _)
-        ? name
-        : string.Join(", ", name.Split(", ").Select(flag => PresentNameOf(codecs.Classes.NamesOfKeys(key)!, flag) ?? flag));
-
-    /// <summary>Whether a nullable member that 0.3.0 or 0.4.0 has listed as a default was zero, and not null.</summary>
-    public bool WasZero(FormerNames names, JsonProperty member)
-    {
-        if (Nullable.GetUnderlyingType(member.PropertyType!) is null || !MemberIds.IsOwn(member.DeclaringType!)) return false;
-        // Any name loads the rows of the class, once.
-        PresentNameOf(names, "$defaults");
-        bool isZero = names.WasZero(member.PropertyName!);
-        if (_unknown is null) codecs.Log.GuessesDefault(member.DeclaringType!, member.UnderlyingName!, isZero);
-        return isZero;
-    }
-
-    /// <inheritdoc cref="FindMember(ReadOnlySpan{byte}, string)"/>
-    public int? FindMember(ValueHead head, string name) =>
-        FindMember(stored.Span[head.Start..], name) is var offset && offset > 0 ? head.Start + offset : offset;
-
-    /// <summary>Finds the value of a stored object's member.</summary>
-    /// <returns>Its offset; zero if <c>$defaults</c> names it; null if the object lacks it.</returns>
-    public static int? FindMember(ReadOnlySpan<byte> text, string name)
-    {
-        Utf8JsonReader json = Open(text);
-        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
-        {
-            if (json.ValueTextEquals(name) && json.Read()) return (int)json.TokenStartIndex;
-            bool isDefaults = json.ValueTextEquals("$defaults"u8);
-            json.Skip();
-            if (isDefaults && TextOf(ref json)?.Split(',').Contains(name) == true) return 0;
-        }
-        return null;
-    }
 
     /// <summary>Null unless the token is a string or a name.</summary>
     public static string? TextOf(ref Utf8JsonReader json)
@@ -237,8 +197,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     private static bool IsAt(ref Utf8JsonReader json, ReadOnlySpan<byte> name) =>
         json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name);
 
-    private ReadOnlySpan<byte> TextFrom(int start, ref Utf8JsonReader json) =>
-        stored.Span[start..(Origin + (int)json.BytesConsumed)];
+    private ReadOnlyMemory<byte> TextFrom(int start, ref Utf8JsonReader json) =>
+        stored[start..(_origin + (int)json.BytesConsumed)];
 
     private object? Track(object? value, int start)
     {
@@ -246,11 +206,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         return value;
     }
 
-    private object? ReadRenamed(ReadOnlySpan<byte> text, Type declared, IReferenceResolver? references, object? existing)
-    {
-        byte[]? renamed = new MemberRenamer(codecs, this).Rename(text, declared);
-        return _unknown is null ? codecs.Json.Read(renamed ?? text, declared, references, existing: existing) : null;
-    }
+    private object? ReadRenamed(
+        ReadOnlyMemory<byte> text, Type declared, IReferenceResolver? references = null, object? existing = null) =>
+        codecs.Json.Read(new MemberRenamer(this).Rename(text, declared) ?? text.Span, declared, references, existing: existing);
 
     /// <summary>Takes <c>$id</c> and <c>$type</c> only once, so a dictionary can have such keys.</summary>
     /// <returns>Null if Json.NET is to read the value. The reader may then be anywhere inside it.</returns>
@@ -261,7 +219,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (!declared.IsFreeForm && IsAt(ref json, "$id"u8))
         {
             head = head with { Id = ReadId(ref json) };
-            if (Origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
+            if (_origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
             json.Read();
         }
         Codec? codec = declared;

@@ -42,6 +42,9 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>Whether this is inside <c>$json</c>, which 0.4.0 skips.</summary>
     public bool IsInCopy { get; set; }
 
+    /// <summary>Whether the state has a <c>$json</c> so far.</summary>
+    public bool HasCopy { get; set; }
+
     /// <summary>Whether the state is an object, and so can have the member <c>$exact</c>.</summary>
     public bool CanKeep { get; private set; }
 
@@ -141,10 +144,8 @@ internal sealed class StateWriter : IReferenceResolver
         // Json.NET gives the value of a computed member no id, but here it does not see the member.
         ReadOnlySpan<byte> noId = "{\"$id\":\"0\","u8;
         _unnumbered = converter is null && IsAtMember && !Member!.HasId && !_ids.ContainsKey(value) ? value : null;
-        int after = _ids.Count;
         ReadOnlySpan<byte> json = Codecs.Json.Write(value, declared, this, converter);
         _unnumbered = null;
-        if (_exact is [.., var kept] && kept.Offset == Output.Length) _exact[^1] = kept with { Ids = (after, _ids.Count) };
         if (json.StartsWith(noId)) Output.Add('{');
         Output.Add(json.StartsWith(noId) ? json[noId.Length..] : json);
     }
@@ -156,15 +157,19 @@ internal sealed class StateWriter : IReferenceResolver
     {
         if (IsComputed) return;
         if (CanKeep && data is not null) _exact.Add(new ExactValue(kind, data, offset ?? Output.Length, sameAs));
-        else Codecs.Log.Loses(Place, loss);
+        else Warn(loss);
     }
 
-    /// <summary>Writes a value, and keeps a binary copy of it that only 0.4.0 reads.</summary>
-    public void KeepForRollback(byte[] data, Action write)
+    public void Warn(string loss) => Codecs.Log.Loses(Place, loss);
+
+    /// <summary>Writes a value, and keeps a binary copy of it; false if that is not possible.</summary>
+    public bool WriteAndKeep(byte[]? copy, bool isForRollback, Action write)
     {
         (int offset, int after) = (Output.Length, _ids.Count);
         write();
-        if (CanKeep) _exact.Add(new(ExactKind.Value, data, offset, 0) { Ids = (after, _ids.Count), End = Output.Length });
+        if (!CanKeep || copy is null) return false;
+        _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback));
+        return true;
     }
 
     public bool Tracks(object list) =>
@@ -205,7 +210,7 @@ internal sealed class StateWriter : IReferenceResolver
 
     private void Clear()
     {
-        (Output.Length, _mustRepeat) = (0, false);
+        (Output.Length, _mustRepeat, HasCopy) = (0, false, false);
         _ids.Clear();
         _exact.Clear();
         _references.Clear();
@@ -230,7 +235,7 @@ internal sealed class StateWriter : IReferenceResolver
         if (_exact.Count > 0) ExactValues.Append(Output, _exact);
 
         bool SharesObject(ExactValue value) => value.Kind == ExactKind.Value && _references.Exists(reference =>
-            (reference.Offset == value.Offset || (reference.Offset > value.Offset && reference.Offset < value.End))
+            (reference.Offset >= value.Offset && reference.Offset < value.End)
             != (reference.Id > value.Ids.After && reference.Id <= value.Ids.Last));
     }
 }

@@ -6,17 +6,16 @@ internal sealed class Trial
     private readonly StateCodecs _codecs;
     private readonly object _value;
     private readonly Type _declared;
+    private byte[] _json = [];
     private object? _copy;
 
     public Trial(StateCodecs codecs, object value, Type declared)
     {
         (_codecs, _value, _declared) = (codecs, value, declared);
         Exception? failure = ApplicationCode.FailureOf(
-            () => _copy = codecs.Json.Read(Json = codecs.Json.Write(value, declared), declared, isTrial: true));
+            () => _copy = codecs.Json.Read(_json = codecs.Json.Write(value, declared), declared, isTrial: true));
         Failure = failure?.InnerException is { } inner ? $"{failure.Message} {inner.Message}" : failure?.Message;
     }
-
-    public byte[] Json { get; private set; } = [];
 
     /// <summary>Why Json.NET cannot write the value or read it back; null if it can.</summary>
     public string? Failure { get; }
@@ -35,9 +34,6 @@ internal sealed class Trial
         return true;
     }
 
-    private bool IsWrittenAs(object? other)
-    {
-        byte[]? text = null;
-        return ApplicationCode.FailureOf(() => text = _codecs.Json.Write(other, _declared)) is null && Json.SequenceEqual(text);
-    }
+    private bool IsWrittenAs(object? other) =>
+        ApplicationCode.ResultOf(() => _codecs.Json.Write(other, _declared).SequenceEqual(_json));
 }

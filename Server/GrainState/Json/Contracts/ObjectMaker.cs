@@ -96,12 +96,10 @@ internal sealed partial class ObjectMaker
     }
 
     /// <summary>The comparer that a member gets even if the state does not hold it.</summary>
-    public object? InitialComparerOf(StateMember member)
-    {
-        object? initial = null;
-        ApplicationCode.FailureOf(() => initial = member.Get(UsesParameters ? Invoke(Begin(), NewArguments()) : Begin()));
-        return initial is null ? null : Comparers.OwnOf(initial);
-    }
+    public object? InitialComparerOf(StateMember member) =>
+        ApplicationCode.ResultOf(() => member.Get(UsesParameters ? Invoke(Begin(), NewArguments()) : Begin())) is { } initial
+            ? Comparers.OwnOf(initial)
+            : null;
 
     /// <summary>The IL of a record's constructor: ldarg.0, ldarg and stfld for each parameter, and the base call.</summary>
     [GeneratedRegex("^(02(0[345]|0E..)7D.{8})*0228.{8}(00)*2A$")]

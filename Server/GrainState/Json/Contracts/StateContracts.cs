@@ -13,28 +13,41 @@ namespace Orleans.Raft.Server;
 /// <param name="resolver">The application's resolver, whose contracts are completed.</param>
 /// <param name="reads">Whether the contracts are for reading or for writing.</param>
 /// <param name="warn">Hears of a constructor that throws. Null for a trial, which reads as 0.4.0 does.</param>
-internal sealed class StateContracts(DefaultContractResolver resolver, JsonSerializerSettings settings, bool reads,
+internal sealed class StateContracts(IContractResolver resolver, JsonSerializerSettings settings, bool reads,
     Action<Type, Exception>? warn = null) : DefaultContractResolver
 {
     public const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
+    /// <summary>Null unless the resolver has a ResolveContract of its own, which may choose each contract anew.</summary>
+    private readonly ConditionalWeakTable<JsonContract, JsonContract>? _copies =
+        ((Func<Type, JsonContract>)resolver.ResolveContract).Method.Module == typeof(JsonContract).Module ? null : [];
+
     /// <summary>False if the application has written the resolver. It then decides which members are stored.</summary>
     public bool IsUsual { get; } = resolver.GetType().Assembly == typeof(JsonContract).Assembly;
 
-    public ConcurrentDictionary<JsonContract, ObjectMaker> Makers { get; } = new();
+    public ConditionalWeakTable<JsonContract, ObjectMaker> Makers { get; } = [];
+
+    public Action<Type>? NoteResolved { get; set; }
 
     /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
 
-    protected override string ResolvePropertyName(string propertyName) => resolver.GetResolvedPropertyName(propertyName);
+    public override JsonContract ResolveContract(Type type) =>
+        _copies?.GetValue(resolver.ResolveContract(type), chosen => Adapt(Copy(chosen))) ?? base.ResolveContract(type);
 
-    protected override JsonContract CreateContract(Type objectType)
+    protected override string ResolvePropertyName(string propertyName) =>
+        (resolver as DefaultContractResolver)?.GetResolvedPropertyName(propertyName) ?? propertyName;
+
+    protected override JsonContract CreateContract(Type objectType) =>
+        Adapt(CreateUncached((DefaultContractResolver)resolver, objectType));
+
+    private JsonContract Adapt(JsonContract contract)
     {
-        JsonContract contract = CreateUncached(resolver, objectType);
+        NoteResolved?.Invoke(contract.UnderlyingType);
         if (contract is JsonObjectContract members) Complete(members);
-        if (contract is JsonArrayContract list) ReverseStack(list, objectType);
+        if (contract is JsonArrayContract list) ReverseStack(list, contract.UnderlyingType);
         if (contract is JsonArrayContract or JsonDictionaryContract)
         {
             contract.OnDeserializingCallbacks.Insert(0, (collection, _) =>
@@ -48,6 +61,24 @@ internal sealed class StateContracts(DefaultContractResolver resolver, JsonSeria
     /// <summary>The resolver's cached contracts must not change, because other providers use them too.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = nameof(CreateContract))]
     private static extern JsonContract CreateUncached(DefaultContractResolver resolver, Type type);
+
+    /// <summary>Copies a contract or a member, without the other contracts that Json.NET has cached in it.</summary>
+    private static T Copy<T>(T original) where T : class
+    {
+        var copy = (T)RuntimeHelpers.GetUninitializedObject(original.GetType());
+        foreach (FieldInfo field in MemberIds.FieldsOf(original.GetType()))
+        {
+            object? value = field.GetValue(original);
+            if (value is List<SerializationCallback> callbacks) value = callbacks.ToList();
+            if (value is JsonPropertyCollection members && original is JsonContract owner)
+            {
+                value = new JsonPropertyCollection(owner.UnderlyingType);
+                foreach (JsonProperty member in members) ((JsonPropertyCollection)value).Add(Copy(member));
+            }
+            if (value is not JsonContract) field.SetValue(copy, value);
+        }
+        return copy;
+    }
 
     /// <summary>The members are changed only after the resolver has chosen a constructor, because its choice depends on
     /// which members have setters.</summary>
@@ -88,7 +119,7 @@ internal sealed class StateContracts(DefaultContractResolver resolver, JsonSeria
     {
         if (contract is { DefaultCreatorNonPublic: true, CreatorParameters.Count: > 0 }
             && settings.ConstructorHandling == ConstructorHandling.Default) contract.DefaultCreator = null;
-        ObjectMaker maker = Makers[contract] = new(contract, members, warn);
+        ObjectMaker maker = Makers.GetOrAdd(contract, new ObjectMaker(contract, members, warn));
         if (maker.UsesParameters) contract.OverrideCreator = maker.ConstructAndAssign;
         else if (contract.DefaultCreator is not null || (warn is not null && !contract.CreatedType.IsAbstract
             && MemberIds.IsMarked(contract.CreatedType))) contract.DefaultCreator = maker.Begin;

@@ -8,34 +8,15 @@ internal sealed class BinaryValues(Serializer serializer)
     public bool Knows(Type type) => serializer.CanSerialize(type);
 
     /// <returns>Null if the serializer does not know some part of the value.</returns>
-    public byte[]? TryWrite(object? value)
-    {
-        try
-        {
-            return value is null || Knows(value.GetType()) ? serializer.SerializeToArray(value) : null;
-        }
-#pragma warning disable CA1031 // A codec may throw anything.
-        catch (Exception)
-#pragma warning restore CA1031
-        {
-            return null;
-        }
-    }
+    public byte[]? TryWrite(object? value) =>
+        ApplicationCode.ResultOf(() => value is null || Knows(value.GetType()) ? serializer.SerializeToArray(value) : null);
 
     /// <returns>Null unless the bytes can be read again.</returns>
-    public byte[]? TryWrite(object value, out object? copy)
+    public byte[]? TryWrite(object? value, out object? copy)
     {
-        copy = null;
-        try
-        {
-            if (TryWrite(value) is not { } bytes) return null;
-            copy = Read(bytes);
-            return bytes;
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
+        byte[]? bytes = TryWrite(value);
+        copy = bytes is null ? null : ApplicationCode.ResultOf(() => Read(bytes));
+        return copy is null ? null : bytes;
     }
 
     /// <exception cref="InvalidDataException">The bytes are damaged, or name a class that does not exist.</exception>

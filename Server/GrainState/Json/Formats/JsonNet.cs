@@ -24,11 +24,13 @@ internal sealed class JsonNet
     private readonly JsonSerializerSettings _reads;
     private readonly JsonSerializerSettings _trials;
 
-    public JsonNet(IServiceProvider services, StateJsonLog log)
+    /// <param name="noteWritten">Gets each type before it is first written.</param>
+    public JsonNet(IServiceProvider services, StateJsonLog log, Action<Type> noteWritten)
     {
         Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
         (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
         _reads = Copy(services, reads: true, log.ConstructorThrows);
+        ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
         Settings = JsonSerializer.CreateDefault(_reads);
     }
 
@@ -125,10 +127,8 @@ internal sealed class JsonNet
         {
             settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(), Aliases);
         }
-        // A resolver with a ResolveContract of its own may choose each contract anew, so it stays as it is.
-        if ((settings.ContractResolver ?? new DefaultContractResolver()) is DefaultContractResolver own
-            && ((Func<Type, JsonContract>)own.ResolveContract).Method.Module == typeof(JsonContract).Module)
-            settings.ContractResolver = new StateContracts(own, settings, reads, warn);
+        settings.ContractResolver =
+            new StateContracts(settings.ContractResolver ?? new DefaultContractResolver(), settings, reads, warn);
         return settings;
     }
 

@@ -24,10 +24,7 @@ internal sealed partial class MissingClassBinder(
             string moved = ClassName().Replace(name, ReplaceAlias);
             if (!types.TryResolveType(moved, out _)) throw new MissingClassException(name);
             // The inner binder still decides whether the type is allowed.
-            int comma = moved.IndexOf(',', moved.LastIndexOf(']') + 1);
-            return comma < 0
-                ? inner.BindToType(null, moved)
-                : inner.BindToType(moved[(comma + 1)..].Trim(), moved[..comma]);
+            return TypeName.Bind(moved, inner);
         }
     }
 

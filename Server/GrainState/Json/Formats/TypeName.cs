@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
 
@@ -15,7 +16,7 @@ internal sealed partial class TypeName
         if (settings.TypeNameAssemblyFormatHandling == TypeNameAssemblyFormatHandling.Simple)
             text = AssemblyDetails().Replace(text, "");
         (Text, Quoted) = (text, JsonOutput.Quote(text));
-        _refusal = new(() => Bind(text, settings, out string? refusal) is null ? refusal : null);
+        _refusal = new(() => ApplicationCode.FailureOf(() => Bind(text, settings.SerializationBinder))?.Message);
     }
 
     public string Text { get; }
@@ -26,23 +27,14 @@ internal sealed partial class TypeName
     public string? Refusal => _refusal.Value;
 
     /// <returns>Null if the binder does not accept the name.</returns>
-    public static Type? Bind(string text, JsonSerializer settings, out string? refusal)
+    public static Type? TryBind(string text, JsonSerializer settings) =>
+        ApplicationCode.ResultOf(() => Bind(text, settings.SerializationBinder));
+
+    public static Type Bind(string text, ISerializationBinder binder)
     {
         int comma = text.IndexOf(',', text.LastIndexOf(']') + 1);
-        try
-        {
-            refusal = "The binder does not know its type.";
-            return comma < 0
-                ? settings.SerializationBinder.BindToType(null, text)
-                : settings.SerializationBinder.BindToType(text[(comma + 1)..].Trim(), text[..comma].Trim());
-        }
-#pragma warning disable CA1031 // An application's binder may throw anything.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            refusal = failure.Message;
-            return null;
-        }
+        return (comma < 0 ? binder.BindToType(null, text) : binder.BindToType(text[(comma + 1)..].Trim(), text[..comma].Trim()))
+            ?? throw new JsonSerializationException("The binder does not know its type.");
     }
 
     public bool Is(ReadOnlySpan<byte> stored) => stored.SequenceEqual(Quoted.AsSpan()[1..^1]);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Newtonsoft.Json.Serialization;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
@@ -13,11 +14,13 @@ internal sealed class FormerNames
 
     // The names that were looked up in the store. Null stands for a member that is gone.
     private readonly ConcurrentDictionary<string, string?> _settled = new();
+    private readonly MemberNames _names;
     private readonly bool _takesAnyName;
     private volatile ClassRow[] _stored = [];
 
     public FormerNames(JsonContract contract, MemberNames names)
     {
+        _names = names;
         (Rows, _takesAnyName) = (ClassRow.Of(contract), contract is JsonObjectContract { ExtensionDataSetter: not null });
         foreach (ClassRow row in Rows)
         {
@@ -32,26 +35,26 @@ internal sealed class FormerNames
 
     public IEnumerable<string> Present => _byId.Values;
 
+    public bool IsLoaded => _stored.Length == Rows.Length;
+
+    /// <param name="isCurrent">Whether the rows were loaded after the state that has the name.</param>
     /// <param name="present">The name of the member that has the stored name's id; null if none has.</param>
-    /// <returns>False until the name has been looked up.</returns>
-    public bool TryFind(string name, out string? present)
+    /// <returns>False if the rows must be loaded first.</returns>
+    public bool TryFind(string name, bool isCurrent, out string? present)
     {
-        if (_settled.TryGetValue(name, out present) || Rows is []) return true;
-        if (!_takesAnyName || _settled.Count < MostLookups) return false;
-        present = Find(name, _stored);
-        return true;
+        if (_settled.TryGetValue(name, out present) || Rows is [] || (_takesAnyName && _settled.Count >= MostLookups))
+            return true;
+        if (isCurrent) _settled.TryAdd(name, null);
+        return isCurrent;
     }
 
-    /// <param name="stored">The class's rows, as read after the state that has the name.</param>
-    public void Settle(string name, ClassRow[] stored)
+    public async Task LoadAsync(CancellationToken token)
     {
-        _stored = stored;
-        foreach (string known in stored.SelectMany(row => row.Names).Select(one => one.Name))
-            _settled.TryUpdate(known, Find(known, stored), null);
-        if (!TryFind(name, out _)) _settled[name] = Find(name, stored);
+        ClassRow[] stored = _stored = await Together.AllAsync(Rows.Select(own => _names.ReadAsync(own, token)));
+        foreach ((_, string name) in stored.SelectMany(row => row.Names)) _settled[name] = Find(name, stored);
     }
 
-    /// <summary>Whether the member could not be null when its type was first stored. Needs an earlier lookup.</summary>
+    /// <summary>Whether the member could not be null when its type was first stored. Needs the loaded rows.</summary>
     public bool WasZero(string present) => _stored.Any(row => Array.Find(row.Names,
         one => IsKind(one.Name) && _byId.GetValueOrDefault((row.Class, one.Id)) == present).Name == ClassRow.Zero);
 
@@ -61,6 +64,3 @@ internal sealed class FormerNames
         .SelectMany(row => row.Names.Where(one => one.Name == name).TakeLast(1).Select(one => (row.Class, one.Id)))
         .Select(_byId.GetValueOrDefault).FirstOrDefault();
 }
-
-/// <summary>A stored name that its class lacks, and that this silo has not looked up yet.</summary>
-internal readonly record struct UnknownName(FormerNames Class, string Name);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -11,6 +12,7 @@ namespace Orleans.Raft.Server;
 internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
 {
     private readonly Lock _lock = new();
+    private readonly OnceEach<ClassRow> _saves = new(services.GetRequiredService<ProviderRuntime>());
     private ImmutableDictionary<string, ClassRow> _all = ImmutableDictionary<string, ClassRow>.Empty;
     private volatile ImmutableList<ClassRow> _unsaved = [];
 
@@ -27,7 +29,8 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
         }
     }
 
-    /// <summary>Stores the names of the classes that are new since the last call.</summary>
+    /// <summary>Stores the names of the classes that are new since the last call. Concurrent callers share the work.
+    /// </summary>
     public Task SaveAsync(CancellationToken token) => _unsaved.IsEmpty ? Task.CompletedTask : SaveNewAsync(token);
 
     /// <summary>Also stores the names that a restore has removed. Stale reads wake no idle group.</summary>
@@ -62,7 +65,7 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     {
         while (_unsaved is [ClassRow row, ..])
         {
-            await SaveAsync(row, default, token);
+            await _saves.RunAsync(row, own => SaveAsync(own, default, CancellationToken.None), token);
             lock (_lock) _unsaved = _unsaved.Remove(row);
         }
     }

@@ -31,6 +31,13 @@ internal sealed class StoredClasses(JsonSerializer settings, MemberNames names)
     public FormerNames? NamesOfKeys(Type? key) =>
         key is { IsEnum: true } ? NamesOf(settings.ContractResolver.ResolveContract(key)) : null;
 
+    /// <summary>Makes a type that Json.NET writes known, so that its names are saved before it is stored.</summary>
+    public void Add(Type type)
+    {
+        if (ContractOf(type) is JsonObjectContract members) NamesOf(members);
+        else NamesOfKeys((ContractOf(type) as JsonDictionaryContract)?.DictionaryKeyType);
+    }
+
     /// <returns>Null if a converter decides what is stored.</returns>
     public JsonContract? ContractOf(Type type) => _contracts.GetOrAdd(type, static (type, settings) =>
         settings.ContractResolver.ResolveContract(type)
@@ -42,7 +49,7 @@ internal sealed class StoredClasses(JsonSerializer settings, MemberNames names)
     {
         if (_types.TryGetValue(name, out Type? known)) return ContractOf(known);
         return settings.TypeNameHandling != TypeNameHandling.None
-            && TypeName.Bind(name, settings, out _) is { ContainsGenericParameters: false } type
+            && TypeName.TryBind(name, settings) is { ContainsGenericParameters: false } type
                 ? ContractOf(_types[name] = type)
                 : null;
     }

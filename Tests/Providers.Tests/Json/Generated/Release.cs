@@ -57,6 +57,7 @@ internal sealed class Release : TypeResolver
             .AddSingleton(manifest, _assembly.GetTypes().Single(manifest.IsAssignableFrom))
             .Configure<TypeManifestOptions>(options => options.AllowAllTypes = true)
             .AddSingleton(silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>())
+            .AddSingleton(Extensions.ProviderRuntime.System)
             .AddSingleton(silo.GetRequiredService<IKeyValueStore>()).BuildServiceProvider();
         Binary = services.GetRequiredService<Serializer>();
         Silo = new(services, settings => settings.SerializationBinder = new Binder(this), name);

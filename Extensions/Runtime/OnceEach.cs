@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Server;
+namespace Orleans.Raft.Extensions;
 
 /// <summary>Does a step that writes must wait for, once for each key. A step that has failed runs again. Thread-safe.</summary>
 internal sealed class OnceEach<TKey>(ProviderRuntime runtime) where TKey : notnull
@@ -22,7 +21,7 @@ internal sealed class OnceEach<TKey>(ProviderRuntime runtime) where TKey : notnu
         {
             await work.Value.WaitAsync(token);
         }
-        catch (Exception failure) when (work.Value.IsFaulted)
+        catch (Exception failure) when (work.Value.IsFaulted || work.Value.IsCanceled)
         {
             _started.TryRemove(KeyValuePair.Create(key, work));
             // The caller's own write has not been sent.

@@ -1,0 +1,101 @@
+using System.Runtime.CompilerServices;
+using Newtonsoft.Json.Serialization;
+using JsonTokenType = System.Text.Json.JsonTokenType;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Walks stored JSON beside the contracts that read it, and replaces parts of it. All other bytes stay.</summary>
+internal abstract class JsonRewriter(StateReader reader)
+{
+    private readonly List<(int Start, int End, byte[] Text)> _edits = [];
+
+    protected StateReader Reader => reader;
+
+    protected StateCodecs Codecs => reader.Codecs;
+
+    /// <returns>Null if nothing is replaced.</returns>
+    protected byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared)
+    {
+        if (ContractOf(declared) is { } contract) Visit(StoredValue.Parse(text), contract);
+        if (_edits is []) return null;
+        (var output, int done) = (new JsonOutput(), 0);
+        foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(edit => edit.Start))
+        {
+            // The edit lies in a member that is removed.
+            if (start < done) continue;
+            output.Add(text.Span[done..start]);
+            output.Add(replacement);
+            done = end;
+        }
+        output.Add(text.Span[done..]);
+        return output.Written.ToArray();
+    }
+
+    protected void Replace(int start, int end, byte[] text) => _edits.Add((start, end, text));
+
+    protected void Replace(StoredValue value, string text) => Replace(value.Start, value.End, JsonOutput.Quote(text));
+
+    /// <summary>Removes one of an object's several members, with a comma.</summary>
+    protected void Remove(StoredValue owner, StoredValue member)
+    {
+        if (owner.Parts.IndexOf(member) is > 0 and int position) Replace(owner.Parts[position - 1].End, member.End, []);
+        else Replace(member.NameStart, owner.Parts[1].NameStart, []);
+    }
+
+    /// <summary>Gets the <c>$type</c> of a value that is read as another type.</summary>
+    protected virtual void VisitChangedType(StoredValue name, Type present)
+    {
+    }
+
+    protected virtual void VisitKey(StoredValue pair, Type? key)
+    {
+    }
+
+    protected abstract void VisitObject(
+        StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members);
+
+    private JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
+
+    private void Visit(StoredValue value, JsonContract? declared)
+    {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        if (value.IsOneToken || declared is null or JsonLinqContract) return;
+        JsonContract? contract = value["$type"]?.Text is { } type ? Codecs.Classes.ContractOf(type) : declared;
+        if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
+            && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
+            VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
+        if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner);
+        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
+    }
+
+    private void VisitItems(StoredValue value, JsonContract contract)
+    {
+        var list = contract as JsonArrayContract;
+        foreach (StoredValue part in value.Parts)
+        {
+            if (part.Kind == JsonTokenType.StartArray
+                && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true })) Visit(part, contract);
+            // The items of $pairs name their own classes.
+            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
+            else if (contract is JsonDictionaryContract pairs)
+            {
+                VisitKey(part, pairs.DictionaryKeyType);
+                Visit(part, ContractOf(pairs.DictionaryValueType));
+            }
+        }
+    }
+
+    private void VisitMembers(StoredValue value, JsonObjectContract owner)
+    {
+        if (owner.CreatedType == typeof(object) || value["$ref"] is not null) return;
+        Dictionary<JsonProperty, StoredMember> members = reader.Names.Match(value, owner);
+        VisitObject(value, owner, members);
+        foreach (StoredValue part in value.Parts.Where(part => !part.IsOneToken && owner.ItemConverter is null))
+        {
+            JsonProperty? member = members.LastOrDefault(one => one.Value.Value == part).Key
+                ?? owner.Properties.GetClosestMatchProperty(part.Name!)
+                ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!);
+            if (member is { Ignored: false, Converter: null, ItemConverter: null }) Visit(part, ContractOf(member.PropertyType));
+        }
+    }
+}
