@@ -30,6 +30,7 @@ internal sealed class StateOwner(IStateRow row, OwnDeath death, StateRecord stat
             // A replaced activation must not take the state back. Its successor would go on cancelling the
             // transactions that it does not know, while this one commits them.
             // At the first load, the last writer can be a successor only if this silo has been declared dead.
+            // A missing row has had no owner, because a transactional state is emptied and never deleted.
             if (_hasLoaded ? !IsOwn(read) : read is not null && await death.IsDeclaredAsync(token)) break;
             if (await row.FenceAsync(read, NextStamp(), token) is not { } fenced) continue;
             if (!_hasLoaded && activation is not null) OwningManager.Guard(activation, state.Name, this);
