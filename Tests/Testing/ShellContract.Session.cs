@@ -73,6 +73,7 @@ public abstract partial class ShellContract : ShellTests
     [InlineData("groups add 1e3", "BadArgument")]
     [InlineData("groups drop 1", "BadArgument")]
     [InlineData("groups add 1 --from 0", "BadOption")]
+    [InlineData("groups add 1 --from 999", "BadArgument")]
     [InlineData("groups add 1 --from 16384", "BadArgument")]
     [InlineData("groups --from 3", "BadArgument")]
     [InlineData("split", "BadArgument")]

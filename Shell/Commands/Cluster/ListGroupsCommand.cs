@@ -60,7 +60,13 @@ internal sealed class ListGroupsCommand : ShellCommand
                 $"{arguments[1].Quoted} is not a number of groups; write one from 1 to {Most}");
         }
         int from = (int)arguments.Integer("from", min: 1, max: Most, absent: 0);
-        if (from == 0) from = (await context.AskAsync(new ListGroupsRequest(), cancellationToken)).Groups.Count;
+        int present = (await context.AskAsync(new ListGroupsRequest(), cancellationToken)).Groups.Count;
+        if (from == 0) from = present;
+        if (from > present)
+        {
+            throw new ShellException("BadArgument", $"there are only {present} groups; --from is the number of groups "
+                + "that an unfinished 'groups add' began with");
+        }
         if (from + more > Most)
         {
             throw new ShellException("BadArgument",
