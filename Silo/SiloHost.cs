@@ -34,7 +34,6 @@ internal static class SiloHost
         // Standard output is for the program that starts the silo.
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
-        builder.Services.AddBackups(_ => settings.Backups);
         builder.Services.AddSiloHealth();
         // Started before the silo, and stopped after it.
         if (settings.Collector is { } collector)
@@ -61,6 +60,7 @@ internal static class SiloHost
             options.SiloListeningEndpoint = endpoints.Silo;
             options.GatewayListeningEndpoint = endpoints.Gateway;
         });
+        silo.AddBackups(_ => settings.Backups);
         silo.UseOrleansRaftSecurity().AddClustering(settings);
         // Keep the connection timeout short, so that a frame to a host that is gone fails fast and is dropped. Allow
         // more time with TLS, because a process's first handshake is slow.

@@ -17,8 +17,6 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     public const int Failed = 1;
     public const int BadStart = 2;
 
-    private static readonly TimeSpan FillCheck = TimeSpan.FromMilliseconds(20);
-
     private WebServer? _web;
 
     public async Task<int> RunAsync()
@@ -81,8 +79,9 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             isStarted = true;
             // The page must also show a cluster that cannot serve.
             await StartWebAsync(host.Services, endpoints);
-            await ServeAsync(host.Services.GetRequiredService<SiloNodes>(), cancellationToken);
-            await host.Services.GetRequiredService<SiloRestore>().EnsureAsync(cancellationToken);
+            SiloNodes nodes = host.Services.GetRequiredService<SiloNodes>();
+            await host.Services.GetRequiredService<ServingHost>()
+                .UntilAsync(state => state.IsSettled && nodes.WhyNotFilled is null, cancellationToken);
             return null;
         }
         catch (OperationCanceledException) when (stopSignal.IsCompleted)
@@ -122,15 +121,6 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         if (endpoints.Http is not { } http) return;
         _web = await SiloWeb.StartAsync(services, http, settings.Network.Hosts);
         await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
-    }
-
-    /// <summary>Waits until the silo serves, and holds the replicas that the cluster lacks.</summary>
-    private static async Task ServeAsync(SiloNodes nodes, CancellationToken cancellationToken)
-    {
-        await nodes.Serving.WaitAsync(cancellationToken);
-        while (nodes.WhyNotLive is null && nodes.WhyNotFilled is not null)
-            await Task.Delay(FillCheck, cancellationToken);
-        if (nodes.WhyNotLive is { } failure) throw new FormationException(failure);
     }
 
     private async Task EnterClusterAsync(IHost host, SiloEndpoints endpoints, CancellationToken cancellationToken)

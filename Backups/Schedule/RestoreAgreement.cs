@@ -67,6 +67,9 @@ internal sealed class RestoreAgreement(
         return true;
     }
 
+    /// <summary>Whether another silo with a source does not know yet that the store is whole.</summary>
+    public async Task<bool> IsAnyFillingAsync() => Find(await AskAsync(), RestoreStance.HasSource) is not null;
+
     /// <summary>The store needs no restore any more. Other silos need not wait for this one, and may rely on it.</summary>
     public void Vouch(long endVersion)
     {

@@ -20,15 +20,9 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     /// <summary>The end version of a restore that was found to have ended; else 0.</summary>
     public long EndVersion { get; private set; }
 
-    /// <summary>
-    /// Whether any replica knows that the store has served. That never changes again, so this needs no majority.
-    /// </summary>
-    public async Task<bool> IsKnownToHaveEndedAsync(CancellationToken token) =>
-        await ReadAsync(Consistency.Stale, token) is { HasEnded: true };
-
     /// <summary>Whether any silo with a source has decided yet if the store needs a restore.</summary>
     public async Task<bool> IsDecidedAsync(CancellationToken token) =>
-        await ReadAsync(Consistency.Linearizable, token) is not null;
+        await ReadAsync(token) is not null;
 
     /// <summary>For a silo with a source: whether the store still waits for its restore.</summary>
     /// <param name="noteServed">Is called if this silo finds, as the first, that the store has served.</param>
@@ -36,7 +30,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     {
         while (true)
         {
-            if (await ReadAsync(Consistency.Linearizable, token) is { } known)
+            if (await ReadAsync(token) is { } known)
                 return known.Follows ? throw new BackupException("Refused", IsStandby) : !known.HasEnded;
             // If the write that is seen is that of another silo's record, this silo's record is refused.
             var first = new RestoreRecord(Backup: null, BaseVersion: 0,
@@ -47,7 +41,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
 
     /// <summary>For a silo without a source: why it must not serve; null if no restore is unfinished.</summary>
     public async Task<string?> FindUnfinishedAsync(CancellationToken token) =>
-        await ReadAsync(Consistency.Linearizable, token) switch
+        await ReadAsync(token) switch
         {
             { Follows: true } => IsStandby,
             { HasEnded: false, Backup: { } id } =>
@@ -114,9 +108,9 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         return image.HighestVersion > 1;
     }
 
-    private async Task<RestoreRecord?> ReadAsync(Consistency consistency, CancellationToken token)
+    private async Task<RestoreRecord?> ReadAsync(CancellationToken token)
     {
-        RestoreRecord? record = (await BackupRecords.Restore.ReadAsync(client, consistency, token)).Record;
+        RestoreRecord? record = (await BackupRecords.Restore.ReadAsync(client, token)).Record;
         if (record is { HasEnded: true }) EndVersion = record.EndVersion;
         return record;
     }

@@ -15,7 +15,7 @@ internal abstract class Job(string name, TimeSpan pause)
     /// <summary>False if this host's settings leave nothing to do.</summary>
     public virtual bool IsNeeded => true;
 
-    /// <summary>Whether the job waits for the <see cref="ApplicationGate"/>.</summary>
+    /// <summary>Whether the job waits for the <see cref="JobGate"/>.</summary>
     public virtual bool ServesApplication => true;
 
     /// <summary>Whether the job is done for good.</summary>
@@ -28,6 +28,9 @@ internal abstract class Job(string name, TimeSpan pause)
 
     public abstract Task RunAsync(CancellationToken token);
 }
+
+/// <summary>Waits while the silo runs no application, as in a standby.</summary>
+internal delegate Task JobGate(CancellationToken token);
 
 /// <summary>A job cannot do its work yet, and waits for something that is expected to come.</summary>
 internal sealed class JobWaitsException(string reason) : Exception(reason);

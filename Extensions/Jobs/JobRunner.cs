@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>Repeats all jobs from the host's start until it begins to stop. No job's failure stops the host.</summary>
 internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, ProviderRuntime runtime,
-    IHostApplicationLifetime lifetime, ILogger<JobRunner> logger, ApplicationGate? gate = null) : BackgroundService
+    IHostApplicationLifetime lifetime, ILogger<JobRunner> logger, JobGate? gate = null) : BackgroundService
 {
     private IEnumerable<Job> Needed => jobs.Where(job => job.IsNeeded);
 
@@ -39,7 +39,7 @@ internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, P
         {
             try
             {
-                if (job.ServesApplication && gate?.Opened is { IsCompleted: false } opened) await opened.WaitAsync(token);
+                if (job.ServesApplication && gate is not null) await gate(token);
                 await runtime.DelayAsync(job.Pause, token);
                 await job.RunAsync(token);
                 board.NoteSuccess(job);

@@ -54,20 +54,13 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// cluster.</summary>
     public Task Serving => _serving.Task;
 
-    /// <inheritdoc cref="OrleansRaftOptions.WhyHeldBack"/>
-    internal string? WhyHeldBack
-    {
-        get => Options.WhyHeldBack;
-        set => Options.WhyHeldBack = value;
-    }
-
     /// <summary>
     /// Why this silo is not ready for clients; null while every replica of this silo leads or follows a leader.
     /// </summary>
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
-            ?? (_serving.Task.IsCompletedSuccessfully ? WhyHeldBack ?? _surroundings.WhyNotSeated
+            ?? (_serving.Task.IsCompletedSuccessfully ? Options.Gate.WhyNotReady ?? _surroundings.WhyNotSeated
                 : Options.StoresData ? $"{SiloName} starts"
                 : $"{SiloName} stores no data, and no silo that holds the store has answered yet");
 
@@ -88,9 +81,6 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// <summary>The replicas on this silo, except those of the meta group.</summary>
     internal IEnumerable<Replica> DataReplicas =>
         Hosted.SelectMany(node => node.FormedStore?.Replicas ?? []).Where(replica => replica.Group != GroupId.Meta);
-
-    /// <summary>Whether a replica on this silo shows that the store has been written to.</summary>
-    internal bool HasRows => DataReplicas.Any(replica => replica.KeyValueBytes > 0);
 
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
     internal string? WhyShortOfSpace => Hosted

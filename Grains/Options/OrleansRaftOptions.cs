@@ -114,14 +114,11 @@ public sealed class OrleansRaftOptions
     /// </summary>
     internal bool OutlivesGrains { get; set; }
 
-    /// <summary>Why the silo passes on no request for data yet; null once it does.</summary>
-    internal string? WhyHeldBack { get; set; }
+    /// <summary>Open, unless the host has a state machine that decides when the silo serves.</summary>
+    internal SiloGate Gate { get => Volatile.Read(ref field); set => Interlocked.Exchange(ref field, value); } = new();
 
     /// <summary>Gives this silo's answer to the silos that want to restore a new store, and <see cref="RestoreKnowledge.EndVersion"/>.</summary>
     internal Func<(byte Stance, long? EndVersion)>? GetRestoreStance { get; set; }
-
-    /// <summary>Why the silo serves operators, but no application, as in a standby; null while it serves both.</summary>
-    internal string? WhyClosed { get; set; }
 
     /// <summary>The silo's own long work, for its status.</summary>
     internal WorkMeters Work { get; } = new();

@@ -28,9 +28,10 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await nodes.RecoverAsync(recover);
-        if (nodes.WhyHeldBack is { } why && request.Kind != RequestKind.Administer && !IsForRestore)
+        SiloGate gate = nodes.Options.Gate;
+        if (gate.WhyHeldBack is { } why && request.Kind != RequestKind.Administer && !IsForRestore)
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: why);
-        if (nodes.Options.WhyClosed is { } closed && !IsForRestore && !IsOfOperator(request))
+        if (gate.WhyClosed is { } closed && !IsForRestore && !IsOfOperator(request))
             return GroupReply.Of(GroupReplyStatus.Unavailable, reason: closed);
         // Lease reads are unsafe with slots: a slot finds out that another silo has taken it over only when it accesses
         // its storage.

@@ -49,7 +49,7 @@ internal sealed class SiloStore : IAsyncDisposable
     private bool HasTooManyReplies => _gateway is { HasTooManyReplies: true };
 
     /// <summary>A closed store refuses whole batches, so an operator's batch must not be joined with an application's.</summary>
-    private IStoreConnection Joiner => _nodes.Options.WhyClosed is null ? _joiner : _connection;
+    private IStoreConnection Joiner => _nodes.Options.Gate.WhyClosed is null ? _joiner : _connection;
 
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
@@ -82,7 +82,8 @@ internal sealed class SiloStore : IAsyncDisposable
     private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
-        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || (_nodes.WhyHeldBack ?? _nodes.Options.WhyClosed) is not null
+        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
+            || _nodes.Options.Gate is not { WhyHeldBack: null, WhyClosed: null }
             || HasTooManyReplies || _nodes.FindReplica(group) is not var (node, replica)
             || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });

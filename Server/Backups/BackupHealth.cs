@@ -20,6 +20,7 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     private readonly ObservedAge _good = new(TimeProvider.System);
     private readonly ObservedAge _caughtUp = new(TimeProvider.System);
     private volatile ScheduleRecord? _record;
+    private volatile ServingState? _state;
 
     public BackupHealth(BackupSettings settings)
     {
@@ -51,15 +52,10 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
 
     public bool IsScheduled => _settings.To is not null;
 
-    /// <summary>Null unless this silo has <c>Follow</c>, and has read the record.</summary>
-    public StandbyRecord? Standby { get; private set; }
-
-    public RetirementRecord? Retirement { get; set; }
-
     public KeyValue.IKeyValueStore? Store { get; set; }
 
     public string? Problem => IsStandby ? StandbyProblem
-        : Retirement is not null ? Retirement.Reason
+        : _state?.Retirement is { } retired ? retired.Reason
         : _settings.To is null ? null
         : _settings.Continuous is { } log ? AtRisk > MostBehind + (2 * log.Every) ? $"{Summary}{Cause}" : null
         : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
@@ -78,6 +74,8 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
         : _record is { Log.AwaitsFull: true } ? ", until a full backup is complete"
         : "";
 
+    private StandbyRecord? Standby => _state?.Standby;
+
     private bool IsStandby => _settings.Follow is not null && Standby is not { IsPromoted: true };
 
     private string StandbySummary => Standby?.Moment is { } moment
@@ -88,10 +86,10 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
         : Standby?.Moment is null || _caughtUp.Age > MostBehind ? StandbySummary
         : null;
 
-    public StandbyRecord Note(StandbyRecord record)
+    public void Note(ServingState state)
     {
-        _caughtUp.Note(record.CaughtUp, TimeSpan.Zero);
-        return Standby = record;
+        if (state.Standby is { } standby) _caughtUp.Note(standby.CaughtUp, TimeSpan.Zero);
+        _state = state;
     }
 
     public ScheduleRecord? Note(ScheduleRecord? record)

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Server;
 /// Takes backups when they are due. Every silo follows the store's <see cref="ScheduleRecord"/>. The silo that took the
 /// last backup takes the next one too, and another takes over if that does not happen.
 /// </summary>
-internal sealed partial class BackupSchedule(BackupSettings settings, BackupHealth health, RestoreConfirmation restore,
+internal sealed partial class BackupSchedule(BackupSettings settings, BackupHealth health, ServingDriver serving,
     SiloNodes nodes, SiloStore store, ProviderRuntime runtime, ILogger<BackupSchedule> logger)
     : Job("backups", TimeSpan.Zero), IDisposable
 {
@@ -28,8 +28,7 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     public override async Task RunAsync(CancellationToken token)
     {
         Pause = LongestPause;
-        await restore.Confirmed.WaitAsync(token);
-        if (health.Retirement is not null) return;
+        await serving.UntilAsync(state => state is { IsConfirmed: true, Phase: ServingPhase.Serving }, token);
         IBackupPlace place = _place ??= BackupPlace.Open(settings.To!);
         ScheduleRecord? record = health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record);
         TimeSpan wait = UntilDue(record, await ReadWishAsync(token));

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -9,29 +9,51 @@ namespace Orleans.Raft.Server;
 /// <summary>Registers scheduled and continuous backups, the restore at the start, and the standby.</summary>
 internal static class BackupServices
 {
-    public static void AddBackups(this IServiceCollection services, Func<IServiceProvider, BackupSettings> settings)
+    public static void AddBackups(this ISiloBuilder silo, Func<IServiceProvider, BackupSettings> settings)
     {
-        services.AddSingleton(settings).AddSingleton<BackupHealth>().AddSingleton<SiloRestore>();
-        services.AddSingleton<RestoreConfirmation>().AddJob<BackupSchedule>().AddJob<RetirementJob>();
-        services.AddSingleton(provider => new ApplicationGate(isOpen: provider.GetRequiredService<BackupSettings>().Follow is null));
-        services.AddSingleton<SiloRole>().AddSingleton<SiloLogEvents>().AddJob<ShippingJob>().AddJob<StandbyJob>();
-        services.AddSingleton<ClosedActivations>().AddSingleton<EarlyGateway>().AddSingleton(DeferringLifecycle.Choose);
+        IServiceCollection services = silo.Services;
+        DeferringLifecycle.AddTo(silo);
+        services.AddSingleton(settings).AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ServingDriver>(provider,
+            provider.GetRequiredService<SiloStore>().CreateRestoreClient(), provider.GetRequiredService<ILogger<ServingDriver>>()));
+        services.AddSingleton(provider => GateOf(provider, ServingPhase.Serving));
+        Show("retirement", backups => backups.Continuous is null, driver => driver.FailureOf(ServingWork.Watch));
+        Show("backups", backups => backups.Continuous is not null, driver => driver.FailureOf(ServingWork.Ship));
+        Show("standby", backups => backups.Follow is not null, driver => driver.State.Standby switch
+        {
+            { IsPromoted: true } => null,
+            { Problem: { } problem } => new JobWaitsException($"The standby does not advance: {problem.TrimEnd('.')}."),
+            _ => driver.FailureOf(ServingWork.Prove) ?? driver.FailureOf(ServingWork.Follow),
+        });
+        services.AddSingleton<ClosedActivations>().AddSingleton<EarlyGateway>();
         services.AddSingleton<IConfigureGrainTypeComponents>(provider => provider.GetRequiredService<ClosedActivations>());
-        services.AddHostedService(provider => provider.GetRequiredService<RestoreConfirmation>());
         services.AddSingleton<IBackupWatch>(provider => provider.GetRequiredService<BackupHealth>());
         services.AddSingleton(provider => new RestoreAgreement(
-            hasSource: provider.GetRequiredService<BackupSettings>() is not { RestoreFrom: null, Follow: null },
+            hasSource: provider.GetRequiredService<BackupSettings>().Source != StoreSource.None,
             () => AskOtherSilosAsync(provider)));
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
         {
-            (store.WhyHeldBack, store.GetRestoreStance) = (SiloRestore.Reason, () => Encode(agreement));
-            if (backups.Follow is not null) store.WhyClosed = SiloRole.IsStandby;
-            if ((backups.RestoreFrom ?? backups.Follow) is not null) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
+            store.GetRestoreStance = () => Encode(agreement);
+            if (backups.Source != StoreSource.None) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });
+
+        void Show(string job, Func<BackupSettings, bool> isNeeded, Func<ServingDriver, Exception?> findFailure) =>
+            services.AddSingleton<Job>(provider => new ServingJob(provider, job, isNeeded, findFailure));
     }
 
-    public static HealthCheckRegistration Check() => new("orleans-raft-backup",
-        services => new BackupCheck(services.GetRequiredService<BackupHealth>()), HealthStatus.Degraded, ["backup"]);
+    /// <summary>A silo whose providers use another store has no driver.</summary>
+    public static JobGate GateOf(IServiceProvider services, ServingPhase work) =>
+        token => services.GetService<ServingDriver>()?.UntilAsync(state => state.Allows(work), token) ?? Task.CompletedTask;
+
+    /// <param name="options">Must be valid.</param>
+    public static BackupSettings SettingsOf(OrleansRaftSiloOptions options) => new(options.Backup.To, options.Backup.Every,
+        BackupTimes.ParseRetention(options.Backup.Keep)!, options.Backup.KeyFile, options.RestoreFrom, options.RestoreAt)
+    {
+        Continuous = options.Backup is { Continuous: true } backup
+            ? new LogSettings(backup.ShipEvery, backup.KeepAll, BackupTimes.ParseRetention(backup.Keep)!.Age!.Value)
+            : null,
+        Follow = options.Follow,
+    };
 
     private static (byte, long?) Encode(RestoreAgreement agreement) => agreement.Stance switch
     {
@@ -50,13 +72,5 @@ internal static class BackupServices
             return endVersion is { } version ? new SiloStance(silo.Key, RestoreStance.Vouches, version)
                 : new SiloStance(silo.Key, runsNoStore ? RestoreStance.Waits : (RestoreStance?)stance ?? RestoreStance.NoAnswer);
         }));
-    }
-
-    private sealed class BackupCheck(BackupHealth health) : IHealthCheck
-    {
-        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) => Task.FromResult(health.Problem is { } why
-            ? new HealthCheckResult(context.Registration.FailureStatus, why)
-            : HealthCheckResult.Healthy(health.Summary));
     }
 }

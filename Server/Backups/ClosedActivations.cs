@@ -35,7 +35,7 @@ internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, Gr
             active[context] = true;
             try
             {
-                return store.WhyClosed is { } why
+                return store.Gate.WhyClosed is { } why
                     ? throw new UnavailableException($"The grain {context.GrainId} is not activated: {why}.")
                     : inner.CreateInstance(context);
             }

@@ -1,25 +1,45 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Raft.Extensions;
+using Orleans.Raft.Backups;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Lets a silo start while its store is closed, so that its gateway, page and probes answer. The steps of the start that use
-/// the store for the application wait for the <see cref="ApplicationGate"/>. It also gives the <see cref="EarlyGateway"/> its step.
+/// the store for the application wait for the promotion. It also gives the <see cref="EarlyGateway"/> its step.
 /// </summary>
-internal sealed class DeferringLifecycle(ApplicationGate gate, EarlyGateway gateway, ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo)
-    : SiloLifecycleSubject(logger, silo)
+internal sealed class DeferringLifecycle(IServiceCollection registered, IServiceProvider services, EarlyGateway gateway,
+    ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo) : SiloLifecycleSubject(logger, silo)
 {
-    /// <summary>Parts of the names under which startup tasks, stream providers and durable jobs subscribe.</summary>
-    private static readonly string[] s_deferred = ["StartupTask", "PersistentStreamProvider", "OrleansRaft.Streams.", "DurableJobManager"];
+    /// <summary>Parts of those steps' private names, each with a service that shows that the step must exist.</summary>
+    private static readonly (string Step, string? Service)[] s_deferred =
+    [
+        ("StartupTask", nameof(EarlyGateway)), ("PersistentStreamProvider", "IQueueAdapterFactory"),
+        ("DurableJobManager", "ILocalDurableJobManager"), ("OrleansRaft.Streams.", null),
+    ];
 
-    /// <summary>Other silos get Orleans' own class.</summary>
-    public static SiloLifecycleSubject Choose(IServiceProvider services) =>
-        services.GetRequiredService<BackupSettings>() is { MayClose: true } or { RestoreFrom: not null }
-            ? ActivatorUtilities.CreateInstance<DeferringLifecycle>(services)
-            : new SiloLifecycleSubject(
-                services.GetRequiredService<ILogger<SiloLifecycleSubject>>(), services.GetRequiredService<ILocalSiloDetails>());
+    private readonly HashSet<string> _found = [];
+    private readonly List<Deferred> _waiting = [];
+    private bool _hasResumed;
+
+    /// <summary>Silos that never close get Orleans' own class. The empty task shows how Orleans names such tasks.</summary>
+    public static void AddTo(ISiloBuilder silo) => silo.AddStartupTask((_, _) => Task.CompletedTask).Services.AddSingleton(
+        services => services.GetRequiredService<BackupSettings>() is { To: null, Source: StoreSource.None }
+            ? new SiloLifecycleSubject(
+                services.GetRequiredService<ILogger<SiloLifecycleSubject>>(), services.GetRequiredService<ILocalSiloDetails>())
+            : ActivatorUtilities.CreateInstance<DeferringLifecycle>(services, silo.Services));
+
+    public override Task OnStart(CancellationToken cancellationToken = default) => Array.Find(s_deferred,
+        kind => !_found.Contains(kind.Step) && registered.Any(one => one.ServiceType.Name == kind.Service)).Step is { } missing
+        ? throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby must hold "
+            + $"back. Use Orleans {Seeds.OrleansTie.TestedVersions}, or a newer Orleans.Raft.")
+        : base.OnStart(cancellationToken);
+
+    /// <summary>Runs the waiting steps as Orleans does: stage by stage, and those of one stage side by side.</summary>
+    public async Task ResumeAsync(int lastStage, CancellationToken token)
+    {
+        while (TakeStage(lastStage) is [_, ..] steps) await Task.WhenAll(steps.Select(step => step.RunAsync(token)));
+    }
 
     public override IDisposable Subscribe(string observerName, int stage, ILifecycleObserver observer)
     {
@@ -29,19 +49,47 @@ internal sealed class DeferringLifecycle(ApplicationGate gate, EarlyGateway gate
             // Orleans' step ends its subscription when it runs. It gets an empty one, because its replacement must still run in its stage.
             return default(CancellationTokenRegistration);
         }
-        return base.Subscribe(observerName, stage,
-            Array.Exists(s_deferred, name => observerName.Contains(name, StringComparison.Ordinal)) ? new Deferred(gate, observer) : observer);
+        string? step = Array.Find(s_deferred, kind => observerName.Contains(kind.Step, StringComparison.Ordinal)).Step;
+        if (step is not null) _found.Add(step);
+        return base.Subscribe(observerName, stage, step is null ? observer : new Deferred(this, stage, observer));
     }
 
-    private sealed class Deferred(ApplicationGate gate, ILifecycleObserver inner) : ILifecycleObserver
+    private List<Deferred> TakeStage(int lastStage)
+    {
+        lock (_waiting)
+        {
+            _hasResumed = _waiting is [] && lastStage == ServiceLifecycleStage.Last;
+            List<Deferred> steps = _waiting.FindAll(step => step.Stage == _waiting[0].Stage && step.Stage <= lastStage);
+            _waiting.RemoveRange(0, steps.Count);
+            return steps;
+        }
+    }
+
+    private bool TryDefer(Deferred step)
+    {
+        lock (_waiting)
+        {
+            ServingState state = services.GetRequiredService<ServingDriver>().State;
+            if (state.Allows(_hasResumed ? ServingPhase.Starting : ServingPhase.Serving)) return false;
+            _waiting.Add(step);
+            return true;
+        }
+    }
+
+    private sealed class Deferred(DeferringLifecycle owner, int stage, ILifecycleObserver inner) : ILifecycleObserver
     {
         private volatile bool _hasBegun;
 
-        public Task OnStart(CancellationToken cancellationToken = default) => gate.RunOrDeferAsync(token =>
+        public int Stage => stage;
+
+        public Task RunAsync(CancellationToken token)
         {
             _hasBegun = true;
             return inner.OnStart(token);
-        }, cancellationToken);
+        }
+
+        public Task OnStart(CancellationToken cancellationToken = default) =>
+            owner.TryDefer(this) ? Task.CompletedTask : RunAsync(cancellationToken);
 
         public Task OnStop(CancellationToken cancellationToken = default) => _hasBegun ? inner.OnStop(cancellationToken) : Task.CompletedTask;
     }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.GrainDirectory;
 using Orleans.Providers;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
@@ -49,7 +50,7 @@ public static class OrleansRaftProviderExtensions
     {
         ProviderServices.RequireStore(builder).AddSingleton<IReminderTable>(services =>
             new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
-                services.GetRequiredService<ProviderRuntime>(), services.GetService<ApplicationGate>()));
+                services.GetRequiredService<ProviderRuntime>(), BackupServices.GateOf(services, ServingPhase.Starting)));
         builder.Services.AddSingleton(new OwnProvider(builder.Services[^1]));
         return builder.AddReminders();
     }
@@ -86,7 +87,7 @@ public static class OrleansRaftProviderExtensions
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping)
         { IsClosed = IsClosed(services.GetOptions<OrleansRaftOptions>()) };
 
-        static Func<bool> IsClosed(OrleansRaftOptions store) => () => store.WhyClosed is not null;
+        static Func<bool> IsClosed(OrleansRaftOptions store) => () => store.Gate.WhyClosed is not null;
     }
 
     /// <summary>

@@ -39,7 +39,7 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<IFeedDecoder, SiloFeedDecoder>();
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
-        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartCheck, ServiceIdCheck>());
+        builder.Services.TryAddSingleton<ServiceIdCheck>();
         return builder.Services.AddJob<ChunkSweeper>();
     }
 

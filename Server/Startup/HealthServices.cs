@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
@@ -17,14 +18,6 @@ internal static class HealthServices
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
         .AddSingleton<IStateEditor, Client.RemoteStateEditor>()
-        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreHandOff>()
-        .AddHealthChecks().AddCheck<CaughtUpCheck>("orleans-raft-caught-up", tags: ["ready"]);
-
-    /// <summary>Passes the store to the health service once Orleans has created it. A probe must not create the store:
-    /// that would fix the silo's address before the silo has read the membership table.</summary>
-    private sealed class StoreHandOff(OrleansRaftHealth health, StoreProgress store)
-        : ILifecycleParticipant<ISiloLifecycle>
-    {
-        public void Participate(ISiloLifecycle lifecycle) => health.Follow(store);
-    }
+        .AddSingleton<ServingHost>().AddSingleton<IServingHost>(provider => provider.GetRequiredService<ServingHost>())
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<ServingHost>());
 }

@@ -29,7 +29,7 @@ public sealed class OrleansRaftHealth
     /// Why clients should use another silo: this silo is starting or stopping, or a replica has no leader.
     /// </summary>
     public string? WhyNotReady =>
-        _store is { } store ? store.Nodes.WhyNotReady ?? _backups?.Retirement?.Reason : "this silo has not entered its cluster yet";
+        _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
     /// <summary>Names the groups that lack a replica, and what the cluster waits for.</summary>
     public string? WhyNotRedundant => _store?.Routes.WhyNotRedundant;
@@ -39,6 +39,9 @@ public sealed class OrleansRaftHealth
 
     /// <summary>Why the last scheduled backup has failed or is overdue, and how old the last good one is.</summary>
     public string? WhyNotBackedUp => _backups?.Problem;
+
+    /// <inheritdoc cref="Raft.Backups.ServingState.AwaitsStore"/>
+    internal bool AwaitsStore => _store is { Nodes.Options.Gate.AwaitsStore: true };
 
     /// <summary>How old the last good backup is, as a sentence.</summary>
     internal string BackupSummary => _backups?.Summary ?? "";

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Providers;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -24,6 +24,8 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
 
     private string SiloName => services.GetRequiredService<ILocalSiloDetails>().Name;
 
+    private ServingDriver Serving => services.GetRequiredService<ServingDriver>();
+
     private MoveGuard Guard => field ??= OtherProviders.NewGuard(services);
 
     /// <summary>Runs once the store serves, before the application starts.</summary>
@@ -31,8 +33,7 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     {
         try
         {
-            if (await FindRefusalAsync(token) is { } refusal) throw new OrleansConfigurationException(refusal);
-            _isChecked = true;
+            await CheckAsync(token);
         }
         catch (KeyValueException failure)
         {
@@ -49,19 +50,18 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
 
     public override async Task RunAsync(CancellationToken token)
     {
-        if (services.GetRequiredService<LateFormation>().IsAwaited) throw new JobWaitsException("The store has not formed yet.");
-        // Not every start waits for the store. No move can begin later, because this silo does not take part.
-        if (!_isChecked && await FindRefusalAsync(token) is { } refusal)
-        {
-            LogStops(logger, refusal);
-            Environment.ExitCode = 1;
-            services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-        }
-        else
-        {
-            await RecordAsync(token);
-        }
+        if (Serving.State.AwaitsStore) throw new JobWaitsException("The store has not formed yet.");
+        // The start may have got no answer. No move can begin later, because this silo does not take part.
+        if (_isChecked || await CheckAsync(token)) await RecordAsync(token);
         HasEnded = true;
+    }
+
+    private async Task<bool> CheckAsync(CancellationToken token)
+    {
+        if (await FindRefusalAsync(token) is not { } refusal) return _isChecked = true;
+        LogStops(logger, refusal);
+        Serving.Report(new Observation.Failed(new OrleansConfigurationException(refusal)));
+        return false;
     }
 
     private static string Explain(SiloProvider provider, ProviderRefusal refusal)

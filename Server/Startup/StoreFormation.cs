@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
@@ -11,11 +12,26 @@ namespace Orleans.Raft.Server;
 /// exist loses nothing, while a second store would hide the data of the first.
 /// </summary>
 /// <param name="seeds">Null with another kind of clustering.</param>
-internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, SiloFolder folder,
+internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, SiloFolder folder, IServiceProvider services,
     ILocalSiloDetails silo, IClusterMembershipService membership, SeedGroup? seeds = null, SeedEpoch? epoch = null)
 {
     /// <summary>Whether the start goes on without the store, so that an operator can reach the gateway.</summary>
     public bool IsRecovering => folder.HasStore && options.Value.Recovering;
+
+    /// <summary>Every provider adds the check of the service id, and needs the store at once.</summary>
+    public bool MayBeLate => options.Value is { NodeNames: not null, RestoreFrom: null, Follow: null }
+        && services.GetService<ServiceIdCheck>() is null;
+
+    /// <summary>
+    /// Whether the store is being deployed to a running cluster, and a silo of <c>Nodes</c> lacks it. The start must
+    /// not wait then, because a platform replaces the next silo only when this one has started.
+    /// </summary>
+    public bool IsLate(SiloNodes nodes) => MayBeLate && !folder.HasStore && nodes.FormedStore is null
+        && services.GetRequiredService<IClusterManifestProvider>().Current.Silos is var manifests
+        && manifests.Values.Any(StoreManifest.LacksStore)
+        && nodes.Options.Nodes.Any(node => node.Value != silo.Name
+            && (services.GetRequiredService<SiloAddresses>().Find(node.Value) is not { } address
+                || !manifests.TryGetValue(address, out var manifest) || StoreManifest.LacksStore(manifest)));
 
     /// <summary>Must be called after the silo has written its row and has reached all active silos. If two silos start
     /// together, at least one of them then sees the other.</summary>
@@ -41,5 +57,6 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
         await folder.RememberAsync(silo.Name);
     }
 
-    public Task RememberFormedAsync() => folder.RememberAsync(silo.Name, memory => memory with { HasStore = true });
+    public Task RememberFormedAsync() =>
+        folder.HasStore ? Task.CompletedTask : folder.RememberAsync(silo.Name, memory => memory with { HasStore = true });
 }

@@ -2,9 +2,8 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Orleans.Raft.Extensions;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
@@ -13,25 +12,15 @@ namespace Orleans.Raft.Server;
 /// startup tasks and the gateway. It stops after the last grain has been deactivated.
 /// </summary>
 internal sealed partial class StoreLifecycle(
-    SiloNodes nodes, Departures departures, IServiceProvider services, ILogger<StoreLifecycle> logger)
+    SiloNodes nodes, Departures departures, ServingHost serving, IServiceProvider services, ILogger<StoreLifecycle> logger)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
-
-    /// <summary>Null if the application has set up the store itself.</summary>
-    private StoreFormation? Formation =>
-        nodes.Options.FindsNodes ? services.GetRequiredService<StoreFormation>() : null;
-
-    private OtherProviderGuard Guard => services.GetRequiredService<OtherProviderGuard>();
-
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (!nodes.Options.OutlivesGrains)
         {
             // Slots open only in this stage, so the start can wait for a restore no sooner.
-            lifecycle.Subscribe("OrleansRaft.Restore", ServiceLifecycleStage.Active,
-                token => services.GetRequiredService<SiloRestore>().BeginAsync(token));
+            lifecycle.Subscribe("OrleansRaft.Restore", ServiceLifecycleStage.Active, AwaitRestoreAsync);
             return;
         }
         lifecycle.Subscribe("OrleansRaft.Store", ServiceLifecycleStage.RuntimeStorageServices,
@@ -53,7 +42,7 @@ internal sealed partial class StoreLifecycle(
     private async Task OpenAsync(CancellationToken cancellationToken)
     {
         if (!nodes.Options.StoresData) return;
-        if (Formation is { } formation)
+        if (serving.Formation is { } formation)
         {
             string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
             if (SettingsWatch.FindAbove(directory, services.GetService<IConfiguration>()) is { } root) LogWatched(logger, root);
@@ -64,74 +53,24 @@ internal sealed partial class StoreLifecycle(
 
     private async Task ServeAsync(CancellationToken cancellationToken)
     {
-        SiloAddresses silos = services.GetRequiredService<SiloAddresses>();
-        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         using (var joining = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken))
         {
             joining.CancelAfter(services.GetOptions<ClusterMembershipOptions>().MaxJoinAttemptTime);
-            await UntilAsync(() => self.Equals(silos.Find(nodes.SiloName)), joining.Token);
+            await serving.UntilAsync(_ => serving.IsActive, joining.Token);
         }
-        SiloRestore restore = services.GetRequiredService<SiloRestore>();
         await nodes.StartWatchesAsync(cancellationToken);
-        if (!nodes.Options.StoresData)
+        if (serving.Formation is null && nodes.Options.StoresData) await AwaitRestoreAsync(cancellationToken);
+        else if (serving.Formation is not { IsRecovering: true })
         {
-            await UntilAsync(() => nodes.Serving.IsCompleted, cancellationToken);
-            await restore.EnsureAsync(cancellationToken);
-            await CheckAsync(token => Task.WhenAll(CheckIndexesAsync(token),
-                Guard.IsNeeded ? Guard.CheckStartAsync(token) : Task.CompletedTask), cancellationToken);
-            return;
-        }
-        // A silo that is set up with AddOrleansRaft waits for other silos only if it may have to restore.
-        if (Formation is null) await restore.BeginAsync(cancellationToken);
-        if (Formation is not { IsRecovering: false } formation) return;
-        var late = services.GetRequiredService<LateFormation>();
-        await UntilAsync(() => nodes.FormedStore is not null || late.TryDefer(), cancellationToken);
-        if (late.IsAwaited) return;
-        await formation.RememberFormedAsync();
-        await UntilAsync(() => KnowsLevel(nodes.FormedStore!) && nodes.Serving.IsCompleted, cancellationToken);
-        await nodes.Serving;
-        await restore.EnsureAsync(cancellationToken);
-        // Side by side, an outage of the store delays the start only once.
-        await CheckAsync(token => Task.WhenAll(
-            CheckProvidersAsync(token), CheckIndexesAsync(token), Guard.CheckStartAsync(token)), cancellationToken);
-    }
-
-    /// <summary>A store that serves no application is checked when it opens.</summary>
-    private async Task CheckAsync(Func<CancellationToken, Task> check, CancellationToken cancellationToken)
-    {
-        await services.GetRequiredService<SiloRole>().DecideAsync(cancellationToken);
-        await services.GetRequiredService<ApplicationGate>().RunOrDeferAsync(check, cancellationToken);
-    }
-
-    private Task CheckIndexesAsync(CancellationToken cancellationToken) =>
-        services.GetService<SiloStates>()?.Rollout.CheckStartAsync(cancellationToken) ?? Task.CompletedTask;
-
-    private async Task CheckProvidersAsync(CancellationToken cancellationToken)
-    {
-        foreach (IStartCheck check in services.GetServices<IStartCheck>()) await check.RunAsync(cancellationToken);
-    }
-
-    /// <summary>
-    /// Whether the cluster's feature level is known. All providers use transactions, and transactions block until it is
-    /// known.
-    /// </summary>
-    private static bool KnowsLevel(StoreNode store)
-    {
-        if (store.Ranges.Level >= 0) return true;
-        store.ReportSoon();
-        return false;
-    }
-
-    private async Task UntilAsync(Func<bool> isDone, CancellationToken cancellationToken)
-    {
-        for (int round = 1; !isDone(); round++)
-        {
-            if (nodes.WhyNotLive is { } failure) throw new FormationException(failure);
-            if (round % (int)(NoticePeriod / CheckPeriod) == 0)
-                LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
-            await Task.Delay(CheckPeriod, cancellationToken);
+            await serving.UntilAsync(state => state.IsSettled || serving.Formation?.IsLate(nodes) == true, cancellationToken);
+            if (!serving.Driver.State.HasLeaders) serving.Driver.Report(new Observation.StartedWithoutStore());
         }
     }
+
+    /// <summary>A silo that is set up with <c>AddOrleansRaft</c> waits for others only if it may have to restore.</summary>
+    private Task AwaitRestoreAsync(CancellationToken cancellationToken) => serving.Driver.State.Source == StoreSource.RestoreFrom
+        ? serving.UntilAsync(state => state.WhyHeldBack is null, cancellationToken)
+        : Task.CompletedTask;
 
     private async Task StopAsync(CancellationToken cancellationToken)
     {
@@ -142,9 +81,6 @@ internal sealed partial class StoreLifecycle(
         await nodes.StopWatchesAsync();
         await nodes.StopStoresAsync(cancellationToken);
     }
-
-    [LoggerMessage(165, LogLevel.Warning, "This silo waits for the store: {Why}.")]
-    private static partial void LogWaiting(ILogger logger, string why);
 
     [LoggerMessage(645, LogLevel.Information, "The store's data lies below {Root}, which the host watches for changed settings. "
         + "That costs about 5 % of the write rate. In production, set OrleansRaft:DataDirectory to a folder outside it.")]

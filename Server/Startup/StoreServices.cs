@@ -26,30 +26,28 @@ internal static class StoreServices
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
-        services.AddSingleton<LateFormation>().AddSingleton<Job>(provider => provider.GetRequiredService<LateFormation>());
+        services.AddSingleton<Job>(provider => new ServingJob(provider, "formation",
+            _ => provider.GetRequiredService<StoreFormation>().MayBeLate, driver => driver.State.AwaitsStore
+                ? new JobWaitsException($"The store has not formed yet: {provider.GetRequiredService<SiloNodes>().WhyNotReady}")
+                : null));
         services.AddSingleton(provider => new OtherProviders(services, provider)).AddSingleton<OtherProviderGuard>()
             .AddSingleton(provider => new UnmovableProviders(services, provider, provider.GetRequiredService<OtherProviders>()))
             .AddSingleton(_ => new SubscriptionStorages(services))
             .AddSingleton<ISiloVerdict>(provider => provider.GetRequiredService<OtherProviderGuard>())
             .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
-        services.AddBackups(provider => BackupSettings.Of(provider.GetOptions<OrleansRaftSiloOptions>()));
+        builder.AddBackups(provider => BackupServices.SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddOptions<GrainTypeOptions>()
             .PostConfigure<IServiceProviderIsService>(SubscriptionStorages.RemoveUnusableGrain);
         services.AddSiloHealth();
-        services.AddHealthChecks().Add(Check("live", nodes => nodes.WhyNotLive))
-            .Add(new HealthCheckRegistration("orleans-raft-ready",
-                provider => new StoreHealthCheck(() => provider.GetRequiredService<LateFormation>().IsAwaited
-                    ? null
-                    : provider.GetRequiredService<SiloNodes>().WhyNotReady),
-                HealthStatus.Unhealthy, ["ready"]))
-            .Add(Check("space", nodes => nodes.WhyShortOfSpace, HealthStatus.Degraded))
-            .Add(BackupServices.Check())
-            .Add(new HealthCheckRegistration("orleans-raft-jobs",
-                provider => new StoreHealthCheck(() => provider.GetRequiredService<JobBoard>().Problem),
-                HealthStatus.Degraded, ["jobs"]))
-            .Add(new HealthCheckRegistration("orleans-raft-redundancy",
-                provider => new StoreHealthCheck(() => provider.GetRequiredService<SiloRoutes>().WhyNotRedundant),
-                HealthStatus.Degraded, ["redundancy"]));
+        // A platform stops the next silo as soon as this one is ready, so this one must have caught up by then.
+        services.AddHealthChecks().Add(new HealthCheckRegistration("orleans-raft-caught-up", provider => new StoreHealthCheck(
+            provider, async health => health.AwaitsStore ? null : await health.WhyNotCaughtUpAsync()), null, ["ready"]))
+            .Add(Check("live", HealthStatus.Unhealthy, (_, provider) => provider.GetRequiredService<SiloNodes>().WhyNotLive))
+            .Add(Check("ready", HealthStatus.Unhealthy, (health, _) => health.AwaitsStore ? null : health.WhyNotReady))
+            .Add(Check("space", HealthStatus.Degraded, (health, _) => health.WhyShortOfSpace))
+            .Add(Check("backup", HealthStatus.Degraded, (health, _) => health.WhyNotBackedUp, health => health.BackupSummary))
+            .Add(Check("jobs", HealthStatus.Degraded, (_, provider) => provider.GetRequiredService<JobBoard>().Problem))
+            .Add(Check("redundancy", HealthStatus.Degraded, (health, _) => health.WhyNotRedundant));
     }
 
     private static void Complete(OrleansRaftOptions store, IServiceProvider services)
@@ -64,16 +62,19 @@ internal static class StoreServices
         store.OpenStorage = (_, context) => NodeStorage.OpenOwnedAsync(new LocalDisk(directory), context);
     }
 
-    private static HealthCheckRegistration Check(
-        string tag, Func<SiloNodes, string?> problem, HealthStatus failure = HealthStatus.Unhealthy) =>
+    private static HealthCheckRegistration Check(string tag, HealthStatus failure,
+        Func<OrleansRaftHealth, IServiceProvider, string?> problem, Func<OrleansRaftHealth, string>? summary = null) =>
         new($"orleans-raft-{tag}",
-            services => new StoreHealthCheck(() => problem(services.GetRequiredService<SiloNodes>())), failure, [tag]);
+            services => new StoreHealthCheck(services, health => Task.FromResult(problem(health, services)), summary), failure, [tag]);
 
-    private sealed class StoreHealthCheck(Func<string?> problem) : IHealthCheck
+    private sealed class StoreHealthCheck(IServiceProvider services, Func<OrleansRaftHealth, Task<string?>> problem,
+        Func<OrleansRaftHealth, string>? summary = null) : IHealthCheck
     {
-        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) => Task.FromResult(problem() is { } why
+        private readonly OrleansRaftHealth _health = services.GetRequiredService<OrleansRaftHealth>();
+
+        public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
+            CancellationToken cancellationToken = default) => await problem(_health).WaitAsync(cancellationToken) is { } why
             ? new HealthCheckResult(context.Registration.FailureStatus, why)
-            : HealthCheckResult.Healthy());
+            : HealthCheckResult.Healthy(summary?.Invoke(_health));
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
@@ -30,7 +31,7 @@ internal static class BackupArguments
         var options = new OrleansRaftSiloOptions();
         BackupOptionsReader.Read(section, options);
         problems = [.. options.ReadProblems.Concat(BackupOptionsReader.FindProblems(options)).Select(NameOption)];
-        return BackupSettings.Of(problems.Count == 0 ? options : new OrleansRaftSiloOptions());
+        return BackupServices.SettingsOf(problems.Count == 0 ? options : new OrleansRaftSiloOptions());
     }
 
     /// <summary>Puts the option behind the key with which a problem begins, as the other settings do.</summary>

@@ -47,12 +47,12 @@ internal static class ContinuousSilos
     {
         string key = $"mark-{Guid.NewGuid():N}";
         await first.Store().PutAsync(key, "1");
-        KvClient inside = standby.Get<Server.SiloRole>().Client;
+        KvClient inside = standby.Get<ServingDriver>().Client;
         await RaftTestCluster.WaitAsync("the standby has caught up", async () =>
             (await BackupRecords.Standby.ReadAsync(inside, default)).Record?.Moment is not null && await inside.ReadAsync(key) is not null);
     }
 
-    private static void AddApplication(ISiloBuilder silo) => silo.UseOrleansRaft()
+    public static void AddApplication(ISiloBuilder silo) => silo.UseOrleansRaft()
         .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = AlarmGrain.Period)
         .AddStartupTask((services, _) => Task.FromResult(services.GetRequiredService<AlarmBell>().HasStarted = true))
         .Services.AddSingleton<AlarmBell>();

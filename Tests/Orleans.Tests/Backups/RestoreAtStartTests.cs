@@ -145,6 +145,22 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_host_that_finds_a_restore_unfinished_after_its_start_ends_as_failed()
+    {
+        IHost silo = await _silos.StartAsync("first");
+        await BackupRecords.Restore.WriteAsync(silo.Store(), new RestoreRecord(null, 0, HasEnded: false), default);
+        await _silos.StopAsync(silo);
+
+        silo = await _silos.StartAsync("first", options => options.Recovering = true);
+
+        await RaftTestCluster.WaitAsync("the host stops",
+            () => silo.Get<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
+        (int code, Environment.ExitCode) = (Environment.ExitCode, 0);
+        Assert.Equal(1, code);
+        Assert.Contains("waits for its restore", silo.Get<OrleansRaftHealth>().WhyNotLive);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task No_restore_begins_while_another_silo_serves_the_empty_store()
     {
         IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, 3).Select(number => StartOfThreeAsync(number, null)));

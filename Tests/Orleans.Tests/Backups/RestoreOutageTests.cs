@@ -3,7 +3,6 @@ using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -30,7 +29,8 @@ public sealed class RestoreOutageTests : IAsyncLifetime
         await hosts[0].Get<IKeyValueStore>().PutAsync(Key, "1");
 
         foreach (IHost host in await RestartTwoAsync(hosts))
-            await host.Get<SiloRestore>().EnsureAsync(default).WaitAsync(RaftTestCluster.Deadline);
+            await host.Get<ServingDriver>().UntilAsync(state => state is { HasLeaders: true, Phase: > ServingPhase.Standby }, default)
+                .WaitAsync(RaftTestCluster.Deadline);
 
         Assert.Equal("1", await (await _silos.ConnectAsync(_seeds[..2])).Get<IKeyValueStore>().GetTextAsync(Key));
     }
@@ -51,10 +51,12 @@ public sealed class RestoreOutageTests : IAsyncLifetime
 
         IHost restarted = (await RestartTwoAsync(hosts))[0];
 
-        await RaftTestCluster.WaitAsync("the silo has its part of the backup", () => Task.FromResult(restarted.Get<SiloNodes>().HasRows));
-        Assert.False(await restarted.Get<SiloRestore>().TryServeAsync(default));
+        await RaftTestCluster.WaitAsync("the silo has its part of the backup",
+            () => restarted.Get<SiloNodes>().DataReplicas.Any(replica => replica.KeyValueBytes > 0));
+        await restarted.Get<ServingDriver>().ProveAsync(default);
+        Assert.False(restarted.Get<ServingDriver>().State.IsProven);
         await RaftTestCluster.WaitAsync("the silo says why it holds requests back", () =>
-            Task.FromResult(restarted.Get<SiloNodes>().WhyHeldBack?.Contains("cannot be decided yet", StringComparison.Ordinal) == true));
+            Task.FromResult(restarted.Get<SiloNodes>().Options.Gate.WhyHeldBack?.Contains("cannot be decided yet", StringComparison.Ordinal) == true));
     }
 
     private static ServedProof.LocalReplica DescribeReplica(IHost host) => ServedProof.Describe(host.Get<SiloNodes>().DataReplicas.Single());

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -142,6 +143,33 @@ public sealed class StandbyTests : IAsyncLifetime
         await RaftTestCluster.WaitAsync("the silo closes",
             () => silo.Get<OrleansRaftHealth>().WhyNotReady?.Contains("a standby was promoted", StringComparison.Ordinal) == true);
         await AssertClosedAsync(silo, "a standby was promoted");
+        HealthReport health = await silo.Get<HealthCheckService>().CheckHealthAsync();
+        Assert.Equal(HealthStatus.Unhealthy, health.Entries["orleans-raft-ready"].Status);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task After_a_promotion_the_startup_tasks_of_a_stage_run_side_by_side_and_can_register_reminders()
+    {
+        var second = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        IHost standby = await _silos.StartAsync("standby", options => options.Follow = Place, silo =>
+            ContinuousSilos.AddApplication(silo.AddStartupTask(async (services, _) =>
+            {
+                await second.Task;
+                await services.GetRequiredService<IGrainFactory>().GetGrain<IAlarmGrain>(0).Arm("nightly");
+            }).AddStartupTask((_, _) => Task.FromResult(second.TrySetResult()))));
+        await standby.CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
+
+        await standby.RunAsync(["promote", "--yes"]);
+
+        await RaftTestCluster.WaitAsync("the reminder fires", () => standby.Get<AlarmBell>().HasRung);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_standby_does_not_start_if_it_cannot_find_a_step_that_it_must_hold_back()
+    {
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("standby", options => options.Follow = Place,
+            silo => silo.UseOrleansRaft().Services.AddSingleton<Streams.IQueueAdapterFactory>(_ => null!)));
+        Assert.Contains("has no step 'PersistentStreamProvider'", refusal.Message);
     }
 
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>

@@ -69,6 +69,7 @@ public sealed class SiloProcessTests : IDisposable
             await RaftTestCluster.WaitAsync("there is a new backup", async () =>
                 (await BackupRecords.Schedule.ReadAsync(client.Store, default)).Record?.Good?.Moment > written);
         }
+        await ExpectRefusalAsync("cannot become a standby", "--follow", place);
         Directory.Delete(Path.Combine(_directory, "silo-1"), recursive: true);
 
         await ExpectRefusalAsync("There is no folder", "--restore-from", place + "-mistyped");

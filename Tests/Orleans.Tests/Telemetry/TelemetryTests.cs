@@ -34,7 +34,7 @@ public sealed partial class TelemetryTests
         listener.Start();
         // Only a silo with backups or a standby has their metrics.
         using var backups = new BackupHealth(
-            BackupSettings.Of(new OrleansRaftSiloOptions { Backup = { To = "any", Continuous = true }, Follow = "any" }));
+            BackupServices.SettingsOf(new OrleansRaftSiloOptions { Backup = { To = "any", Continuous = true }, Follow = "any" }));
         // The first use of a grain storage creates the metrics of states.
         RuntimeHelpers.RunClassConstructor(typeof(StateTelemetry).TypeHandle);
         var cluster = new RaftTestCluster();

@@ -27,12 +27,12 @@ public sealed class RollingTests : IDisposable
         await cluster.DeployAsync();
 
         IServiceProvider first = await DeployAsync(cluster, "Silo_0", step: 1);
-        Assert.True(first.GetRequiredService<LateFormation>().IsAwaited);
+        Assert.True(first.GetRequiredService<OrleansRaftHealth>().AwaitsStore);
         Assert.Equal(HealthStatus.Healthy,
             (await first.GetRequiredService<HealthCheckService>()
                 .CheckHealthAsync(check => check.Tags.Contains("ready"))).Status);
         await DeployAsync(cluster, "Silo_1", step: 1);
-        await Wait.UntilAsync(() => Task.FromResult(!first.GetRequiredService<LateFormation>().IsAwaited));
+        await Wait.UntilAsync(() => Task.FromResult(!first.GetRequiredService<OrleansRaftHealth>().AwaitsStore));
         Assert.True(first.GetRequiredService<SiloFolder>().HasStore);
         await first.GetRequiredService<IKeyValueStore>().PutAsync("formed", "yes");
 
@@ -46,7 +46,7 @@ public sealed class RollingTests : IDisposable
         await cluster.DeployAsync();
 
         IServiceProvider first = await DeployAsync(cluster, "Silo_0", step: 1);
-        Assert.False(first.GetRequiredService<LateFormation>().IsAwaited);
+        Assert.False(first.GetRequiredService<OrleansRaftHealth>().AwaitsStore);
         Assert.True(first.GetRequiredService<SiloFolder>().HasStore);
 
         await AssertAnotherDirectoryIsRefusedAsync(cluster, "Silo_0");

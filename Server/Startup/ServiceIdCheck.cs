@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// Warns if the store has grain states or reminders, but none under this silo's service id. The keys contain that id,
 /// so after a change of it all data seems to be lost.
 /// </summary>
-internal sealed partial class ServiceIdCheck(IServiceProvider services, ILogger<ServiceIdCheck> logger) : IStartCheck
+internal sealed partial class ServiceIdCheck(IServiceProvider services, ILogger<ServiceIdCheck> logger)
 {
     private const int MaxNamed = 5;
 

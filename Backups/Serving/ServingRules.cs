@@ -1,0 +1,79 @@
+using static Orleans.Raft.Backups.Observation;
+using static Orleans.Raft.Backups.ServingPhase;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>What the <see cref="ServingDriver"/> repeats while it is due.</summary>
+internal enum ServingWork { Survey, Decide, Prove, Follow, Start, Watch, Ship }
+
+/// <summary>Decides whether a silo may serve, and what it does next. It has no I/O, clock or task.</summary>
+internal static class ServingRules
+{
+    /// <summary>After this long without a decision, a silo acts as in an outage, although all silos are up.</summary>
+    private static readonly TimeSpan LongestHold = TimeSpan.FromMinutes(2);
+
+    public static ServingState Begin(StoreSource source) => new(source, Joining,
+        source == StoreSource.Follow ? "this cluster may be a standby" : "the store may have to be restored first");
+
+    public static ServingState Step(ServingState state, Observation seen, TimeSpan now)
+    {
+        state = (seen, state.Phase) switch
+        {
+            (Stopping, _) => state with { IsStopping = true },
+            (_, Refused) => state,
+            (Surveyed survey, _) => Note(state, survey, now),
+            (StartedWithoutStore, _) => state with { AwaitsStore = !state.HasLeaders },
+            (Waiting wait, Deciding or Restoring) =>
+                state with { Why = wait.Why, HasTried = state.HasTried || wait.HadLeaders },
+            (Proven, _) => state with { IsProven = true },
+            (RestoreDue, Deciding) => state with { Phase = Restoring },
+            (StandbyRead read, Deciding or Standby) when !state.IsProven => Note(state, read),
+            (Whole, < Standby) => state with { IsConfirmed = true, Phase = CheckingProviders },
+            (Whole, _) => state with { IsConfirmed = true },
+            (RetirementRead { Record: { } record }, _) when state.Retirement is not { IsReplaced: true } =>
+                state with { Phase = Retired, Retirement = record, Why = record.Reason },
+            (Finished done, _) when done.Phase == state.Phase => state with { Phase = state.Phase + 1 },
+            (Failed { Refusal: var refusal }, <= Serving) =>
+                state with { Phase = Refused, Refusal = refusal, Why = refusal.Message },
+            _ => state, // Late: the silo has left the phase that asked.
+        };
+        // Only the group with the records lacks a majority. The silo serves the others, and keeps asking.
+        return state is { Phase: Deciding, IsProven: true, HasTried: true } ? state with { Phase = CheckingProviders } : state;
+    }
+
+    public static bool IsDue(ServingState state, ServingWork work) => state.Phase != Refused && work switch
+    {
+        _ when state.IsStopping => false,
+        ServingWork.Survey => !state.HasLeaders || state.Phase <= Deciding,
+        // A store is filled only once its groups have leaders.
+        ServingWork.Decide => state is { IsConfirmed: false, Phase: not (Joining or Standby) }
+            && (state.Source == StoreSource.None || state.HasLeaders || state.IsProven),
+        ServingWork.Prove => state is { IsProven: false, Phase: Deciding or Standby }
+            && (state.Source != StoreSource.None || state.IsOutage || state.HasTried),
+        ServingWork.Follow => state.Phase == Standby,
+        ServingWork.Start => state is { Phase: CheckingProviders or Starting, HasLeaders: true },
+        ServingWork.Watch => state.Phase > Standby,
+        // A demoted store has its last writes to ship.
+        ServingWork.Ship => state is { IsConfirmed: true, Phase: >= Starting },
+        _ => throw new ArgumentOutOfRangeException(nameof(work)),
+    };
+
+    private static ServingState Note(ServingState state, Surveyed survey, TimeSpan now) => state with
+    {
+        Phase = state.Phase == Joining && survey.IsMember ? Deciding : state.Phase,
+        HasLeaders = survey.HasLeaders,
+        AwaitsStore = state.AwaitsStore && !survey.HasLeaders,
+        HasSilosSince = survey.NeedsAbsentSilos || !survey.IsMember ? null : state.HasSilosSince ?? now,
+        IsOutage = survey.NeedsAbsentSilos || now - state.HasSilosSince >= LongestHold,
+    };
+
+    /// <summary>A promoted standby continues as any silo that starts.</summary>
+    private static ServingState Note(ServingState state, StandbyRead read) => (read switch
+    {
+        { Record.IsPromoted: true } =>
+            state with { Phase = Deciding, IsProven = true, HasTried = false, Why = "the promoted cluster starts" },
+        { IsCurrent: true } =>
+            state with { Phase = Standby, Why = "this cluster is a standby, and serves nothing until it is promoted" },
+        _ => state,
+    }) with { Standby = read.Record };
+}

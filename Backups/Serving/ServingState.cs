@@ -1,0 +1,63 @@
+namespace Orleans.Raft.Backups;
+
+/// <summary>The phases of a silo's life, in order. Only a promotion leads back, from Standby to Deciding.</summary>
+internal enum ServingPhase
+{
+    Joining, Deciding, Restoring, Standby, CheckingProviders, Starting, Serving, Retired, Refused,
+}
+
+/// <summary>The setting from which a new store gets its rows.</summary>
+internal enum StoreSource { None, RestoreFrom, Follow }
+
+/// <summary>What a silo knows about whether it may serve. Only <see cref="ServingRules"/> changes it.</summary>
+internal sealed record ServingState(StoreSource Source, ServingPhase Phase, string Why)
+{
+    /// <summary>Whether every replica on this silo has known a leader.</summary>
+    public bool HasLeaders { get; init; }
+
+    /// <summary>Since when enough silos are up; null while a group needs an absent one.</summary>
+    public TimeSpan? HasSilosSince { get; init; }
+
+    public bool IsOutage { get; init; }
+
+    /// <summary>Whether a decision has failed although this silo's replicas had leaders.</summary>
+    public bool HasTried { get; init; }
+
+    /// <summary>Whether the store is known to have served. That never changes, so it needs no majority.</summary>
+    public bool IsProven { get; init; }
+
+    /// <summary>Whether a majority has said that the store is whole. No backup is taken before.</summary>
+    public bool IsConfirmed { get; init; }
+
+    /// <summary>Whether the silo has started before the store could form, and still lacks leaders.</summary>
+    public bool AwaitsStore { get; init; }
+
+    public bool IsStopping { get; init; }
+
+    public StandbyRecord? Standby { get; init; }
+
+    public RetirementRecord? Retirement { get; init; }
+
+    public Exception? Refusal { get; init; }
+
+    /// <summary>Why no request for data passes. A group without a majority must not block the others.</summary>
+    public string? WhyHeldBack => Phase switch
+    {
+        ServingPhase.Deciding when IsProven && IsOutage => null,
+        ServingPhase.Refused when !IsConfirmed => Why,
+        _ => Phase < ServingPhase.Standby ? Why : null,
+    };
+
+    /// <summary>Why the silo serves operators, but no application.</summary>
+    public string? WhyClosed =>
+        Phase is ServingPhase.Standby or ServingPhase.Retired || (Source == StoreSource.Follow && !IsProven) ? Why : null;
+
+    public string? WhyNotReady => Phase > ServingPhase.Serving ? Why : WhyHeldBack;
+
+    /// <summary>Whether the start has nothing more to wait for.</summary>
+    public bool IsSettled => HasLeaders && Phase is ServingPhase.Standby or >= ServingPhase.Serving;
+
+    /// <summary>Whether the application's work of a phase may run. Only a standby orders it; else the host does.</summary>
+    public bool Allows(ServingPhase work) =>
+        Phase <= ServingPhase.Serving && (Phase >= work || Source != StoreSource.Follow);
+}

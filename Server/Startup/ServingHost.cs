@@ -1,0 +1,166 @@
+using System.Runtime.ExceptionServices;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Connects the <see cref="ServingDriver"/> to Orleans, in applications and in the Silo program.</summary>
+internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progress, BackupHealth health,
+    ClosedActivations activations, SiloEnd end, IHostApplicationLifetime lifetime, IServiceProvider services,
+    ILogger<ServingHost> logger) : IServingHost, ILifecycleParticipant<ISiloLifecycle>
+{
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
+
+    public ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
+
+    public string Name => nodes.SiloName;
+
+    public IEnumerable<Replica> Replicas => nodes.DataReplicas;
+
+    public KeyRange Locks => RaftLockProvider.KeysOf(BackupSettings.LockInstance);
+
+    public PlacementOptions? FillsBy =>
+        nodes.FormedStore?.GetStatus().Health?.Engine is null ? null : nodes.Options.Controller.Placement;
+
+    /// <summary>Null unless the store is in an application's data directory.</summary>
+    public StoreFormation? Formation => nodes.Options is { OutlivesGrains: true, FindsNodes: true, StoresData: true }
+        ? services.GetRequiredService<StoreFormation>()
+        : null;
+
+    /// <summary>The agreement on a restore holds only among active silos.</summary>
+    public bool IsActive => services.GetRequiredService<ILocalSiloDetails>().SiloAddress
+        .Equals(services.GetRequiredService<SiloAddresses>().Find(Name));
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        Publish(Driver.State, Driver.State);
+        // A probe must not create the store: that would fix the silo's address before it has read the membership table.
+        services.GetRequiredService<OrleansRaftHealth>().Follow(progress);
+        health.Store = Driver.Client;
+        lifetime.ApplicationStopping.Register(Driver.BeginStop);
+        lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));
+    }
+
+    /// <summary>Lets a start wait, and throws why the silo cannot serve.</summary>
+    public async Task UntilAsync(Func<ServingState, bool> holds, CancellationToken token)
+    {
+        for (int round = 1; ; round++)
+        {
+            ServingState state = Driver.State;
+            if (state.Refusal is { } refusal) ExceptionDispatchInfo.Throw(refusal);
+            if (nodes.Serving.IsFaulted) await nodes.Serving;
+            if (nodes.WhyNotLive is { } failure && failure != nodes.Options.Gate.WhyNotReady) throw new FormationException(failure);
+            if (holds(state)) return;
+            if (round % (int)(NoticePeriod / CheckPeriod) == 0 && nodes.Options.OutlivesGrains && !(state.HasLeaders && KnowsLevel()))
+                LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
+            await Task.Delay(CheckPeriod, token);
+        }
+    }
+
+    public async Task<Observation.Surveyed> SurveyAsync()
+    {
+        (bool hasLeaders, bool isFormed) = (nodes.Serving.IsCompletedSuccessfully, nodes.FormedStore is not null);
+        if (isFormed && Formation is { } formation) await formation.RememberFormedAsync();
+        return new(IsActive && (isFormed || hasLeaders || progress.Routes.Known is not null), hasLeaders, progress.NeedsAbsentSilos);
+    }
+
+    public Task<bool> TryAloneAsync(string name, Func<CancellationToken, Task> work, CancellationToken token) =>
+        new JobTurns(Driver.Client, BackupSettings.LockInstance).TryAloneAsync(name, work, token);
+
+    public Task EnterAsync(ServingPhase phase, CancellationToken token) => (phase switch
+    {
+        ServingPhase.Restoring => services.GetRequiredService<EarlyGateway>().OpenAsync(DescribeRestoreAsync, token),
+        ServingPhase.CheckingProviders => CheckProvidersAsync(token),
+        ServingPhase.Starting => ResumeAsync(ServiceLifecycleStage.Last, token),
+        _ => throw new ArgumentOutOfRangeException(nameof(phase)),
+    }).WaitAsync(token);
+
+    public void Publish(ServingState before, ServingState after)
+    {
+        nodes.Options.Gate = new SiloGate(after.WhyHeldBack, after.WhyClosed, after.WhyNotReady, after.AwaitsStore);
+        health.Note(after);
+        if (after.Phase == before.Phase) return;
+        if (after.Phase == ServingPhase.Retired) activations.DeactivateAll(after.Why);
+        // A start that waits throws the refusal instead, and the host never starts.
+        if (after.Phase == ServingPhase.Refused) lifetime.ApplicationStarted.Register(() => Stop(after));
+    }
+
+    public void Note(ScheduleRecord? record) => health.Note(record);
+
+    public TimeSpan? NoteWork(string work, long done, long total) => nodes.NoteWork(work, done, total).Left;
+
+    public void NoteProgress(string work, long done, long total)
+    {
+        if (total == 0) nodes.EndWork(work);
+        else nodes.NoteWork(work, done, total);
+    }
+
+    public void Inform(string what) => LogNews(logger, what);
+
+    public void Warn(string what) => LogTrouble(logger, what.TrimEnd('.'));
+
+    private void Stop(ServingState refused)
+    {
+        if (refused.IsConfirmed || refused.Source == StoreSource.Follow) LogStops(logger, refused.Refusal!, refused.Why);
+        else LogNotRestored(logger, refused.Why);
+        end.Record(refused.Why);
+        Environment.ExitCode = 1;
+        _ = Task.Run(lifetime.StopApplication);
+    }
+
+    private Task ResumeAsync(int lastStage, CancellationToken token) =>
+        (services.GetRequiredService<SiloLifecycleSubject>() as DeferringLifecycle)?.ResumeAsync(lastStage, token) ?? Task.CompletedTask;
+
+    private async Task CheckProvidersAsync(CancellationToken token)
+    {
+        await ResumeAsync(ServiceLifecycleStage.BecomeActive, token);
+        while (!KnowsLevel()) await Task.Delay(CheckPeriod, token);
+        // Side by side, an outage of the store delays the start only once.
+        await Task.WhenAll(services.GetService<ServiceIdCheck>()?.RunAsync(token) ?? Task.CompletedTask,
+            services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
+            services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
+    }
+
+    /// <summary>All providers use transactions, which block until the cluster's feature level is known.</summary>
+    private bool KnowsLevel()
+    {
+        if (Formation is null || nodes.FormedStore is not { Ranges.Level: < 0 } store) return true;
+        store.ReportSoon();
+        return false;
+    }
+
+    /// <summary>Asks all silos, because any of them may be doing the work, or be unable to read the backup.</summary>
+    private async Task<string> DescribeRestoreAsync()
+    {
+        try
+        {
+            return RestoreProgress.Describe(await services.GetRequiredService<SiloStore>().Administration.GetStatusAsync())
+                ?? Driver.State.WhyHeldBack ?? "the silo is starting";
+        }
+        catch (KeyValueException failure)
+        {
+            return $"the progress of the restore is unknown ({failure.Message.TrimEnd('.')})";
+        }
+    }
+
+    [LoggerMessage(165, LogLevel.Warning, "This silo waits for the store: {Why}.")]
+    private static partial void LogWaiting(ILogger logger, string why);
+
+    [LoggerMessage(347, LogLevel.Error, "{Reason}")]
+    private static partial void LogNotRestored(ILogger logger, string reason);
+
+    [LoggerMessage(642, LogLevel.Information, "{What}.")]
+    private static partial void LogNews(ILogger logger, string what);
+
+    [LoggerMessage(643, LogLevel.Warning, "In the continuous backup, {What}.")]
+    private static partial void LogTrouble(ILogger logger, string what);
+
+    [LoggerMessage(644, LogLevel.Critical, "This silo stops, because its standby or its application cannot start: {Reason}")]
+    private static partial void LogStops(ILogger logger, Exception failure, string reason);
+}
