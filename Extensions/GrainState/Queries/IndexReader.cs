@@ -93,7 +93,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     {
         if (Math.Max(values.First.Length, values.Before.Length) > StoredIndex.MostKeyedBytes)
             throw new ArgumentException($"A count takes values of fewer than {StoredIndex.MostKeyedBytes} bytes. Query this one instead.");
-        var counter = new MatchCounter(rows, await RequireClientAsync("A count", token), index, new IndexEntries(rows, index, values));
+        var counter = new MatchCounter(rows, RequireClient("A count"), index, new IndexEntries(rows, index, values));
         return new([], Next: null) { Count = await counter.CountAsync(token) };
     }
 
@@ -101,8 +101,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     private async Task<QueryPage<FoundState<T>>> ReadHighestAsync(StoredIndex index, QueryStep step, CancellationToken token)
     {
         var entries = new IndexEntries(rows, index, values);
-        KvClient client = await RequireClientAsync("A query in reverse order", token);
-        QueryCursor? cursor = step.IsExact && !IndexEntries.IsEmpty(entries.Range)
+        KvClient client = RequireClient("A query in reverse order");
+        QueryCursor? cursor = step.IsExact && !IndexEntries.IsEmpty(entries.Range) && await client.CanCatchUpAsync(token)
             ? QueryCursor.Of(index, await client.MarkAsync(entries.Range, token))
             : null;
         byte[]? after = step.After is null ? null : IndexEntries.ParsePlace(step.After);
@@ -134,12 +134,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         }, token));
     }
 
-    private async Task<KvClient> RequireClientAsync(string what, CancellationToken token)
-    {
-        KvClient client = rows.Store as KvClient ?? throw new NotSupportedException($"{what} needs the silo's own store.");
-        await client.UseNewestFormatsAsync(what, token);
-        return client;
-    }
+    private KvClient RequireClient(string what) =>
+        rows.Store as KvClient ?? throw new NotSupportedException($"{what} needs the silo's own store.");
 
     private async Task<QueryPage<FoundState<T>>> FindMissedAsync(
         StoredIndex index, QueryCursor cursor, CancellationToken token)

@@ -78,6 +78,22 @@ public sealed class ThirdReleaseTests : IDisposable
         }
     }
 
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_count_and_a_reverse_query_do_not_finish_the_upgrade()
+    {
+        await UnpackAsync();
+        using IHost host = await SampleApplication.StartAsync(_folder, "data");
+        var index = host.Services.GetRequiredService<IGrainStates>().Index<User>("email");
+        long count = await index.CountAsync("a@example.org");
+        StoredState<User>[] highest = await index.ReverseRangeAsync("a", "b", limit: 5).ToArrayAsync();
+        string formats = await ((KvClient)host.Services.GetRequiredService<IKeyValueStore>()).GetFormatsAsync();
+        await host.StopAsync();
+
+        Assert.Equal("0.3.0", formats);
+        Assert.Equal(1, count);
+        Assert.Equal("a@example.org", Assert.Single(highest).State.Email);
+    }
+
     private async Task UnpackAsync()
     {
         await using Stream packed = typeof(ThirdReleaseTests).Assembly.GetManifestResourceStream("0.3.0.tar.gz")!;

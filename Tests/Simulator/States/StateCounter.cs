@@ -10,7 +10,7 @@ internal sealed class StateCounter(StateWorld world, Random random)
 {
     public Task QueryAsync() => world.Silos[random.Next(world.Silos.Length)].TryAsync(async rows =>
     {
-        // These queries would end the wait after an upgrade.
+        // These queries are exact only with the new formats.
         if (!await ((KvClient)rows.Store).CanCatchUpAsync(default)) return;
         Dictionary<SimulatedGrain, List<Person?>> had = world.Grains.ToDictionary(grain => grain, grain => grain.Possible.ToList());
         var values = new ValueRange(random.Next(3) == 0 ? "b"u8.ToArray() : [], "~"u8.ToArray(), FindsOne: false, Limit: random.Next(2, 14))
