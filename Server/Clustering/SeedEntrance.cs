@@ -47,7 +47,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
         while (await table.ReadRow(silo.SiloAddress) is { Members.Count: 0 } read
             && !await table.InsertRow(MakeEntry(), read.Version.Next())) token.ThrowIfCancellationRequested();
         await greeter.GreetAsync((await table.ReadAll()).Members.Where(row => !row.Item1.Status.IsTerminating())
-            .Select(row => row.Item1.SiloAddress).Except([silo.SiloAddress]));
+            .Select(row => row.Item1.SiloAddress).Except([silo.SiloAddress]), token);
     }
 
     private async Task TakeAddressAsync(CancellationToken cancellationToken)
