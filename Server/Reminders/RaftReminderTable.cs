@@ -6,7 +6,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each reminder in a row. The row holds its own ETag, because scans do not return versions.</summary>
 internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime,
-    JobGate gate) : IReminderTable
+    JobGate? gate = null) : IReminderTable
 {
     /// <summary>Marks a registration that only tells Orleans of a staged reminder. Its value is that reminder's ETag.</summary>
     public const string NoticeKey = "orleans.raft.reminder-notice";
@@ -38,7 +38,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
     public async Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken)
     {
         // Orleans makes this call in the background. After a failure it would wait minutes for the next one.
-        await gate(cancellationToken);
+        if (gate is not null) await gate(cancellationToken);
         uint first = unchecked(begin + 1);
         KeyRange[] ranges = first <= end
             ? [keys.Between(first, end)]

@@ -82,6 +82,22 @@ public sealed class ConfigurationTests : ILoggerProvider, ILogger
         }
     }
 
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_silo_without_data_checks_its_service_id_too()
+    {
+        using IHost silo = Silo(builder => builder.UseOrleansRaft());
+        await silo.StartAsync();
+        await Counter(silo).Add(1);
+        int port = _ports.AllocateConsecutivePortPairs(3).Item1;
+        using IHost guest = Silo(builder => builder.UseOrleansRaft(), "Orleans:ServiceId=two", "OrleansRaft:Name=guest",
+            "OrleansRaft:StoresData=false", $"OrleansRaft:Seeds=127.0.0.1:{_port}", $"OrleansRaft:DataDirectory={_directory}/guest",
+            $"OrleansRaft:SeedPort={port}", $"OrleansRaft:SiloPort={port + 1}", $"OrleansRaft:GatewayPort={port + 2}");
+        await guest.StartAsync();
+        await guest.StopAsync();
+        await silo.StopAsync();
+        Assert.Contains(_warnings, line => line.Contains("service id 'two', but it has some of"));
+    }
+
     public void Dispose()
     {
         _ports.Dispose();
