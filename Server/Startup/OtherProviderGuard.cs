@@ -53,6 +53,7 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         if (Serving.State.AwaitsStore) throw new JobWaitsException("The store has not formed yet.");
         // The start may have got no answer. No move can begin later, because this silo does not take part.
         if (_isChecked || await CheckAsync(token)) await RecordAsync(token);
+        else await services.GetRequiredService<ServingHost>().StopRequest;
         HasEnded = true;
     }
 

@@ -23,6 +23,9 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
 
     public IEnumerable<Replica> Replicas => nodes.DataReplicas;
 
+    /// <summary>After a refusal, completes when a started host has been told to stop.</summary>
+    public Task StopRequest { get; private set; } = Task.CompletedTask;
+
     public KeyRange Locks => RaftLockProvider.KeysOf(BackupSettings.LockInstance);
 
     public PlacementOptions? FillsBy =>
@@ -111,7 +114,8 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         else LogNotRestored(logger, refused.Why);
         end.Record(refused.Why);
         Environment.ExitCode = 1;
-        _ = Task.Run(lifetime.StopApplication);
+        // The application's callbacks must not run under the driver's lock.
+        StopRequest = Task.Run(lifetime.StopApplication);
     }
 
     private Task ResumeAsync(int lastStage, CancellationToken token) =>
