@@ -10,6 +10,7 @@ public static class OrleansRaftWebHostExtensions
 {
     /// <summary>
     /// Makes the application's silo run alone, on free ports and in a temporary directory, whatever its settings say.
+    /// It neither reads nor writes backups.
     /// Any number of such applications can run at once. Disposing of the application deletes the directory.
     /// </summary>
     /// <param name="dataDirectory">A directory to use instead, which is not deleted. A later application with the same

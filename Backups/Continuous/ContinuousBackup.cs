@@ -28,6 +28,14 @@ internal sealed class ContinuousBackup(
     /// <summary>Set once this silo knows that the store must not serve.</summary>
     public RetirementRecord? Retirement { get; private set; }
 
+    public OwnFolder Folder { get; } = new(client, place, readKey, settings.Faults);
+
+    /// <summary>Whether grains may still save their states, so that a demoted store is not sealed yet.</summary>
+    public bool HasGrains { get; set; }
+
+    /// <summary>Whether a stop waits for the next cuts, which then do not wait for their time.</summary>
+    public bool IsUrgent { get; set; }
+
     private TimeProvider Time => client.Time;
 
     /// <summary>For a silo that starts: asks the store and the destination whether the store is retired.</summary>
@@ -47,13 +55,14 @@ internal sealed class ContinuousBackup(
         await ReadAsync(Consistency.Stale, token);
         if (_turn is null && !await TryTakeOverAsync(token)) return;
         // The calls come a little sooner or later than each second.
-        bool isEarly = Retirement is null && !_hasFailed && _turn!.BeganAt is { } last && Time.GetElapsedTime(last) < settings.Every - Jitter;
-        Func<ScheduleRecord, ScheduleRecord> outcome;
+        bool isEarly = Retirement is null && !_hasFailed && !IsUrgent
+            && _turn!.BeganAt is { } last && Time.GetElapsedTime(last) < settings.Every - Jitter;
+        Func<ScheduleRecord, ScheduleRecord>? outcome;
         try
         {
             // A promotion must be noticed soon, however rare the cuts are.
             if (isEarly) await _turn!.Shipper.CatchUpAsync(token);
-            if (isEarly && !_turn!.Shipper.IsReplaced) return;
+            if (isEarly && _turn!.Shipper is { IsReplaced: false, IsForeign: false }) return;
             outcome = await ShipAsync(_turn!, token);
             _hasFailed = false;
         }
@@ -63,7 +72,7 @@ internal sealed class ContinuousBackup(
             outcome = record => record with { Failure = BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1) };
             _hasFailed = true;
         }
-        if (!await TryChangeAsync(outcome, token)) await DisposeAsync();
+        if (outcome is null || !await TryChangeAsync(outcome, token)) await DisposeAsync();
     }
 
     /// <summary>Ends this silo's shipping.</summary>
@@ -88,36 +97,43 @@ internal sealed class ContinuousBackup(
     {
         if (_seen is not { } seen || seen.Attempted != Record?.Attempted) _seen = seen = (Record?.Attempted, Time.GetTimestamp());
         // A silo that has just failed lets the others try first.
-        TimeSpan patience = (settings.Every + settings.TakeOverAfter) * (_hasFailed ? 2 : 1)
+        TimeSpan patience = (IsUrgent ? settings.TakeOverAfter / 2 : settings.Every + settings.TakeOverAfter) * (_hasFailed ? 2 : 1)
             * (Record is { Log.AwaitsFull: true, Failure: null } ? PatienceForFull : 1);
         bool isFree = Record?.Log is null || Record.Writer == silo;
         if (!isFree && (Time.GetElapsedTime(seen.Since) < patience || settings.Faults.Has(FaultPoint.ShipperNeverReplaced))) return false;
 
         (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
         if (record?.Attempted != seen.Attempted) return false;
-        record ??= new ScheduleRecord(LogFile.NewId((long)(client.NextRandom() >> 16), client.NextRandom()));
+        record ??= new ScheduleRecord(BackupRecords.NewId(client));
         string folder = StoredBackup.FolderOf(record.Store);
         record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = record.Log ?? new(), Chains = null };
         if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
         var log = new SegmentLog(place, folder, readKey);
-        (Record, _turn) = (record, new ShippingTurn(
-            log, new SegmentShipper(client, log, record.Store, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
+        (Record, _turn) = (record, new ShippingTurn(record.Store, log,
+            new SegmentShipper(client, log, record.Store, Folder, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
         events.Inform($"This silo ships the store's changes to {log}");
         return true;
     }
 
-    /// <returns>What the outcome changes in the record.</returns>
-    private async Task<Func<ScheduleRecord, ScheduleRecord>> ShipAsync(ShippingTurn turn, CancellationToken token)
+    /// <returns>What the outcome changes in the record; null if this turn no longer knows the log.</returns>
+    private async Task<Func<ScheduleRecord, ScheduleRecord>?> ShipAsync(ShippingTurn turn, CancellationToken token)
     {
         long began = _renewedAt = Time.GetTimestamp();
         turn.BeganAt = began;
         // Once a backup is there, a missing place is a volume that is not mounted.
         if (!turn.IsPrepared && Record!.Good is null) await PrepareAsync(turn, mayCreate: true, token);
+        bool isMissing = Retirement is not { IsReplaced: true } && await Folder.IsMissingAsync(turn.Store, token);
+        if (isMissing != (turn.IsMissing ??= isMissing)) return null;
         if (!turn.Shipper.IsReplaced) await turn.Shipper.CatchUpAsync(token);
+        if (turn.Shipper is { IsForeign: true, IsReplaced: false })
+        {
+            await Folder.BranchAsync(turn.Store, token);
+            return null;
+        }
         if (turn.Shipper.IsReplaced && !turn.HasRetired) await RetireAsync(token);
         turn.HasRetired = turn.Shipper.IsReplaced;
-        if (Retirement is not null) await turn.Shipper.SealAsync(token);
-        if (turn.Shipper.IsReplaced) return record => Renewed(record) with { Failure = null };
+        if (Retirement is { } retired && (retired.IsReplaced || !HasGrains)) await turn.Shipper.SealAsync(token);
+        if (Retirement is { IsReplaced: true }) return record => Renewed(record) with { Failure = null };
 
         Guid? wish = (await BackupRecords.Wish.ReadAsync(client, Consistency.Stale, token)).Record?.Id;
         bool takesFull = turn.Keeper.MayTakeFull && (!turn.Log.Index.IsWhole || (wish ?? Record!.Served) != Record!.Served);
@@ -134,9 +150,10 @@ internal sealed class ContinuousBackup(
         LogStatus status = turn.Keeper.Status;
         return record => Renewed(record) with
         {
-            Log = status with { IsComplete = turn.Shipper.IsComplete && !status.AwaitsFull },
+            Log = status with { IsComplete = turn.Shipper.IsComplete && !status.AwaitsFull && !isMissing },
             Served = shipped.IsForFull ? wish ?? record.Served : record.Served,
-            Good = status.AwaitsFull ? record.Good : new GoodBackup(shipped.Head.Id, shipped.Cut.Moment, false, shipped.Rows, shipped.Bytes, took),
+            Good = status.AwaitsFull || isMissing ? record.Good
+                : new GoodBackup(shipped.Head.Id, shipped.Cut.Moment, false, shipped.Rows, shipped.Bytes, took),
             Failure = status.AwaitsFull && turn.Keeper.FullFailure is { } failure
                 ? BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1)
                 : null,
@@ -165,7 +182,7 @@ internal sealed class ContinuousBackup(
         while (true)
         {
             (Record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
-            if (Record is not { Log: not null } || Record.Writer != silo) return false;
+            if (Record is not { Log: not null } || Record.Writer != silo || Record.Store != _turn!.Store) return false;
             ScheduleRecord changed = change(Record);
             if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, changed, token)) continue;
             Record = changed;
@@ -174,12 +191,14 @@ internal sealed class ContinuousBackup(
     }
 
     /// <summary>The time in which this silo ships.</summary>
-    private sealed record ShippingTurn(SegmentLog Log, SegmentShipper Shipper, LogKeeper Keeper)
+    private sealed record ShippingTurn(Guid Store, SegmentLog Log, SegmentShipper Shipper, LogKeeper Keeper)
     {
         /// <summary>When the last cut began.</summary>
         public long? BeganAt { get; set; }
 
         public bool IsPrepared { get; set; }
+
+        public bool? IsMissing { get; set; }
 
         public bool HasRetired { get; set; }
     }

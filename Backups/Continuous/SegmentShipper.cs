@@ -6,7 +6,8 @@ namespace Orleans.Raft.Backups;
 /// Takes a cut, and writes its changes as the next segment of the log. Any number of silos may do that at once, because only
 /// one can take a position. Calls must not overlap.
 /// </summary>
-internal sealed class SegmentShipper(KvClient client, SegmentLog log, Guid store, LogSettings settings, ILogEvents events)
+internal sealed class SegmentShipper(
+    KvClient client, SegmentLog log, Guid store, OwnFolder folder, LogSettings settings, ILogEvents events)
 {
     /// <summary>
     /// Replicas track the keys of rows that are not shipped too, such as those of the grain directory, until a segment is written.
@@ -27,6 +28,9 @@ internal sealed class SegmentShipper(KvClient client, SegmentLog log, Guid store
     /// <summary>Whether a standby has taken the next position. Nothing is shipped then.</summary>
     public bool IsReplaced { get; private set; }
 
+    /// <summary>Whether a copy of the store has written the last segment. Nothing may build on it.</summary>
+    public bool IsForeign { get; private set; }
+
     /// <summary>Whether the destination has the last writes of a sealed store.</summary>
     public bool IsComplete => _tip is { Log.IsSealed: true };
 
@@ -40,7 +44,8 @@ internal sealed class SegmentShipper(KvClient client, SegmentLog log, Guid store
     /// <summary>Finds out whether another writer has extended the log. It also shows that the destination answers.</summary>
     public async Task CatchUpAsync(CancellationToken token)
     {
-        if (_cutter is not null && log.Index.Tip == _position && await log.FindSegmentAsync(_position + 1, token) is null) return;
+        if (_cutter is not null && log.Index.Tip == _position && await log.FindSegmentAsync(_position + 1, token) is null
+            && !await log.FindMarkerAsync(token)) return;
         _cutter = null;
         await log.ListAsync(token);
         _position = log.Index.Tip;
@@ -48,6 +53,7 @@ internal sealed class SegmentShipper(KvClient client, SegmentLog log, Guid store
         IsReplaced = log.HasMarker || _tip is { Log.Successor: not null };
         if (!IsReplaced)
         {
+            IsForeign |= _position >= 0 && await folder.IsForeignAsync(_tip, _position, token);
             await log.RequireConditionalWritesAsync(token);
             _restoredFrom = (await BackupRecords.Restore.ReadAsync(client, token)).Record?.Backup;
         }
@@ -150,6 +156,7 @@ internal sealed class SegmentShipper(KvClient client, SegmentLog log, Guid store
             Sections = parent is null ? head.Sections : cut.Sections,
             Log = head.Log! with { Marks = cut.Marks, IsSealed = cut.IsSealed },
         };
+        head = await folder.SignAsync(head, token);
         if (await log.TryAddAsync(LogFileKind.Second, position - 1, head, RestOf(rows, hasRow), _ => onProgress(), token) is not { } added)
             return null;
         log.Index.Add(added.File);

@@ -64,6 +64,10 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public LogStamp? Log { get; init; }
 
+    /// <summary>Null unless a silo of version 0.5.0 or later has written the file.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public FileSignature? Signature { get; init; }
+
     [JsonIgnore]
     public int FormatVersion => Log is not null ? BackupFormat.LogVersion
         : Sections is null ? BackupFormat.FirstVersion
@@ -85,6 +89,11 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
 
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupHead);
 }
+
+/// <summary>Tells a store's own files from those of a copy of its disks, which has the same identity.</summary>
+/// <param name="Writer">A random number of the silo's process.</param>
+/// <param name="Number">Counts the files of the store.</param>
+internal readonly record struct FileSignature(ulong Writer, long Number, Guid File);
 
 /// <summary>The cut of a continuous backup up to which a file reaches.</summary>
 /// <param name="Position">The number of the cut. Only this orders a log, never a time or a version.</param>

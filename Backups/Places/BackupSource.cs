@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.Backups;
 
 /// <summary>A place to restore from, or one file in it.</summary>
@@ -40,6 +42,11 @@ internal sealed class BackupSource : IDisposable
     /// <summary>The source of all backups in a place, which this object then owns.</summary>
     public BackupSource(IBackupPlace place, BackupKey? key) => (_place, _key) = (place, key);
 
+    public FaultPoints Faults { get; init; }
+
+    /// <summary>Whether a person has chosen the store of the backup that was opened last, by its folder or a file.</summary>
+    public bool IsNamed { get; private set; } = true;
+
     /// <summary>Whether the chain of the backup may lie in folders below the place.</summary>
     private bool IsDeep => _file is null || _file.EndsWith(LogFile.Extension, StringComparison.Ordinal);
 
@@ -55,13 +62,15 @@ internal sealed class BackupSource : IDisposable
             return !(named.Head.Moment > latest) ? named : throw new BackupException(
                 "FileNotFound", $"'{named.Path}' was taken after {latest.Value.UtcDateTime:s}Z");
         }
-        return (await ChooseAsync(files, latest, now, token))?.Backup;
+        (string Folder, BackupFile Backup)? chosen = await ChooseAsync(files, latest, now, mayStandIn: true, token);
+        IsNamed = chosen?.Folder == "";
+        return chosen?.Backup;
     }
 
     /// <summary>The folder of the store with the latest backup, and that backup; null if the place is empty.</summary>
     /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
     public async Task<(string Folder, BackupFile Backup)?> ChooseLatestAsync(DateTimeOffset now, CancellationToken token) =>
-        await ChooseAsync(await _place.ListAsync("", isDeep: true, token), latest: null, now, token);
+        await ChooseAsync(await _place.ListAsync("", isDeep: true, token), latest: null, now, mayStandIn: false, token);
 
     /// <summary>Opens the backup with a given id, and its chain.</summary>
     public async Task<BackupFile> OpenAsync(Guid id, CancellationToken token)
@@ -98,12 +107,64 @@ internal sealed class BackupSource : IDisposable
         }
     }
 
+    /// <summary>Follows the records of the lineage. Dates decide only among the stores that have no origin there.</summary>
+    /// <param name="mayStandIn">Whether a store without backups counts with the one that it was restored from.</param>
     private async Task<(string Folder, BackupFile Backup)?> ChooseAsync(
-        IReadOnlyList<PlacedFile> files, DateTimeOffset? latest, DateTimeOffset now, CancellationToken token)
+        IReadOnlyList<PlacedFile> files, DateTimeOffset? latest, DateTimeOffset now, bool mayStandIn, CancellationToken token)
+    {
+        ILookup<Guid?, PlacedFile> byStore = files.ToLookup(file => StoreFamily.StoreOf(file.Name));
+        StoreFamily family = await StoreFamily.ReadAsync(_place,
+            files.Any(file => LineageFiles.VersionOf(file) > 0) ? byStore.Select(store => store.Key).OfType<Guid>() : [], token);
+        IReadOnlyList<PlacedFile> dated = files;
+        List<DateTimeOffset> firstDates = [];
+        if (Array.Find(family.Current, member => member.Record.Origin is not null) is { } current)
+        {
+            dated = [.. byStore.Where(store => family.Find(store.Key)?.Record.Origin is null).SelectMany(store => store)];
+            if (!Faults.Has(FaultPoint.RestoreGuessesHistory)) await RequireOneHistoryAsync(family, current, dated, now, token);
+            foreach (Guid store in current.Line.Where(store => family.Find(store)?.Record.Origin is not null))
+            {
+                if (await FindByDateAsync([.. byStore[store]], latest, now, firstDates, token) is { } own) return own;
+                if (latest is not null) continue;
+                return mayStandIn && current.Record.Origin!.Backup is { } first
+                    ? (StoredBackup.FolderOf(store), await OpenAsync(first, token))
+                    : throw new BackupException("FileNotFound", $"the latest store, {StoreFamily.Describe(_place, [current])}, "
+                        + "has no full backup there yet; use the destination of its backups, or name the folder of an earlier store");
+            }
+        }
+        if (await FindByDateAsync(dated, latest, now, firstDates, token) is { } found) return found;
+        // Hidden files come from file systems and tools.
+        if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other) return null;
+        throw new BackupException("FileNotFound", firstDates.Count > 0
+            ? $"the first backup in '{_place.Describe("")}' was taken at {firstDates.Min().UtcDateTime:s}Z, after {latest!.Value.UtcDateTime:s}Z"
+            : files.Any(file => LogFile.Of(file) is not null)
+            ? $"the first full backup in '{_place.Describe("")}' is not complete, so nothing can be restored yet"
+            : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
+                + "the destination that they were written to, one backup, or an empty destination");
+    }
+
+    private async Task RequireOneHistoryAsync(
+        StoreFamily family, StoreFamily.Member current, IReadOnlyList<PlacedFile> dated, DateTimeOffset now, CancellationToken token)
+    {
+        bool isContested = family.Current.Any(other => other != current
+            && (other.Record.Origin is not null || current.Line.Contains(other.Store)));
+        // Earlier releases have replaced stores without a record.
+        if (isContested || (dated.Any(file => !IsReplaced(file.Name) && StoreFamily.IsBackup(file))
+            && await FindByDateAsync(dated, latest: null, now, [], token) is { } last && !IsReplaced(last.Folder)))
+        {
+            throw new BackupException("BadArgument", "several stores have written backups, and none has replaced the others: "
+                + $"{StoreFamily.Describe(_place, family.Current)}; name the folder of one, or move the others out of the destination");
+        }
+
+        bool IsReplaced(string name) => family.Find(StoreFamily.StoreOf(name)) is { } member && !family.Current.Contains(member);
+    }
+
+    /// <param name="firstDates">Gets the dates of the earliest backups.</param>
+    private async Task<(string Folder, BackupFile Backup)?> FindByDateAsync(IReadOnlyList<PlacedFile> files,
+        DateTimeOffset? latest, DateTimeOffset now, List<DateTimeOffset> firstDates, CancellationToken token)
     {
         IReadOnlyList<StoredBackup> all = new BackupCatalog(files).All;
         List<StoredBackup> early = [.. latest is { } time ? all.Take(new BackupTimeline(all, time, now).Count(_place.Describe)) : all];
-        List<DateTimeOffset> firstDates = [.. all.Take(1).Select(backup => backup.Moment)];
+        firstDates.AddRange(all.Take(1).Select(backup => backup.Moment));
         foreach (SegmentLog log in SegmentLog.AllIn(_place, files, _key))
         {
             // Among the other backups, a log counts with its first cut and with its last one up to the time.
@@ -121,14 +182,7 @@ internal sealed class BackupSource : IDisposable
             RequireOneStore(ordered, found.Head, now);
             return (last.Folder, found);
         }
-        // Hidden files come from file systems and tools.
-        if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other) return null;
-        throw new BackupException("FileNotFound", firstDates.Count > 0
-            ? $"the first backup in '{_place.Describe("")}' was taken at {firstDates.Min().UtcDateTime:s}Z, after {latest!.Value.UtcDateTime:s}Z"
-            : files.Any(file => LogFile.Of(file) is not null)
-            ? $"the first full backup in '{_place.Describe("")}' is not complete, so nothing can be restored yet"
-            : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
-                + "the destination that they were written to, one backup, or an empty destination");
+        return null;
     }
 
     /// <summary>

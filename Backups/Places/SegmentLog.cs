@@ -166,6 +166,8 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         Index.Remove(file);
     }
 
+    public async Task<bool> FindMarkerAsync(CancellationToken token) => await place.FindAsync(MarkerName, token) is not null;
+
     /// <summary>Leaves the marker of a promotion.</summary>
     public Task AddMarkerAsync(Guid successor, CancellationToken token) => TryAddTextAsync(
         MarkerName, $"The standby {successor:N} was promoted. The store of this folder must never serve again.\n", token);

@@ -69,6 +69,9 @@ internal sealed record LogStatus
 /// <param name="IsReplaced">Whether a standby was promoted. Otherwise the store was demoted.</param>
 internal sealed record RetirementRecord(bool IsReplaced)
 {
+    /// <summary>Who has demoted it.</summary>
+    public string? Caller { get; init; }
+
     [JsonIgnore]
     public string State => IsReplaced ? "replaced" : "demoted";
 
@@ -125,7 +128,42 @@ internal sealed record StandbyRecord(Guid Store)
 }
 
 /// <summary>Asks for a backup before one is due, or for a promotion.</summary>
-internal sealed record BackupWish(Guid Id);
+/// <param name="ChoosesHistory">Whether a standby is promoted even if the destination holds another history.</param>
+internal sealed record BackupWish(Guid Id, string? Caller = null, bool ChoosesHistory = false);
+
+/// <summary>What the store knows of its lineage. Silos of 0.4.0 would drop these fields from their own rows.</summary>
+internal sealed record LineageStatus
+{
+    public StoreOrigin? Origin { get; init; }
+
+    /// <summary>Whether a live store has refused this one's restore. It must not take over when that store stops.</summary>
+    public bool WasRefused { get; init; }
+
+    /// <summary>The address of the store's folder, once that has had a backup.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>Says that this folder has vanished.</summary>
+    public string? Missing { get; init; }
+
+    /// <summary>Says that the destination holds another history.</summary>
+    public string? Contest { get; init; }
+
+    /// <summary>Whether a standby has lately reported that it is current.</summary>
+    public bool HasStandby { get; init; }
+
+    [JsonIgnore]
+    public string? Problem => Missing ?? Contest;
+
+    /// <summary>Wakes no idle group unless something changes.</summary>
+    public static async Task ChangeAsync(IKeyValueStore store, Func<LineageStatus, LineageStatus> change, CancellationToken token)
+    {
+        LineageStatus known = (await BackupRecords.Lineage.ReadAsync(store, Consistency.Stale, token)).Record ?? new();
+        if (change(known) != known) await BackupRecords.Lineage.ChangeAsync(store, status => change(status ?? new()), token);
+    }
+}
+
+/// <summary>The last signature of each of the latest writers, oldest first.</summary>
+internal sealed record WritersRecord(FileSignature[] Latest);
 
 /// <summary>What a silo knows of its schedule.</summary>
 internal interface IBackupWatch
@@ -189,6 +227,11 @@ internal static class BackupRecords
     public static readonly RecordRow<RetirementRecord> Retirement = new("retirement", RecordJson.Default.RetirementRecord);
     public static readonly RecordRow<StandbyRecord> Standby = new("standby", RecordJson.Default.StandbyRecord);
     public static readonly RecordRow<BackupWish> Promotion = new("promotion", RecordJson.Default.BackupWish);
+    public static readonly RecordRow<LineageStatus> Lineage = new("lineage", RecordJson.Default.LineageStatus);
+    public static readonly RecordRow<WritersRecord> Writers = new("writers", RecordJson.Default.WritersRecord);
+
+    /// <summary>A new identity for a store.</summary>
+    public static Guid NewId(KvClient client) => LogFile.NewId((long)(client.NextRandom() >> 16), client.NextRandom());
 }
 
 internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : class
@@ -216,6 +259,17 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
     public async Task<bool> TryWriteAsync(
         IKeyValueStore store, ReadOnlyMemory<byte>? stored, T record, CancellationToken token) =>
         (await Require(Put(new StoreTransaction(store), record), stored).CommitAsync(token)).Committed;
+
+    /// <summary>Repeats a change until no other comes between its read and its write, and returns the new record.</summary>
+    public async Task<T> ChangeAsync(IKeyValueStore store, Func<T?, T> change, CancellationToken token)
+    {
+        while (true)
+        {
+            (T? record, ReadOnlyMemory<byte>? stored) = await ReadAsync(store, token);
+            T changed = change(record);
+            if (changed.Equals(record) || await TryWriteAsync(store, stored, changed, token)) return changed;
+        }
+    }
 
     public Task WriteAsync(IKeyValueStore store, T record, CancellationToken token) =>
         Put(new StoreTransaction(store), record).CommitAsync(token);
@@ -251,5 +305,7 @@ internal sealed class RecordRow<T>(string name, JsonTypeInfo<T> json) where T : 
 [JsonSerializable(typeof(RestoredKeys))]
 [JsonSerializable(typeof(RetirementRecord))]
 [JsonSerializable(typeof(StandbyRecord))]
+[JsonSerializable(typeof(LineageStatus))]
+[JsonSerializable(typeof(WritersRecord))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class RecordJson : JsonSerializerContext;

@@ -22,6 +22,12 @@ internal sealed class BackupTaker(
     /// <summary>Is told how many bytes of a full backup's keys and values are written, and how many there are.</summary>
     public Action<long, long>? Progress { get; init; }
 
+    /// <summary>Throws if the store must not use its folder.</summary>
+    public Func<Guid, CancellationToken, Task> CheckFolder { get; init; } = (_, _) => Task.CompletedTask;
+
+    /// <summary>Adds the <see cref="FileSignature"/>.</summary>
+    public Func<BackupHead, CancellationToken, Task<BackupHead>> Sign { get; init; } = (head, _) => Task.FromResult(head);
+
     /// <summary>Makes one attempt, and returns the record with its outcome.</summary>
     public async Task<ScheduleRecord> RunAsync(ScheduleRecord record, CancellationToken token)
     {
@@ -32,8 +38,10 @@ internal sealed class BackupTaker(
         {
             // The place comes first, so that writers do not pause for a backup that cannot be stored.
             await place.PrepareAsync(folder, mayCreate: record.Good is null, token);
+            await CheckFolder(record.Store, token);
             if (failures > 0) await MakeRoomAsync(folder, record.Good, BackupPace.Waited(failures, every), token);
             record = record with { Good = await TakeAsync(folder, record.Good, token) };
+            await CheckFolder(record.Store, token);
             (BackupCatalog rest, RefusedRemoval? refused) =
                 await RemoveOutdatedAsync(folder, record.Good, waited: TimeSpan.Zero, token);
             return record with { Chains = Summarize(rest), NotRemoved = refused };
@@ -117,6 +125,7 @@ internal sealed class BackupTaker(
                 bool isInOrder = image.Moment.ToUnixTimeMilliseconds() >= position;
                 BackupHead head = content.Head;
                 if (!isInOrder) head = head with { Id = StoredBackup.NewId(position, isPointer: false) };
+                head = await Sign(head, token);
                 (long rows, long bytes) = await StoreAsync(
                     content with { Head = head }, head.Moment, key, await content.FindBytesAsync(image, token), token);
                 if (!isInOrder) await StorePointerAsync(head, position, key, token);

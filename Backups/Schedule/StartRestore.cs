@@ -53,12 +53,14 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         };
 
     /// <summary>Chooses and checks a backup, or takes the one that was chosen before, and restores it.</summary>
+    /// <param name="tryClaim">Records the lineage. False makes this call return null.</param>
     /// <param name="checking">Gets the bytes that are checked, and all bytes.</param>
     /// <param name="progress">Gets the backup, the rows that are done, and all its rows.</param>
     /// <returns>
     /// The backup and its rows, with no backup if the source is empty; null if another silo was faster.
     /// </returns>
     public async Task<(BackupFile? Backup, long Rows)?> RunAsync(BackupSource source, DateTimeOffset? latest,
+        Func<BackupFile, CancellationToken, Task<bool>> tryClaim,
         Action<long, long> checking, Action<BackupFile, long, long> progress, CancellationToken token)
     {
         if (await BackupRecords.Restore.ReadAsync(client, token) is not ({ HasEnded: false } record, var stored))
@@ -75,6 +77,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             {
                 // The choice is recorded only after the check, so that a wrong key or time can still be corrected.
                 record = record with { Backup = backup.Head.Id, BaseVersion = await restore.PrepareAsync(token) };
+                if (!await tryClaim(backup, token)) return null;
                 if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record, token)) return null;
                 stored = BackupRecords.Restore.Encode(record);
             }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.Backups;
 
 /// <summary>A silo's checked settings for backups and for the restore at the start.</summary>
@@ -12,6 +14,8 @@ internal record BackupSettings(
 
     /// <summary>The destination that a standby follows.</summary>
     public string? Follow { get; init; }
+
+    public FaultPoints Faults { get; init; }
 
     public StoreSource Source =>
         Follow is not null ? StoreSource.Follow : RestoreFrom is null ? StoreSource.None : StoreSource.RestoreFrom;

@@ -7,6 +7,9 @@ internal interface IServingHost : ILogEvents
 {
     string Name { get; }
 
+    /// <summary>Tells this cluster from another, also after the loss of all disks.</summary>
+    string Seeds { get; }
+
     /// <summary>This silo's replicas of data groups.</summary>
     IEnumerable<Replica> Replicas { get; }
 
@@ -21,7 +24,7 @@ internal interface IServingHost : ILogEvents
     /// <summary>Does the work unless another silo is doing it, and returns whether this silo has done it.</summary>
     Task<bool> TryAloneAsync(string name, Func<CancellationToken, Task> work, CancellationToken token);
 
-    /// <summary>Does the host's part of a phase. A failure refuses the silo.</summary>
+    /// <summary>Does the host's part of a phase. A failure before it serves refuses the silo.</summary>
     Task EnterAsync(ServingPhase phase, CancellationToken token);
 
     /// <summary>Gets every step, in order. It must not block.</summary>

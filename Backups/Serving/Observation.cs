@@ -27,5 +27,10 @@ internal abstract record Observation
 
     public sealed record Failed(Exception Refusal) : Observation;
 
+    public sealed record LineageRead(string? Problem) : Observation;
+
     public sealed record Stopping : Observation;
+
+    /// <summary>The grains of the stopping silo are gone.</summary>
+    public sealed record Drained : Observation;
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using static Orleans.Raft.Backups.Observation;
 
@@ -15,12 +16,60 @@ internal sealed partial class ServingDriver
     /// <summary>How long a silo of a standby waits for the others, or fails before it lets them try.</summary>
     private static readonly TimeSpan StandbyTimeout = TimeSpan.FromSeconds(10);
 
-    private IBackupPlace? _place;
-    private ContinuousBackup? _backup;
+    /// <summary>With the default <c>StopWithin</c>, a stop then still ends within 25 s.</summary>
+    private static readonly TimeSpan LongestLastShipping = TimeSpan.FromSeconds(8);
 
-    /// <summary>Without continuous backups, it is only asked for a retirement.</summary>
-    private ContinuousBackup Backup => _backup ??= new(client, _place = settings.OpenPlace(settings.To!),
-        settings.ReadKey, settings.Continuous ?? new(default, default, default), host.Name, host);
+    private ContinuousBackup? _backup;
+    private LineageWatch? _lineage;
+
+    /// <summary>The silo must have a destination.</summary>
+    public OwnFolder Folder => Backup.Folder;
+
+    /// <summary>Without continuous backups, it never ships.</summary>
+    private ContinuousBackup Backup
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _backup ??= new(client, settings.OpenPlace(settings.To!), settings.ReadKey,
+                    settings.Continuous ?? new(default, default, default), host.Name, host);
+            }
+        }
+    }
+
+    private LineageWatch Lineage =>
+        LazyInitializer.EnsureInitialized(ref _lineage, () => new(client, Folder, host.Name, host.Seeds, settings.Faults));
+
+    /// <summary>For a silo that stops: waits until the destination has all writes so far, or logs what it lacks.</summary>
+    public async Task<bool> TryShipLastAsync(CancellationToken token)
+    {
+        if (settings.Continuous is null || settings.Faults.Has(FaultPoint.StopDoesNotShip)
+            || State is { Phase: < ServingPhase.Starting or ServingPhase.Refused } or { Retirement.IsReplaced: true }) return true;
+        using var timeout = new CancellationTokenSource(LongestLastShipping, client.Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        Backup.IsUrgent = true;
+        ScheduleRecord? last = null;
+        try
+        {
+            // The first new cut may have begun before this call. The second has not, whichever silo takes it.
+            for (int cuts = 0; ; await Task.Delay(PollPeriod / 10, client.Time, limit.Token))
+            {
+                ScheduleRecord? record = (await BackupRecords.Schedule.ReadAsync(client, limit.Token)).Record;
+                if (last is not null && record?.Good is { } good && good != last.Good) cuts++;
+                last = record;
+                if (cuts == 2 || record is { Log.IsComplete: true }) return true;
+            }
+        }
+        catch (Exception failure) when (failure is OperationCanceledException or KeyValueException)
+        {
+            LogNotShipped(logger,
+                (last ?? Backup.Record)?.Good is { } good ? $"the writes after {good.Moment.UtcDateTime:s}Z" : "all writes",
+                last is null ? "the store does not answer" : last.Failure?.Message.TrimEnd('.') ?? State.LineageProblem
+                    ?? (last.Log is { AwaitsFull: true } ? "a full backup is under way" : "no silo has shipped them in time"));
+            return false;
+        }
+    }
 
     /// <summary>Looks for proof that the store has served. Its reads are stale, and so wake no idle group.</summary>
     public async Task ProveAsync(CancellationToken token)
@@ -122,8 +171,10 @@ internal sealed partial class ServingDriver
         try
         {
             NoteCheck(done: 0, all: 1);
-            if (await restore.RunAsync(source, settings.RestoreAt, NoteCheck, NoteLoad, token) is not var (backup, rows))
-                return false;
+            var claim = new RestoreClaim(
+                client, settings.To is null ? null : Folder.Place, source, settings.RestoreAt, host.Seeds, settings.Faults);
+            if (await restore.RunAsync(source, settings.RestoreAt, claim.TryClaimAsync, NoteCheck, NoteLoad, token)
+                is not var (backup, rows)) return false;
             if (backup is null) LogEmpty(logger, settings.RestoreFrom!);
             else LogRestored(logger, rows, backup.Path, backup.Name);
             return true;
@@ -155,7 +206,8 @@ internal sealed partial class ServingDriver
     private async Task FollowAsync(CancellationToken token)
     {
         using IBackupPlace place = settings.OpenPlace(settings.Follow!);
-        await using var follower = new LogFollower(client, place, settings.ReadKey, NewRestore(), host);
+        await using var follower =
+            new LogFollower(client, place, settings.ReadKey, NewRestore(), host, settings.Faults) { Seeds = host.Seeds };
         _failures[(int)ServingWork.Follow] = null;
         for (TimeSpan soundAt = Now; Now - soundAt < StandbyTimeout && State.Phase == ServingPhase.Standby;)
         {
@@ -171,10 +223,20 @@ internal sealed partial class ServingDriver
         for (TimeSpan end = Now + StandbyTimeout; settings.Follow is not null && Now < end && await agreement.IsAnyFillingAsync();)
             await Task.Delay(PollPeriod, client.Time, token);
         while (State.Phase is (ServingPhase.CheckingProviders or ServingPhase.Starting) and var phase)
-        {
-            await host.EnterAsync(phase, token);
-            Report(new Finished(phase));
-        }
+            await EnterAsync(phase, token);
+    }
+
+    private async Task EnterAsync(ServingPhase phase, CancellationToken token)
+    {
+        await host.EnterAsync(phase, token);
+        Report(new Finished(phase));
+    }
+
+    private async Task WatchAsync(CancellationToken token)
+    {
+        await ReadRetirementAsync(Consistency.Stale, token);
+        if (settings.To is not null)
+            Report(new LineageRead((await BackupRecords.Lineage.ReadAsync(client, Consistency.Stale, token)).Record?.Problem));
     }
 
     private async Task ReadRetirementAsync(Consistency consistency, CancellationToken token) =>
@@ -202,6 +264,7 @@ internal sealed partial class ServingDriver
     {
         try
         {
+            Backup.HasGrains = State.Phase < ServingPhase.Retired;
             await Backup.StepAsync(token);
         }
         finally
@@ -226,4 +289,7 @@ internal sealed partial class ServingDriver
 
     [LoggerMessage(641, LogLevel.Warning, "This silo starts without knowing whether a standby was promoted: {Reason}")]
     private static partial void LogPromotionUnknown(ILogger logger, string reason);
+
+    [LoggerMessage(648, LogLevel.Warning, "This silo stops, and the continuous backup may lack {Writes}: {Reason}.")]
+    private static partial void LogNotShipped(ILogger logger, string writes, string reason);
 }

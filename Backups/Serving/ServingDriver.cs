@@ -16,7 +16,7 @@ internal sealed partial class ServingDriver(
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _stopping = new(), _ending = new();
     private readonly Exception?[] _failures = new Exception?[Enum.GetValues<ServingWork>().Length];
     private readonly long _began = client.Time.GetTimestamp();
     private volatile ServingState _state = ServingRules.Begin(settings.Source);
@@ -42,7 +42,10 @@ internal sealed partial class ServingDriver(
         RepeatAsync(ServingWork.Prove, 250, ProveAsync),
         RepeatAsync(ServingWork.Follow, 1000, FollowAloneAsync),
         RepeatAsync(ServingWork.Start, 0, StartApplicationAsync),
-        RepeatAsync(ServingWork.Watch, 1000, token => ReadRetirementAsync(Consistency.Stale, token)),
+        RepeatAsync(ServingWork.Watch, 1000, WatchAsync),
+        settings.To is null ? Task.CompletedTask : RepeatAsync(ServingWork.Answer, 2000, token => Lineage.AnswerAsync(token)),
+        settings.To is null ? Task.CompletedTask : RepeatAsync(ServingWork.Lineage, 4000, token => Lineage.SurveyAsync(token)),
+        RepeatAsync(ServingWork.Drain, 1000, token => EnterAsync(ServingPhase.Demoting, token)),
         settings.Continuous is null ? Task.CompletedTask : RepeatAsync(ServingWork.Ship, 1000, ShipAsync),
     ];
 
@@ -51,12 +54,15 @@ internal sealed partial class ServingDriver(
     {
         lock (_lock)
         {
-            ServingState before = _state, after = ServingRules.Step(before, seen, Now);
+            ServingState before = _state, after = ServingRules.Step(before, seen, Now, settings.Faults);
             host.Publish(before, after);
             _state = after;
             if (after != before) Wake();
-            if (after.Phase is ServingPhase.Standby or ServingPhase.Retired && after.Why != before.Why)
+            if (after.Phase is ServingPhase.Standby or ServingPhase.Demoting or ServingPhase.Retired && after.Why != before.Why)
                 LogClosed(logger, after.Why);
+            if (before.Retirement is null && after.Retirement is { IsReplaced: false } demoted)
+                host.Inform($"The demotion was requested by {demoted.Caller ?? "an unknown caller"}");
+            if (after.LineageProblem is { } problem && problem != before.LineageProblem) LogLineage(logger, problem);
             if (seen is not Waiting || after.WhyHeldBack is null || Now - _noticedAt < NoticePeriod) return;
             _noticedAt = Now;
             LogWaiting(logger, after.Why);
@@ -86,10 +92,12 @@ internal sealed partial class ServingDriver(
     {
         if (Interlocked.Exchange(ref _isDisposed, true)) return;
         BeginStop();
+        _ending.Cancel();
         await client.DisposeAsync();
         await Tasks.AwaitAllAsync(_loops);
         if (_backup is not null) await _backup.DisposeAsync();
-        _place?.Dispose();
+        _backup?.Folder.Place.Dispose();
+        _ending.Dispose();
         _stopping.Dispose();
     }
 
@@ -98,14 +106,14 @@ internal sealed partial class ServingDriver(
 
     private async Task RepeatAsync(ServingWork work, int periodMilliseconds, Func<CancellationToken, Task> run)
     {
-        CancellationToken token = _stopping.Token;
+        CancellationToken token = (work is ServingWork.Drain or ServingWork.Ship ? _ending : _stopping).Token;
         for (TimeSpan next = Now; !token.IsCancellationRequested;)
         {
             try
             {
                 if (next - Now is { Ticks: > 0 } pause) await Task.Delay(pause, client.Time, token);
                 await UntilAsync(state => ServingRules.IsDue(state, work), token);
-                next = Now + TimeSpan.FromMilliseconds(periodMilliseconds);
+                next = Now + TimeSpan.FromMilliseconds(_backup is { IsUrgent: true } ? 50 : periodMilliseconds);
                 await run(token);
                 _failures[(int)work] = null;
             }
@@ -125,4 +133,7 @@ internal sealed partial class ServingDriver(
 
     [LoggerMessage(640, LogLevel.Warning, "This silo runs no grains: {Reason}.")]
     private static partial void LogClosed(ILogger logger, string reason);
+
+    [LoggerMessage(647, LogLevel.Warning, "The backups need attention: {Problem}.")]
+    private static partial void LogLineage(ILogger logger, string problem);
 }

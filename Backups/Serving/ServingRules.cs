@@ -1,10 +1,11 @@
+using Orleans.Raft.Core;
 using static Orleans.Raft.Backups.Observation;
 using static Orleans.Raft.Backups.ServingPhase;
 
 namespace Orleans.Raft.Backups;
 
 /// <summary>What the <see cref="ServingDriver"/> repeats while it is due.</summary>
-internal enum ServingWork { Survey, Decide, Prove, Follow, Start, Watch, Ship }
+internal enum ServingWork { Survey, Decide, Prove, Follow, Start, Watch, Answer, Lineage, Drain, Ship }
 
 /// <summary>Decides whether a silo may serve, and what it does next. It has no I/O, clock or task.</summary>
 internal static class ServingRules
@@ -15,12 +16,15 @@ internal static class ServingRules
     public static ServingState Begin(StoreSource source) => new(source, Joining,
         source == StoreSource.Follow ? "this cluster may be a standby" : "the store may have to be restored first");
 
-    public static ServingState Step(ServingState state, Observation seen, TimeSpan now)
+    public static ServingState Step(ServingState state, Observation seen, TimeSpan now, FaultPoints faults)
     {
         state = (seen, state.Phase) switch
         {
             (Stopping, _) => state with { IsStopping = true },
+            (Drained, _) => state with { IsDrained = true },
             (_, Refused) => state,
+            (LineageRead read, _) => state with { LineageProblem = read.Problem },
+            (RestoreDue, Deciding) when faults.Has(FaultPoint.ServesBeforeDecision) => state with { Phase = Serving },
             (Surveyed survey, _) => Note(state, survey, now),
             (StartedWithoutStore, _) => state with { AwaitsStore = !state.HasLeaders },
             (Waiting wait, Deciding or Restoring) =>
@@ -30,10 +34,13 @@ internal static class ServingRules
             (StandbyRead read, Deciding or Standby) when !state.IsProven => Note(state, read),
             (Whole, < Standby) => state with { IsConfirmed = true, Phase = CheckingProviders },
             (Whole, _) => state with { IsConfirmed = true },
+            (RetirementRead { Record: { IsReplaced: false } record }, > Standby and < Retired)
+                when !faults.Has(FaultPoint.DemotionClosesFirst) =>
+                state with { Phase = Demoting, Retirement = record, Why = record.Reason },
             (RetirementRead { Record: { } record }, _) when state.Retirement is not { IsReplaced: true } =>
                 state with { Phase = Retired, Retirement = record, Why = record.Reason },
             (Finished done, _) when done.Phase == state.Phase => state with { Phase = state.Phase + 1 },
-            (Failed { Refusal: var refusal }, <= Serving) =>
+            (Failed { Refusal: var refusal }, <= Serving) when !faults.Has(FaultPoint.RefusalIgnored) =>
                 state with { Phase = Refused, Refusal = refusal, Why = refusal.Message },
             _ => state, // Late: the silo has left the phase that asked.
         };
@@ -43,6 +50,9 @@ internal static class ServingRules
 
     public static bool IsDue(ServingState state, ServingWork work) => state.Phase != Refused && work switch
     {
+        // Every planned end has one order: deactivate the grains, ship, close.
+        ServingWork.Drain => state.Phase == Demoting,
+        ServingWork.Ship => state is { IsConfirmed: true, Phase: >= Starting },
         _ when state.IsStopping => false,
         ServingWork.Survey => !state.HasLeaders || state.Phase <= Deciding,
         // A store is filled only once its groups have leaders.
@@ -53,8 +63,8 @@ internal static class ServingRules
         ServingWork.Follow => state.Phase == Standby,
         ServingWork.Start => state is { Phase: CheckingProviders or Starting, HasLeaders: true },
         ServingWork.Watch => state.Phase > Standby,
-        // A demoted store has its last writes to ship.
-        ServingWork.Ship => state is { IsConfirmed: true, Phase: >= Starting },
+        ServingWork.Answer => state.Phase is > Joining and <= Serving and not Standby,
+        ServingWork.Lineage => state is { IsConfirmed: true, Phase: Starting or Serving },
         _ => throw new ArgumentOutOfRangeException(nameof(work)),
     };
 

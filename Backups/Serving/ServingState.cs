@@ -3,7 +3,7 @@ namespace Orleans.Raft.Backups;
 /// <summary>The phases of a silo's life, in order. Only a promotion leads back, from Standby to Deciding.</summary>
 internal enum ServingPhase
 {
-    Joining, Deciding, Restoring, Standby, CheckingProviders, Starting, Serving, Retired, Refused,
+    Joining, Deciding, Restoring, Standby, CheckingProviders, Starting, Serving, Demoting, Retired, Refused,
 }
 
 /// <summary>The setting from which a new store gets its rows.</summary>
@@ -34,6 +34,12 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
 
     public bool IsStopping { get; init; }
 
+    /// <summary>Whether the silo takes no more writes, because it ships its last ones.</summary>
+    public bool IsDrained { get; init; }
+
+    /// <summary>It degrades the health of the backups, and never keeps the silo from serving.</summary>
+    public string? LineageProblem { get; init; }
+
     public StandbyRecord? Standby { get; init; }
 
     public RetirementRecord? Retirement { get; init; }
@@ -50,7 +56,9 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
 
     /// <summary>Why the silo serves operators, but no application.</summary>
     public string? WhyClosed =>
-        Phase is ServingPhase.Standby or ServingPhase.Retired || (Source == StoreSource.Follow && !IsProven) ? Why : null;
+        Phase is ServingPhase.Standby or ServingPhase.Retired || (Source == StoreSource.Follow && !IsProven) ? Why
+        : IsDrained ? "this silo stops"
+        : null;
 
     public string? WhyNotReady => Phase > ServingPhase.Serving ? Why : WhyHeldBack;
 

@@ -30,6 +30,10 @@ internal sealed class LogFollower(
     private SegmentLoader? _loader;
     private long _savedAt, _advancedAt = client.Time.GetTimestamp();
     private string? _otherStore;
+    private Guid? _loggedWish;
+
+    /// <inheritdoc cref="StoreOrigin.Seeds"/>
+    public string Seeds { get; init; } = "";
 
     /// <summary>Whether the last step has failed.</summary>
     public bool HasFailed { get; private set; }
@@ -45,15 +49,19 @@ internal sealed class LogFollower(
         if (record is not { IsPromoted: false }) return false;
         if (record.BaseVersion != _loader?.BaseVersion) await DisposeAsync();
         (_record, _stored, HasFailed) = (record, stored, false);
-        Guid? wish = (await BackupRecords.Promotion.ReadAsync(client, token)).Record?.Id;
+        BackupWish? asked = (await BackupRecords.Promotion.ReadAsync(client, token)).Record;
+        Guid? wish = asked?.Id;
         try
         {
-            if (wish != record.Served) await PromoteAsync(token);
+            if (wish != record.Served) await PromoteAsync(asked, token);
             else if (record.Moment is null) await LoadFirstAsync(token);
-            else if (!await TryApplyNextAsync(token))
+            else
             {
-                await NoteCaughtUpAsync(token);
-                return false;
+                await RequireOneHistoryAsync(isFinal: false, token);
+                bool hasApplied = await TryApplyNextAsync(token);
+                if (!hasApplied) await NoteCaughtUpAsync(token);
+                if (_record.CaughtUp != record.CaughtUp && _record.Problem is null) await Followed.ReportAsync(token);
+                return hasApplied;
             }
             return true;
         }
@@ -80,6 +88,8 @@ internal sealed class LogFollower(
 
     private LogCursor Cursor => _cursor ??= new LogCursor(new SegmentLog(place, _record.Folder!, readKey), Time);
 
+    private FollowedStore Followed => field ??= new FollowedStore(client, place, _record.Folder!, events.Warn);
+
     private long Position => LogFile.PositionIn(_record.Cut!.Value)!.Value;
 
     private async Task SaveAsync(StandbyRecord record, CancellationToken token, Func<StoreTransaction, StoreTransaction>? add = null)
@@ -88,6 +98,12 @@ internal sealed class LogFollower(
         if (!(await (add?.Invoke(write) ?? write).CommitAsync(token)).Committed)
             throw new UnavailableException("Another silo has continued the standby's work.");
         (_record, _stored, _savedAt) = (record, BackupRecords.Standby.Encode(record), Time.GetTimestamp());
+    }
+
+    private async Task RequireOneHistoryAsync(bool isFinal, CancellationToken token)
+    {
+        if (!faults.Has(FaultPoint.StandbyIgnoresLineage) && await Followed.FindRivalAsync(isFinal, token) is { } rival)
+            throw new BackupException("Refused", rival);
     }
 
     private async Task LoadFirstAsync(CancellationToken token)
@@ -217,11 +233,14 @@ internal sealed class LogFollower(
     }
 
     /// <summary>Takes the log's next position. From then on, the first cluster cannot extend it.</summary>
-    private async Task PromoteAsync(CancellationToken token)
+    private async Task PromoteAsync(BackupWish? wish, CancellationToken token)
     {
+        if (_loggedWish != wish?.Id) events.Inform($"The promotion was requested by {wish?.Caller ?? "an unknown caller"}");
+        _loggedWish = wish?.Id;
         if (_record.Moment is null && !(faults.Has(FaultPoint.PromotedBeforeLoad) && _record.Cut is not null))
             throw new BackupException("Refused", StandbyControl.NotLoaded);
         _record = _record with { Moment = _record.Moment ?? Time.GetUtcNow() };
+        if (wish is not { ChoosesHistory: true }) await RequireOneHistoryAsync(isFinal: true, token);
         await Cursor.Log.RequireConditionalWritesAsync(token);
         for (int claims = 0; ; claims++)
         {
@@ -256,6 +275,7 @@ internal sealed class LogFollower(
             throw new BackupException("Refused", "another standby was promoted; to follow it, begin with empty data directories");
         if (_record.Target is not null) throw Cursor.Hole(Position);
         await Cursor.Log.AddMarkerAsync(_record.Store, token);
+        await BackupRecords.Lineage.WriteAsync(client, new() { Origin = await Followed.RecordAsync(claim, Seeds, token) }, token);
         await DisposeAsync();
         await BeginLoadsAsync(claim.HighestVersion, token);
         await DisposeAsync();

@@ -11,6 +11,12 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(2);
 
+    /// <summary>Who asks, for the silos' logs.</summary>
+    public string? Caller { get; init; }
+
+    /// <inheritdoc cref="BackupWish.ChoosesHistory"/>
+    public bool ChoosesHistory { get; init; }
+
     /// <summary>Makes a new store a standby, unless it is or was one.</summary>
     /// <exception cref="BackupException">The store has other data, or a silo serves it.</exception>
     public static async Task<StandbyRecord> EnlistAsync(KvClient client, RestoreAgreement agreement, CancellationToken token)
@@ -32,7 +38,7 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
                     "the store has been written to, so it cannot become a standby; begin with empty data directories, or leave out Follow");
             }
             StoreTransaction write = BackupRecords.Restore.Require(BackupRecords.Standby.Require(new StoreTransaction(client), null), null);
-            write = BackupRecords.Standby.Put(write, new StandbyRecord(LogFile.NewId((long)(client.NextRandom() >> 16), client.NextRandom())));
+            write = BackupRecords.Standby.Put(write, new StandbyRecord(BackupRecords.NewId(client)));
             await BackupRecords.Restore.Put(write, new RestoreRecord(null, 0, HasEnded: false) { Follows = true }).CommitAsync(token);
         }
     }
@@ -58,7 +64,7 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     public async Task<string> PromoteAsync(Guid wish, CancellationToken token)
     {
         await PlanPromotionAsync(token);
-        await BackupRecords.Promotion.WriteAsync(store, new BackupWish(wish), token);
+        await BackupRecords.Promotion.WriteAsync(store, new BackupWish(wish, Caller, ChoosesHistory), token);
         StandbyRecord answered = await WaitAsync(BackupRecords.Standby, record => record.IsPromoted || record.Served == wish,
             "The standby is not promoted yet, but still may be. See `status`.", token);
         return answered.IsPromoted
@@ -74,11 +80,13 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
             return retired.IsReplaced ? throw new BackupException("Refused", retired.Reason) : "This cluster was demoted already.";
         if ((await BackupRecords.Standby.ReadAsync(store, token)).Record is { IsPromoted: false })
             throw new BackupException("Refused", "this cluster is a standby; demote the one that it follows");
+        LineageStatus? lineage = (await BackupRecords.Lineage.ReadAsync(store, token)).Record;
+        if (lineage?.Missing is { } missing) throw new BackupException("Refused", missing);
         return (await BackupRecords.Schedule.ReadAsync(store, token)).Record switch
         {
             { Log.AwaitsFull: false, Good: not null, Failure: null } record =>
                 $"This cluster stops serving for good, and ships its last writes to {record.Place}. This cannot be undone. "
-                + "Check first that its standby follows.",
+                + "Check first that its standby follows." + WarningOf(lineage),
             { Log: not null } record => throw new BackupException("Refused",
                 $"the continuous backup is not up to date ({record.Failure?.Message ?? "a full backup is under way"}), so writes could be lost"),
             _ => throw new BackupException("Refused", "this cluster has no continuous backup that a standby could follow"),
@@ -90,11 +98,16 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     public async Task<string> DemoteAsync(CancellationToken token)
     {
         await PlanDemotionAsync(token);
-        await BackupRecords.Retirement.TryWriteAsync(store, null, new RetirementRecord(IsReplaced: false), token);
+        string warning = WarningOf((await BackupRecords.Lineage.ReadAsync(store, token)).Record);
+        await BackupRecords.Retirement.TryWriteAsync(store, null, new RetirementRecord(IsReplaced: false) { Caller = Caller }, token);
         ScheduleRecord shipped = await WaitAsync(BackupRecords.Schedule, record => record.Log is { IsComplete: true },
             "The cluster is demoted, but its last writes are not shipped yet. See `backups`, and run this again.", token);
-        return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.";
+        return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.{warning}";
     }
+
+    private static string WarningOf(LineageStatus? lineage) => lineage?.Contest is { } contest ? $" Warning: {contest}."
+        : lineage is { HasStandby: true } ? ""
+        : " Warning: no standby has lately reported that it is current.";
 
     private static string Describe(StandbyRecord promoted) => $"It serves the store as of {promoted.Moment?.UtcDateTime:s}Z. "
         + (promoted.IsComplete ? "No write was lost." : "Later writes are lost. Stop the first cluster if it still runs.");

@@ -114,6 +114,9 @@ public sealed class OrleansRaftOptions
     /// </summary>
     internal bool OutlivesGrains { get; set; }
 
+    /// <summary>Whether the silo needs the store at its end, until its last writes are in the continuous backup.</summary>
+    internal bool ShipsAtEnd { get; set; }
+
     /// <summary>Open, unless the host has a state machine that decides when the silo serves.</summary>
     internal SiloGate Gate { get => Volatile.Read(ref field); set => Interlocked.Exchange(ref field, value); } = new();
 

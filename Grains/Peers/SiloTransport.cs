@@ -53,7 +53,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
     }
 
     public Task<bool> HasGrains() =>
-        Task.FromResult(nodes.Options.OutlivesGrains && !departures.GrainsGone.IsCompleted);
+        Task.FromResult((nodes.Options.OutlivesGrains || nodes.Options.ShipsAtEnd) && !departures.GrainsGone.IsCompleted);
 
     public Task<SiloViewMessage> GetView(string node) => Task.FromResult(
         nodes.Find(new NodeName(node))?.View()

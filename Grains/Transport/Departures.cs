@@ -23,6 +23,11 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
     /// <summary>Completes when this silo, which is stopping, no longer needs the store for its own grains.</summary>
     public Task GrainsGone => _grainsGone.Task;
 
+    /// <summary>Whether all other silos are about to stop.</summary>
+    public bool AreAllLeaving => silos.Active.Values.Except(_leaving.Values).All(self.SiloAddress.Equals);
+
+    public void NoteGrainsGone() => _grainsGone.TrySetResult();
+
     /// <summary>Records that a silo is about to stop.</summary>
     public void Note(SiloAddress silo) => _leaving[silo.Endpoint] = silo;
 
@@ -50,11 +55,12 @@ internal sealed class Departures(NodePlaces places, SiloAddresses silos, ILocalS
     /// their grains too, because those grains may need this silo's replicas for a majority. If a call to a silo fails,
     /// the wait for that silo ends.
     /// </summary>
-    public async Task WaitForOthersAsync(CancellationToken cancellationToken)
+    /// <param name="doAllEnd">Whether all silos deactivate their grains, as in a demotion.</param>
+    public async Task WaitForOthersAsync(bool doAllEnd, CancellationToken cancellationToken)
     {
-        _grainsGone.TrySetResult();
-        IEnumerable<SiloAddress> others = silos.Active.Values.Intersect(_leaving.Values).Concat(silos.Leaving.Values)
-            .Except([self.SiloAddress]);
+        NoteGrainsGone();
+        IEnumerable<SiloAddress> others = silos.Active.Values.Where(silo => doAllEnd || _leaving.Values.Contains(silo))
+            .Concat(silos.Leaving.Values).Except([self.SiloAddress]);
         await Task.WhenAll(others.Select(silo => WaitForAsync(silo, cancellationToken))).WaitAsync(cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }

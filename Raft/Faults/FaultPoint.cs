@@ -855,4 +855,46 @@ internal enum FaultPoint
 
     /// <summary>An overload also refuses a write that got no answer. Breaks: a refused write was not applied.</summary>
     UnansweredWriteIsShed,
+
+    /// <summary>A silo serves while it decides. Breaks: a silo serves only a whole store.</summary>
+    ServesBeforeDecision,
+
+    /// <summary>A failed start is repeated silently. Breaks: every silo serves or is refused.</summary>
+    RefusalIgnored,
+
+    /// <summary>A restore waits for no answer. Breaks: no restore replaces a store that answers.</summary>
+    RestoreDoesNotAsk,
+
+    /// <summary>A restore ignores the promoted seeds. Breaks: a replaced cluster does not restore itself.</summary>
+    ReplacedClusterRestores,
+
+    /// <summary>Any successor retires a store. Breaks: only promote and demote retire a store.</summary>
+    SuccessorRetiresStore,
+
+    /// <summary>Every file counts as the store's own. Breaks: two clusters never share a folder.</summary>
+    ForeignFileAccepted,
+
+    /// <summary>A store ignores its rivals. Breaks: both clusters report two histories.</summary>
+    RivalNotReported,
+
+    /// <summary>A restore takes one of two histories. Breaks: a restore never guesses a history.</summary>
+    RestoreGuessesHistory,
+
+    /// <summary>A standby reads no lineage. Breaks: a promotion never guesses a history.</summary>
+    StandbyIgnoresLineage,
+
+    /// <summary>A restore records no successor. Breaks: a cluster without disks restores itself.</summary>
+    SuccessionNotRecorded,
+
+    /// <summary>A missing folder is not noticed. Breaks: a missing folder degrades the health.</summary>
+    EmptyMountTrusted,
+
+    /// <summary>A stop waits for no cut. Breaks: a clean stop ships every write.</summary>
+    StopDoesNotShip,
+
+    /// <summary>A demotion closes the store at once. Breaks: grains can save at a planned end.</summary>
+    DemotionClosesFirst,
+
+    /// <summary>A standby's old report counts. Breaks: demote warns without a current standby.</summary>
+    AnyStandbyCounts,
 }

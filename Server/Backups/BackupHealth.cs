@@ -57,6 +57,7 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     public string? Problem => IsStandby ? StandbyProblem
         : _state?.Retirement is { } retired ? retired.Reason
         : _settings.To is null ? null
+        : _state?.LineageProblem is { } lineage ? lineage
         : _settings.Continuous is { } log ? AtRisk > MostBehind + (2 * log.Every) ? $"{Summary}{Cause}" : null
         : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
         : Age > (2 * (_settings.Every + (_record?.Good?.Took ?? TimeSpan.Zero))) + Allowance

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed partial class BackupSchedule(BackupSettings settings, BackupHealth health, ServingDriver serving,
     SiloNodes nodes, SiloStore store, ProviderRuntime runtime, ILogger<BackupSchedule> logger)
-    : Job("backups", TimeSpan.Zero), IDisposable
+    : Job("backups", TimeSpan.Zero)
 {
     private const string Work = "backup";
 
@@ -21,7 +21,6 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     private static readonly TimeSpan Precedence = TimeSpan.FromSeconds(5);
 
     private readonly ObservedAge _attempt = new(runtime.Time);
-    private IBackupPlace? _place;
 
     public override bool IsNeeded => settings is { To: not null, Continuous: null };
 
@@ -29,7 +28,7 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     {
         Pause = LongestPause;
         await serving.UntilAsync(state => state is { IsConfirmed: true, Phase: ServingPhase.Serving }, token);
-        IBackupPlace place = _place ??= BackupPlace.Open(settings.To!);
+        IBackupPlace place = serving.Folder.Place;
         ScheduleRecord? record = health.Note((await BackupRecords.Schedule.ReadAsync(store.Client, token)).Record);
         TimeSpan wait = UntilDue(record, await ReadWishAsync(token));
         if (wait > TimeSpan.Zero)
@@ -44,7 +43,12 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         if (record?.Failure is { } failure) throw new IOException($"The last backup has failed: {failure.Message}");
     }
 
-    public void Dispose() => _place?.Dispose();
+    private async Task CheckFolderAsync(Guid own, CancellationToken token)
+    {
+        await serving.Folder.IsMissingAsync(own, token);
+        if (await serving.Folder.TryBranchAsync(own, readsLog: true, token))
+            throw new IOException("A copy of this store writes to its folder, so this cluster continues in a new one.");
+    }
 
     private async Task<Guid?> ReadWishAsync(CancellationToken token) =>
         (await BackupRecords.Wish.ReadAsync(store.Client, token)).Record?.Id;
@@ -72,6 +76,8 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, runtime.Time)
         {
             Progress = (done, total) => nodes.NoteWork(Work, done, total),
+            CheckFolder = CheckFolderAsync,
+            Sign = serving.Folder.SignAsync,
         };
         try
         {

@@ -19,6 +19,10 @@ internal static class BackupServices
         services.AddSingleton(provider => GateOf(provider, ServingPhase.Serving));
         Show("retirement", backups => backups.Continuous is null, driver => driver.FailureOf(ServingWork.Watch));
         Show("backups", backups => backups.Continuous is not null, driver => driver.FailureOf(ServingWork.Ship));
+        Show("lineage", backups => backups.To is not null, driver =>
+            driver.State.Retirement is null && (driver.FailureOf(ServingWork.Answer) ?? driver.FailureOf(ServingWork.Lineage)) is { } failure
+                ? new JobWaitsException(failure.Message)
+                : null);
         Show("standby", backups => backups.Follow is not null, driver => driver.State.Standby switch
         {
             { IsPromoted: true } => null,
@@ -33,6 +37,7 @@ internal static class BackupServices
             () => AskOtherSilosAsync(provider)));
         services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
         {
+            store.ShipsAtEnd = backups.Continuous is not null;
             store.GetRestoreStance = () => Encode(agreement);
             if (backups.Source != StoreSource.None) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
         });

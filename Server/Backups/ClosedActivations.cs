@@ -10,11 +10,17 @@ namespace Orleans.Raft.Server;
 internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, GrainClassMap classes) : IConfigureGrainTypeComponents
 {
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
+    private volatile string? _whyEnded;
+
+    private string? WhyRefused => options.Value.Gate.WhyClosed ?? _whyEnded;
 
     /// <summary>An activation would otherwise answer from its memory and get its reminders, beside its twin in the other cluster.</summary>
-    public void DeactivateAll(string reason)
+    public Task DeactivateAllAsync(string reason)
     {
-        foreach (IGrainContext context in _active.Keys) context.Deactivate(new DeactivationReason(DeactivationReasonCode.ShuttingDown, reason));
+        _whyEnded = reason;
+        ICollection<IGrainContext> active = _active.Keys;
+        foreach (IGrainContext context in active) context.Deactivate(new DeactivationReason(DeactivationReasonCode.ShuttingDown, reason));
+        return Task.WhenAll(active.Select(context => context.Deactivated));
     }
 
     public void Configure(GrainType grainType, GrainProperties properties, GrainTypeSharedContext shared)
@@ -23,10 +29,10 @@ internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, Gr
             || type.Assembly == typeof(SiloNodes).Assembly || type.Assembly == typeof(ClosedActivations).Assembly
             || type.Assembly == typeof(SiloLifecycleSubject).Assembly)
             return;
-        shared.SetComponent<IGrainActivator>(new Guarded(shared.GetComponent<IGrainActivator>()!, options.Value, _active));
+        shared.SetComponent<IGrainActivator>(new Guarded(shared.GetComponent<IGrainActivator>()!, this, _active));
     }
 
-    private sealed class Guarded(IGrainActivator inner, OrleansRaftOptions store, ConcurrentDictionary<IGrainContext, bool> active)
+    private sealed class Guarded(IGrainActivator inner, ClosedActivations owner, ConcurrentDictionary<IGrainContext, bool> active)
         : IGrainActivator
     {
         public object CreateInstance(IGrainContext context)
@@ -35,7 +41,7 @@ internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, Gr
             active[context] = true;
             try
             {
-                return store.Gate.WhyClosed is { } why
+                return owner.WhyRefused is { } why
                     ? throw new UnavailableException($"The grain {context.GrainId} is not activated: {why}.")
                     : inner.CreateInstance(context);
             }

@@ -12,14 +12,20 @@ namespace Orleans.Raft.Server;
 /// <summary>Connects the <see cref="ServingDriver"/> to Orleans, in applications and in the Silo program.</summary>
 internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progress, BackupHealth health,
     ClosedActivations activations, SiloEnd end, IHostApplicationLifetime lifetime, IServiceProvider services,
-    ILogger<ServingHost> logger) : IServingHost, ILifecycleParticipant<ISiloLifecycle>
+    Departures departures, ILogger<ServingHost> logger) : IServingHost, ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LongestDeactivation = TimeSpan.FromSeconds(15);
 
     public ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
 
     public string Name => nodes.SiloName;
+
+    /// <remarks>With another kind of clustering, only the cluster's id is the same on all silos.</remarks>
+    public string Seeds => services.GetService<SeedList>() is not null && services.GetOptions<OrleansRaftSiloOptions>() is var options
+        ? string.Join(',', (options.Seeds ?? options.Address ?? "").Split(',', StringSplitOptions.TrimEntries).Order(StringComparer.Ordinal))
+        : services.GetOptions<Configuration.ClusterOptions>().ClusterId;
 
     public IEnumerable<Replica> Replicas => nodes.DataReplicas;
 
@@ -48,6 +54,15 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         health.Store = Driver.Client;
         lifetime.ApplicationStopping.Register(Driver.BeginStop);
         lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));
+        if (nodes.Options is { ShipsAtEnd: true, OutlivesGrains: false })
+            lifecycle.Subscribe("OrleansRaft.Ship", ServiceLifecycleStage.Active + 2, _ => Task.CompletedTask, ShipEarlyAsync);
+    }
+
+    /// <summary>Call it once the application's grains are gone.</summary>
+    public Task ShipLastAsync(CancellationToken token)
+    {
+        Driver.Report(new Observation.Drained());
+        return Driver.TryShipLastAsync(token);
     }
 
     /// <summary>Lets a start wait, and throws why the silo cannot serve.</summary>
@@ -81,6 +96,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         ServingPhase.Restoring => services.GetRequiredService<EarlyGateway>().OpenAsync(DescribeRestoreAsync, token),
         ServingPhase.CheckingProviders => CheckProvidersAsync(token),
         ServingPhase.Starting => ResumeAsync(ServiceLifecycleStage.Last, token),
+        ServingPhase.Demoting => DrainAsync(token),
         _ => throw new ArgumentOutOfRangeException(nameof(phase)),
     }).WaitAsync(token);
 
@@ -89,7 +105,11 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         nodes.Options.Gate = new SiloGate(after.WhyHeldBack, after.WhyClosed, after.WhyNotReady, after.AwaitsStore);
         health.Note(after);
         if (after.Phase == before.Phase) return;
-        if (after.Phase == ServingPhase.Retired) activations.DeactivateAll(after.Why);
+        if (after.Phase == ServingPhase.Retired)
+        {
+            _ = activations.DeactivateAllAsync(after.Why);
+            departures.NoteGrainsGone();
+        }
         // A start that waits throws the refusal instead, and the host never starts.
         if (after.Phase == ServingPhase.Refused) lifetime.ApplicationStarted.Register(() => Stop(after));
     }
@@ -116,6 +136,34 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         Environment.ExitCode = 1;
         // The application's callbacks must not run under the driver's lock.
         StopRequest = Task.Run(lifetime.StopApplication);
+    }
+
+    /// <summary>For replicas that stop with Orleans' grains. While another silo stays, this one serves to its end.</summary>
+    private async Task ShipEarlyAsync(CancellationToken token)
+    {
+        if (token.IsCancellationRequested) return;
+        Task<bool> shipped = departures.AreAllLeaving ? Task.FromResult(true) : Driver.TryShipLastAsync(token);
+        await departures.AnnounceAsync(shipped);
+        if (await shipped && departures.AreAllLeaving)
+        {
+            await DeactivateAsync("the cluster stops", token);
+            await ShipLastAsync(token);
+        }
+        await departures.WaitForOthersAsync(doAllEnd: false, token);
+    }
+
+    /// <summary>The silo that ships seals the store after this, so it waits for the grains of all silos.</summary>
+    private async Task DrainAsync(CancellationToken token)
+    {
+        await DeactivateAsync(Driver.State.Why, token);
+        await departures.WaitForOthersAsync(doAllEnd: true, token);
+    }
+
+    private async Task DeactivateAsync(string why, CancellationToken token)
+    {
+        Task gone = activations.DeactivateAllAsync(why);
+        if (await Task.WhenAny(gone, Task.Delay(LongestDeactivation, token)) != gone)
+            Warn("the unsaved states of some grains are missing, because they were not deactivated in time");
     }
 
     private Task ResumeAsync(int lastStage, CancellationToken token) =>

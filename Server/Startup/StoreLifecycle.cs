@@ -75,9 +75,12 @@ internal sealed partial class StoreLifecycle(
     private async Task StopAsync(CancellationToken cancellationToken)
     {
         if (!cancellationToken.IsCancellationRequested)
+        {
             await services.GetRequiredService<SiloStore>().Client.FinishTransactionsAsync();
+            if (nodes.Options.ShipsAtEnd) await serving.ShipLastAsync(cancellationToken);
+        }
         // After a failed start, this runs with a cancelled token while the services are being disposed of.
-        await departures.WaitForOthersAsync(cancellationToken);
+        await departures.WaitForOthersAsync(doAllEnd: false, cancellationToken);
         await nodes.StopWatchesAsync();
         await nodes.StopStoresAsync(cancellationToken);
     }

@@ -62,7 +62,9 @@ public sealed class TestClusterTests
     {
         await using var factory = new WebApplicationFactory<ICounter>();
         HttpClient[] clients = await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => factory.WithWebHostBuilder(web =>
-            web.IsolateOrleansRaft().ConfigureServices(Application.Add).UseContentRoot(AppContext.BaseDirectory)))
+            // A silo that read this folder would refuse to start.
+            web.UseSetting("OrleansRaft:RestoreFrom", "missing-backups")
+                .IsolateOrleansRaft().ConfigureServices(Application.Add).UseContentRoot(AppContext.BaseDirectory)))
             .Select(app => Task.Run(app.CreateClient)));
         foreach (HttpClient client in clients)
         {

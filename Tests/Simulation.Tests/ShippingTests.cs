@@ -38,6 +38,32 @@ public sealed class ShippingTests
     }
 
     [Fact]
+    public void The_first_records_of_the_lineage_are_read()
+    {
+        const string Id = "\"00000000-0000-0000-0000-000000000007\"";
+        const string Origin = $$"""{"Ancestors":[{{Id}}],"Replaces":1,"Backup":{{Id}},"Seeds":"a,b"}""";
+        const string Signature = $$"""{"Writer":5,"Number":6,"File":{{Id}}}""";
+        byte[] file = Encoding.UTF8.GetBytes($$$"""
+            {"Relatives":[{{{Id}}}],"Origin":{{{Origin}}},"Successor":{"Store":{{{Id}}},"IsPromotion":true,
+            "End":{"Log":3,"Scheduled":4}},"IsAsked":true,"Answers":2,"IsContested":true}
+            """.ReplaceLineEndings(""));
+        Assert.Equal(file, LineageRecord.Decode(file)!.Encode());
+        Read(BackupRecords.Writers, $$"""{"Latest":[{{Signature}}]}""");
+        Read(BackupRecords.Promotion, $$"""{"Id":{{Id}},"Caller":"ada","ChoosesHistory":true}""");
+        Read(BackupRecords.Lineage,
+            $$"""{"Origin":{{Origin}},"WasRefused":true,"Folder":"f","Missing":"m","Contest":"c","HasStandby":true}""");
+        Assert.Equal(6, BackupHead.Decode(Encoding.UTF8.GetBytes($$"""
+            {"Id":{{Id}},"Moment":"2027-01-01T00:00:00Z","HighestVersion":1,"Since":null,"SincePath":null,"Signature":{{Signature}}}
+            """)).Signature?.Number);
+
+        static void Read<T>(RecordRow<T> row, string json) where T : class
+        {
+            byte[] stored = [1, .. Encoding.UTF8.GetBytes(json)];
+            Assert.Equal(stored, row.Encode(row.Decode(stored)).ToArray());
+        }
+    }
+
+    [Fact]
     public void Idle_groups_stay_silent_and_nothing_is_written()
     {
         var scene = new Scene(groups: Effort.Of(30, thorough: 1000));

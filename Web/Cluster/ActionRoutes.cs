@@ -85,7 +85,10 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     private Route OfSwitch(string name, string summary, Func<StandbyControl, CancellationToken, Task<string>> plan,
         Func<StandbyControl, CancellationToken, Task<string>> run) => OfAsked<EmptyBody>(name, summary, async (_, call) =>
     {
-        var control = new StandbyControl(backend.Records, TimeProvider.System);
+        var control = new StandbyControl(backend.Records, TimeProvider.System)
+        {
+            Caller = $"{call.Context.User.Identity?.Name ?? "an HTTP client"} at {call.Context.Connection.RemoteIpAddress}",
+        };
         return new Plan(await plan(control, call.Token), async (_, token) => new Outcome("done", await run(control, token)));
     });
 

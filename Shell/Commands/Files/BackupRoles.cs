@@ -4,12 +4,14 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Shell;
 
 /// <summary>What a store says of its backups, and of its part as a standby. <c>backups</c> and <c>status</c> print it.</summary>
-internal sealed record BackupRoles(ScheduleRecord? Schedule, StandbyRecord? Standby, RetirementRecord? Retirement)
+internal sealed record BackupRoles(
+    ScheduleRecord? Schedule, StandbyRecord? Standby, RetirementRecord? Retirement, string? Lineage = null)
 {
     public static async Task<BackupRoles> ReadAsync(IKeyValueStore store, CancellationToken token) => new(
         (await BackupRecords.Schedule.ReadAsync(store, token)).Record,
         (await BackupRecords.Standby.ReadAsync(store, token)).Record is { IsPromoted: false } standby ? standby : null,
-        (await BackupRecords.Retirement.ReadAsync(store, token)).Record);
+        (await BackupRecords.Retirement.ReadAsync(store, token)).Record,
+        (await BackupRecords.Lineage.ReadAsync(store, token)).Record?.Problem);
 
     public IEnumerable<string> Describe(DateTimeOffset now)
     {
@@ -25,6 +27,7 @@ internal sealed record BackupRoles(ScheduleRecord? Schedule, StandbyRecord? Stan
             yield return $"standby follows={Fields.Of(Standby.Place)} state={Standby.State} moment={Time(Standby.Moment)} "
                 + $"behind_seconds={Standby.SecondsBehind(now)}" + (Standby.Problem is null ? "" : $" problem={Fields.Of(Standby.Problem)}");
         }
+        if (Lineage is not null) yield return $"lineage problem={Fields.Of(Lineage)}";
         if (Retirement is not null) yield return $"retired state={Retirement.State}";
     }
 
@@ -43,6 +46,7 @@ internal sealed record BackupRoles(ScheduleRecord? Schedule, StandbyRecord? Stan
             json.BeginObject("standby").Text("follows", Standby.Place).Text("state", Standby.State).Time("moment", Standby.Moment)
                 .Number("behindSeconds", Standby.SecondsBehind(now)).Text("problem", Standby.Problem).End();
         }
+        if (Lineage is not null) json.BeginObject("lineage").Text("problem", Lineage).End();
         if (Retirement is not null) json.Text("retired", Retirement.State);
     }
 

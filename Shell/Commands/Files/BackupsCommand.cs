@@ -16,6 +16,7 @@ internal sealed class BackupsCommand : ShellCommand
         chain first= last= files= bytes=      a full backup and the backups of changes that build on it
         continuous first= every_cut_from= last= at_risk_seconds= files= bytes=      and warning= after a hole
         standby follows= state=loading|following|complete moment= behind_seconds=      and problem= if it has one
+        lineage problem=      if the destination holds another history, or has lost the folder
         retired state=demoted|replaced      if the cluster serves no more
         With PLACE, a folder or a bucket's URL, the kv tool needs no cluster, and prints a line for each file:
         file taken= kind=full|changes bytes= restorable=yes|no path=

@@ -12,7 +12,12 @@ internal sealed class PromoteCommand : SwitchCommand
         Without --yes it only says which moment the standby will serve. The first cluster stops serving for good as soon as it
         sees the promotion in the destination. If it cannot reach the destination, you must stop it.
         To lose no write, run `demote` in the first cluster before.
+        It is refused while the destination holds another history of the store, unless you add --this-history.
         """;
+
+    public override string Usage => "promote [--yes] [--this-history]";
+
+    public override IReadOnlyList<OptionSpec> Options => [.. base.Options, new("this-history", TakesValue: false)];
 
     protected override Task<string> RunAsync(StandbyControl control, bool isConfirmed, CancellationToken token) =>
         isConfirmed ? control.PromoteAsync(Guid.NewGuid(), token) : control.PlanPromotionAsync(token);
@@ -45,7 +50,12 @@ internal abstract class SwitchCommand : ShellCommand
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
         bool isConfirmed = arguments.Has("yes");
-        string text = await RunAsync(new StandbyControl(context.Store, context.Options.TimeProvider), isConfirmed, cancellationToken);
+        var control = new StandbyControl(context.Store, context.Options.TimeProvider)
+        {
+            Caller = $"{Environment.UserName} on {Environment.MachineName}",
+            ChoosesHistory = arguments.Has("this-history"),
+        };
+        string text = await RunAsync(control, isConfirmed, cancellationToken);
         if (context.Output.Json is { } json) json.Flag("ok", isConfirmed).Text("text", text);
         else context.Output.Text(isConfirmed ? $"OK {text}" : $"{text} Nothing was changed. Add --yes to do it.");
     }

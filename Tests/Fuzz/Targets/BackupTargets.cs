@@ -21,6 +21,7 @@ internal sealed class BackupFileTarget : FuzzTarget
     {
         var head = new BackupHead(Guid.Empty, DateTimeOffset.UnixEpoch, HighestVersion: 9, Guid.Empty, "earlier")
         {
+            Signature = random.OneIn(2) ? null : new FileSignature(1, 2, Guid.Empty),
             Sections = random.OneIn(2) ? null : [new(default, random.Below(9)), new(new byte[] { 1 }, null)],
             Log = random.OneIn(2) ? null : new LogStamp(7, 8, 1) { Marks = [new GroupMark(1, [2], 3, 4, 5, 6)], IsSealed = random.OneIn(2) },
         };
@@ -109,6 +110,10 @@ internal sealed class BackupTextTarget : FuzzTarget
         }).ToArray(),
         BackupRecords.Standby.Encode(new StandbyRecord(Guid.Empty) { Cut = Guid.Empty, Target = 3 }).ToArray(),
         BackupRecords.Retirement.Encode(new RetirementRecord(IsReplaced: true)).ToArray(),
+        BackupRecords.Lineage.Encode(new() { Origin = new([Guid.Empty], 1), Contest = "why" }).ToArray(),
+        BackupRecords.Writers.Encode(new([new(1, 2, Guid.Empty)])).ToArray(),
+        new LineageRecord([]) { Origin = new([Guid.Empty], 1) }.With(new Succession(Guid.Empty, true, new(1, 2))).Encode(),
+        Encoding.UTF8.GetBytes($"{Guid.Empty:N}/lineage/000000001.json"),
         LogEndsRequest.Encode([new LogEnd(new(1), new(2), new(3))]),
         new MaintenanceRequest(MaintenanceStep.Mark, 1) { Groups = [new(1)], Shipped = [2] }.Encode().Batch.ToArray(),
         SplitCounting.Encode([.. Enumerable.Repeat(new RowTotals(1, 2, 3), IRows.Families)]),
@@ -133,7 +138,9 @@ internal sealed class BackupTextTarget : FuzzTarget
             Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
             Try(() => BackupRecords.Standby.Decode(input)), Try(() => BackupRecords.Retirement.Decode(input)),
             Try(() => ChangeSummary.Decode(input)), Try(() => LogEndsRequest.Decode(input)), SplitCounting.Decode(input),
-            Try(() => MarkSummary.Decode(input)),
+            Try(() => MarkSummary.Decode(input)), LineageRecord.Decode(input), StoreFamily.StoreOf(text),
+            Try(() => BackupRecords.Lineage.Decode(input)), Try(() => BackupRecords.Writers.Decode(input)),
+            LineageFiles.VersionOf(new PlacedFile(text, 1)) > 0 ? text : null,
         ];
         return new Reading(read.Any(found => found is not null));
     }

@@ -53,8 +53,13 @@ internal sealed class SimulatedPlace(
 
     public Task PrepareAsync(string folder, bool mayCreate, CancellationToken token) => CallAsync(() => true, token);
 
-    public Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
-        throw new InvalidOperationException("A log never overwrites a file.");
+    public async Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    {
+        if (name.Contains("log/", StringComparison.Ordinal)) throw new InvalidOperationException("A log never overwrites a file.");
+        using var content = new MemoryStream();
+        await fillAsync(bytes => content.WriteAsync(bytes, token));
+        await CallAsync(() => files[name] = content.ToArray(), token);
+    }
 
     public async Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
     {
