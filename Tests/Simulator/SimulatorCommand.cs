@@ -57,6 +57,7 @@ internal sealed class SimulatorCommand
         foreach (Option flag in _flags.Values) Root.Add(flag);
         Root.Add(CapacityCommand.Create());
         Root.Add(CapacityCommand.CreateOverload());
+        Root.Add(LineageCommand.Create());
         Root.SetAction(parsed => Run(parsed) ? 0 : 1);
     }
 

@@ -22,6 +22,15 @@ internal static class Mutation
             $"{bug} should be found as '{finding}', not as {found}");
     }
 
+    /// <summary>A <see cref="LineageRun"/> must find the violation, with a seed that passes without the bug.</summary>
+    public static void IsFound(FaultPoint bug, string finding, int firstSeed)
+    {
+        int seed = Enumerable.Range(firstSeed, 200).FirstOrDefault(
+            seed => new LineageRun(seed, new FaultPoints(bug)).Run()?.Contains(finding, StringComparison.Ordinal) == true);
+        Assert.True(seed > 0, $"{bug} was not found as '{finding}'");
+        Assert.Null(new LineageRun(seed).Run());
+    }
+
     /// <summary>The simulator must find the violation that the bug's pin names, in a run that passes without the bug.</summary>
     public static void IsFound(FaultPoint bug, ITestOutputHelper output)
     {

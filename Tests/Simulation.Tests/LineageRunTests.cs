@@ -1,0 +1,33 @@
+using Orleans.Raft.Simulator;
+
+namespace Orleans.Raft.Simulation.Tests;
+
+[Trait(Tier.Name, Tier.All)]
+public sealed class LineageRunTests
+{
+    [Fact]
+    public void Clusters_around_one_destination_keep_the_rules_through_every_kind_of_event()
+    {
+        HashSet<string> missing =
+        [
+            "restore", "named-restore", "refused", "standby", "demote", "promote", "not-promoted", "clone", "stop", "loss",
+            "return", "unmount", "mount", "choice",
+        ];
+        for (int seed = 1; seed <= 100 && (seed <= 10 || missing.Count > 0); seed++)
+        {
+            var run = new LineageRun(seed);
+            if (run.Run() is { } violation) Assert.Fail($"lineage --seed {seed}: {violation}");
+            missing.ExceptWith(run.Story);
+        }
+        Assert.Empty(missing);
+    }
+
+    [Fact]
+    public void A_seed_repeats_its_run()
+    {
+        List<string> first = [], second = [];
+        new LineageRun(1, trace: first.Add).Run();
+        new LineageRun(1, trace: second.Add).Run();
+        Assert.Equal(first, second);
+    }
+}
