@@ -50,7 +50,7 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
     public string? WhyHeldBack => Phase switch
     {
         ServingPhase.Deciding when IsProven && IsOutage => null,
-        ServingPhase.Refused when !IsConfirmed => Why,
+        ServingPhase.Refused => Why,
         _ => Phase < ServingPhase.Standby ? Why : null,
     };
 

@@ -31,6 +31,7 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
 
     public override Task OnStart(CancellationToken cancellationToken = default) => Array.Find(s_deferred,
         kind => !_found.Contains(kind.Step) && registered.Any(one => one.ServiceType.Name == kind.Service)).Step is { } missing
+        && services.GetRequiredService<BackupSettings>().Follow is not null
         ? throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby must hold "
             + $"back. Use Orleans {Seeds.OrleansTie.TestedVersions}, or a newer Orleans.Raft.")
         : base.OnStart(cancellationToken);
