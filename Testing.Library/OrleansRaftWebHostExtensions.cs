@@ -28,6 +28,8 @@ public static class OrleansRaftWebHostExtensions
                 (options.SiloPort, options.SeedPort, options.GatewayPort) = (silo, silo + 1, gateway);
                 options.DataDirectory = dataDirectory ?? resources.Root;
                 options.StoresData = true;
+                (options.RestoreFrom, options.RestoreAt, options.Follow) = (null, null, null);
+                (options.Backup.To, options.Backup.Continuous, options.Backup.KeyFile) = (null, false, null);
             });
             services.PostConfigure<EndpointOptions>(endpoints =>
                 endpoints.SiloListeningEndpoint = endpoints.GatewayListeningEndpoint = null);

@@ -24,7 +24,7 @@ internal static class TestServices
             });
     }
 
-    /// <summary>Removes the settings that would tie a test to a real cluster, its backups, or fixed ports.</summary>
+    /// <summary>Removes the settings that would tie a test to a real cluster or to fixed ports.</summary>
     public static IServiceCollection Isolate(this IServiceCollection services)
     {
         // A file of the log gets its full size when it is created.
@@ -33,8 +33,6 @@ internal static class TestServices
         {
             (options.Seeds, options.Nodes, options.FirstSilos, options.SeedEpoch) = (null, null, null, null);
             (options.SiloPort, options.GatewayPort, options.SeedPort) = (null, null, null);
-            (options.RestoreFrom, options.RestoreAt, options.Follow) = (null, null, null);
-            (options.Backup.To, options.Backup.Continuous, options.Backup.KeyFile) = (null, false, null);
             options.Address = "127.0.0.1";
             options.Instance = 0;
             // Silos stop one after another when a test ends, and none should wait for replicas to move.
