@@ -61,7 +61,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
     private async Task<string?> FindContestAsync(Guid store, bool renewsSeeds, CancellationToken token)
     {
         StoreFamily family = await StoreFamily.ReadAsync(own.Place, [store], token);
-        if (family.Find(store) is not { IsPromoted: false } self) return null;
+        if (family.Find(store) is not { IsReplacedByStandby: false } self) return null;
         if (await TryCloseAncestorsAsync(family, self, token)) family = await StoreFamily.ReadAsync(own.Place, [store], token);
         StoreFamily.Member[] rivals =
             Array.FindAll(family.Current, other => other.Store != store && !faults.Has(FaultPoint.RivalNotReported));

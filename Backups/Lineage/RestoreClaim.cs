@@ -59,7 +59,7 @@ internal sealed class RestoreClaim(
         }
         if (last is not null && last.Store != own && !await TryReplaceAsync(last, own, backup, token)) return null;
         StoreOrigin origin = (last?.Store == own ? last.Record.Origin! : StoreOrigin.After((last ?? from).Store, (last ?? from).Record.Origin))
-            with { Backup = backup.Head.Id, Seeds = promoted is null && !from.IsPromoted ? null : seeds };
+            with { Backup = backup.Head.Id, Seeds = promoted is null && !from.IsReplacedByStandby ? null : seeds };
         await new LineageFiles(place!, own).ChangeAsync(record => record with { Origin = origin }, token);
         return origin;
     }

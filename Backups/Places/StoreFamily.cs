@@ -9,7 +9,7 @@ internal sealed class StoreFamily(IReadOnlyList<StoreFamily.Member> members)
     public IReadOnlyList<Member> Members => members;
 
     /// <summary>A restored successor no longer counts once a person has removed its whole history.</summary>
-    public Member[] Current { get; } = [.. members.Where(member => !member.IsPromoted && !(member.HasEnded
+    public Member[] Current { get; } = [.. members.Where(member => !member.IsReplacedByStandby && !(member.HasEnded
         && members.Any(other => other.Line.Contains(member.Record.Successor!.Store))))];
 
     /// <summary>Reads some stores, and all that their records lead to.</summary>
@@ -24,7 +24,7 @@ internal sealed class StoreFamily(IReadOnlyList<StoreFamily.Member> members)
             LineageRecord record = await files.ReadAsync(token);
             if (record.Origin is null && !await HasBackupsAsync(place, files.Folder, token)) continue;
             members.Add(new Member(store, record,
-                IsPromoted: record.Successor is { IsPromotion: true }
+                IsReplacedByStandby: record.Successor is { IsPromotion: true }
                     || await new SegmentLog(place, files.Folder, () => null).FindMarkerAsync(token),
                 HasEnded: record.Successor is { IsPromotion: false, End: var end }
                     && !(await files.FindEndAsync(end, token)).IsAfter(end)));
@@ -49,9 +49,9 @@ internal sealed class StoreFamily(IReadOnlyList<StoreFamily.Member> members)
 
     public Member? Find(Guid? store) => members.FirstOrDefault(member => member.Store == store);
 
-    /// <param name="IsPromoted">Whether its standby was promoted.</param>
+    /// <param name="IsReplacedByStandby">Whether its standby was promoted.</param>
     /// <param name="HasEnded">Whether a restore has replaced it, and it has written nothing since.</param>
-    internal sealed record Member(Guid Store, LineageRecord Record, bool IsPromoted, bool HasEnded)
+    internal sealed record Member(Guid Store, LineageRecord Record, bool IsReplacedByStandby, bool HasEnded)
     {
         /// <summary>The store, and then its ancestors.</summary>
         public Guid[] Line => [Store, .. Record.Origin?.Ancestors ?? []];
