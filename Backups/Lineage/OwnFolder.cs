@@ -32,8 +32,15 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             // The second look excludes a folder that has returned meanwhile.
             isMissing = !isThere && known?.Folder == address && !faults.Has(FaultPoint.EmptyMountTrusted)
                 && await place.FindAsync(folder + Anchor, token) is null;
-            if (isThere || isMissing)
-                await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), [(byte)'\n'], token);
+            try
+            {
+                if (isThere || isMissing)
+                    await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), [(byte)'\n'], token);
+            }
+            catch (Exception failure) when (isThere && failure is IOException or UnauthorizedAccessException)
+            {
+                // In a full destination, the caller must still make room and notice a promotion. The next call tries again.
+            }
         }
         await LineageStatus.ChangeAsync(client, status => status with
         {

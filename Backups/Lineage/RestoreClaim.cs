@@ -19,7 +19,17 @@ internal sealed class RestoreClaim(
     {
         StoreOrigin? origin = new(backup.Head.Store is { } first ? [first] : [], Replaces: 0);
         if (await ReadFamilyAsync(backup, token) is { } family && family.Find(backup.Head.Store) is { } from)
-            origin = await TrySucceedAsync(family, from, backup, token);
+        {
+            try
+            {
+                origin = await TrySucceedAsync(family, from, backup, token);
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                throw new IOException($"the restore cannot be recorded in '{place!.Describe("")}' ({failure.Message.TrimEnd('.')}); "
+                    + "if it is full or read-only, make room or allow writes there, or give this cluster another Backup:To", failure);
+            }
+        }
         if (origin is not null) await BackupRecords.Lineage.WriteAsync(client, new() { Origin = origin }, token);
         return origin is not null;
     }
