@@ -10,7 +10,8 @@ namespace Orleans.Raft.Backups;
 /// </summary>
 /// <param name="client">Must reach the store although the silo has closed it.</param>
 internal sealed class ContinuousBackup(
-    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, LogSettings settings, string silo, ILogEvents events) : IAsyncDisposable
+    KvClient client, IBackupPlace place, Func<BackupKey?> readKey, LogSettings settings, string silo, ILogEvents events,
+    string seeds = "") : IAsyncDisposable
 {
     /// <summary>A new shipper would begin the full backup that the log lacks again, so a short stall must not cause that.</summary>
     private const int PatienceForFull = 12;
@@ -28,7 +29,7 @@ internal sealed class ContinuousBackup(
     /// <summary>Set once this silo knows that the store must not serve.</summary>
     public RetirementRecord? Retirement { get; private set; }
 
-    public OwnFolder Folder { get; } = new(client, place, readKey, settings.Faults);
+    public OwnFolder Folder { get; } = new(client, place, readKey, seeds, settings.Faults);
 
     /// <summary>Whether grains may still save their states, so that a demoted store is not sealed yet.</summary>
     public bool HasGrains { get; set; }

@@ -61,11 +61,21 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
     {
         var successor = new Succession(claim.Log!.Successor!.Value, IsPromotion: true, new(claim.Log.Position, 0));
         LineageRecord replaced = await _files.ChangeAsync(record => record.With(successor), token);
+        bool sharesSeeds = replaced.Origin?.Seeds == seeds || await HasAnchorAsync(OwnFolder.AnchorOf(seeds), token);
         StoreOrigin origin = ((claim.Store ?? StoreFamily.StoreOf(folder)) is { } store
             ? StoreOrigin.After(store, replaced.Origin)
-            : new([], 0)) with { Seeds = seeds };
+            : new([], 0)) with { Seeds = sharesSeeds ? StoreOrigin.Shared(seeds) : seeds };
         if (folder != "") await new LineageFiles(place, successor.Store).ChangeAsync(record => record with { Origin = origin }, token);
         return origin;
+    }
+
+    private async Task<bool> HasAnchorAsync(byte[] expected, CancellationToken token)
+    {
+        string name = folder + OwnFolder.Anchor;
+        if (!_files.Listed.Any(file => file.Name == name && file.Length == expected.Length)) return false;
+        byte[] stored = new byte[expected.Length];
+        await place.ReadAsync(name, 0, stored, token);
+        return stored.AsSpan().SequenceEqual(expected);
     }
 
     private bool IsDue(long? last, TimeSpan period) => last is null || client.Time.GetElapsedTime(last.Value) >= period;

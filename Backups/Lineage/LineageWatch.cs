@@ -74,7 +74,9 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
                 : rivals.Aggregate(record, (known, rival) => known.With(rival.Store)) with
                 {
                     IsContested = rivals is not [],
-                    Origin = renewsSeeds && record.Origin is { Seeds: not null } origin ? origin with { Seeds = seeds } : record.Origin,
+                    Origin = renewsSeeds && record.Origin is { Seeds: not null } origin
+                        ? origin with { Seeds = StoreOrigin.Renew(origin.Seeds, seeds) }
+                        : record.Origin,
                 };
         }
         return rivals is [] ? null : $"the destination holds several histories of this store: this cluster's in "

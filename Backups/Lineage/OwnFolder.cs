@@ -1,10 +1,11 @@
+using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Backups;
 
 /// <summary>Checks that a store's folder is still there, and that no other cluster writes to it. Thread-safe.</summary>
-internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<BackupKey?> readKey, FaultPoints faults)
+internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<BackupKey?> readKey, string seeds, FaultPoints faults)
 {
     /// <summary>A file that is there once the folder has a backup, so that one request can look for the folder.</summary>
     public const string Anchor = "lineage/anchor";
@@ -15,6 +16,9 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     private readonly ulong _writer = client.NextRandom();
 
     public IBackupPlace Place => place;
+
+    /// <summary>The anchor holds the cluster's seeds, which a standby compares with its own at its promotion.</summary>
+    public static byte[] AnchorOf(string clusterSeeds) => Encoding.UTF8.GetBytes($"{clusterSeeds}\n");
 
     /// <summary>Must precede a store's first backup in a destination, because it also records the store's origin.</summary>
     /// <returns>Whether the folder has vanished, so that the destination may be an empty mount point.</returns>
@@ -35,7 +39,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             try
             {
                 if (isThere || isMissing)
-                    await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), [(byte)'\n'], token);
+                    await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), AnchorOf(seeds), token);
             }
             catch (Exception failure) when (isThere && failure is IOException or UnauthorizedAccessException)
             {

@@ -61,6 +61,8 @@ internal sealed class RestoreClaim(
         string? promoted = last?.Record.Origin?.Seeds;
         if (!source.IsNamed && last?.Store != own)
         {
+            if (promoted == StoreOrigin.Shared(seeds))
+                throw Refuse(from, "a standby was promoted, and both clusters have the same seeds, so this may be the replaced one");
             if ((last is null || (promoted ?? seeds) != seeds || (last == from && backup.Head.Log?.Successor is not null))
                 && !faults.Has(FaultPoint.ReplacedClusterRestores))
                 throw Refuse(from, "a standby was promoted, and this is not that cluster; to become its standby, set Follow instead");
@@ -69,7 +71,7 @@ internal sealed class RestoreClaim(
         }
         if (last is not null && last.Store != own && !await TryReplaceAsync(last, own, backup, token)) return null;
         StoreOrigin origin = (last?.Store == own ? last.Record.Origin! : StoreOrigin.After((last ?? from).Store, (last ?? from).Record.Origin))
-            with { Backup = backup.Head.Id, Seeds = promoted is null && !from.IsReplacedByStandby ? null : seeds };
+            with { Backup = backup.Head.Id, Seeds = promoted is null && !from.IsReplacedByStandby ? null : StoreOrigin.Renew(promoted, seeds) };
         await new LineageFiles(place!, own).ChangeAsync(record => record with { Origin = origin }, token);
         return origin;
     }

@@ -29,6 +29,9 @@ internal sealed partial class LineageFiles(IBackupPlace place, string folder)
     /// <summary>As it was last read or written.</summary>
     public LineageRecord Record { get; private set; } = new([]);
 
+    /// <summary>The files in <c>STORE/lineage</c> at the last read.</summary>
+    public IReadOnlyList<PlacedFile> Listed { get; private set; } = [];
+
     /// <summary>0 while there is no record.</summary>
     public int Version { get; private set; }
 
@@ -59,8 +62,8 @@ internal sealed partial class LineageFiles(IBackupPlace place, string folder)
     /// <exception cref="BackupException">The record is damaged.</exception>
     public async Task<LineageRecord> ReadAsync(CancellationToken token)
     {
-        PlacedFile? last = (await place.ListAsync($"{folder}lineage/", isDeep: false, token))
-            .Where(file => VersionOf(file) > 0).MaxBy(VersionOf);
+        Listed = await place.ListAsync($"{folder}lineage/", isDeep: false, token);
+        PlacedFile? last = Listed.Where(file => VersionOf(file) > 0).MaxBy(VersionOf);
         byte[] bytes = new byte[Math.Min(last?.Length ?? 0, MostBytes)];
         if (last is not null) await last.In(place).ReadAsync(0, bytes, token);
         Record = last is null ? new([]) : LineageRecord.Decode(bytes)

@@ -54,6 +54,12 @@ internal sealed record StoreOrigin(Guid[] Ancestors, int Replaces)
     /// <summary>Set from a promotion on, to tell the promoted cluster from the one that it has replaced.</summary>
     public string? Seeds { get; init; }
 
+    /// <summary>The value of <see cref="Seeds"/> if the replaced cluster has the same. It matches neither cluster.</summary>
+    public static string Shared(string seeds) => $"shared {seeds}";
+
+    /// <summary>The next value of <see cref="Seeds"/>. Shared seeds stay marked until they change.</summary>
+    public static string Renew(string? recorded, string seeds) => recorded == Shared(seeds) ? Shared(seeds) : seeds;
+
     /// <summary>The origin of a store's successor.</summary>
     public static StoreOrigin After(Guid store, StoreOrigin? origin) =>
         new([store, .. origin?.Ancestors ?? []], (origin?.Replaces ?? 0) + 1);

@@ -33,7 +33,7 @@ internal sealed partial class ServingDriver
             lock (_lock)
             {
                 return _backup ??= new(client, settings.OpenPlace(settings.To!), settings.ReadKey,
-                    settings.Continuous ?? new(default, default, default), host.Name, host);
+                    settings.Continuous ?? new(default, default, default), host.Name, host, host.Seeds);
             }
         }
     }
