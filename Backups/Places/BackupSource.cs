@@ -120,7 +120,8 @@ internal sealed class BackupSource : IDisposable
         if (Array.Find(family.Current, member => member.Record.Origin is not null) is { } current)
         {
             dated = [.. byStore.Where(store => family.Find(store.Key)?.Record.Origin is null).SelectMany(store => store)];
-            if (!Faults.Has(FaultPoint.RestoreGuessesHistory)) await RequireOneHistoryAsync(family, current, dated, now, token);
+            if (!Faults.Has(FaultPoint.RestoreGuessesHistory))
+                await RequireOneHistoryAsync(family, current, byStore[current.Store], dated, now, token);
             foreach (Guid store in current.Line.Where(store => family.Find(store)?.Record.Origin is not null))
             {
                 if (await FindByDateAsync([.. byStore[store]], latest, now, firstDates, token) is { } own) return own;
@@ -142,13 +143,14 @@ internal sealed class BackupSource : IDisposable
                 + "the destination that they were written to, one backup, or an empty destination");
     }
 
-    private async Task RequireOneHistoryAsync(
-        StoreFamily family, StoreFamily.Member current, IReadOnlyList<PlacedFile> dated, DateTimeOffset now, CancellationToken token)
+    private async Task RequireOneHistoryAsync(StoreFamily family, StoreFamily.Member current,
+        IEnumerable<PlacedFile> own, IReadOnlyList<PlacedFile> dated, DateTimeOffset now, CancellationToken token)
     {
         bool isContested = family.Current.Any(other => other != current
             && (other.Record.Origin is not null || current.Line.Contains(other.Store)));
         // Earlier releases have replaced stores without a record.
         if (isContested || (dated.Any(file => !IsReplaced(file.Name) && StoreFamily.IsBackup(file))
+            && !(current.Record.Origin is { Replaces: > 0 } && await IsLatestByDateAsync(current.Store, [.. dated, .. own], now, token))
             && await FindByDateAsync(dated, latest: null, now, [], token) is { } last && !IsReplaced(last.Folder)))
         {
             throw new BackupException("BadArgument", "several stores have written backups, and none has replaced the others: "
@@ -156,6 +158,20 @@ internal sealed class BackupSource : IDisposable
         }
 
         bool IsReplaced(string name) => family.Find(StoreFamily.StoreOf(name)) is { } member && !family.Current.Contains(member);
+    }
+
+    /// <summary>Whether no other store has written since the first backup of a restored one.</summary>
+    private async Task<bool> IsLatestByDateAsync(Guid store, IReadOnlyList<PlacedFile> files, DateTimeOffset now, CancellationToken token)
+    {
+        try
+        {
+            return (await FindByDateAsync(files, latest: null, now, [], token))?.Folder == StoredBackup.FolderOf(store);
+        }
+        catch (BackupException)
+        {
+            // The records may still decide.
+            return false;
+        }
     }
 
     /// <param name="firstDates">Gets the dates of the earliest backups.</param>
