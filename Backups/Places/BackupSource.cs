@@ -127,7 +127,7 @@ internal sealed class BackupSource : IDisposable
                 if (await FindByDateAsync([.. byStore[store]], latest, now, firstDates, token) is { } own) return own;
                 if (latest is not null) continue;
                 return mayStandIn && current.Record.Origin!.Backup is { } first
-                    ? (StoredBackup.FolderOf(store), await OpenAsync(first, token))
+                    ? (StoredBackup.FolderOf(store), await OpenStandInAsync(current, first, byStore, now, token))
                     : throw new BackupException("FileNotFound", $"the latest store, {StoreFamily.Describe(_place, [current])}, "
                         + "has no full backup there yet; use the destination of its backups, or name the folder of an earlier store");
             }
@@ -141,6 +141,21 @@ internal sealed class BackupSource : IDisposable
             ? $"the first full backup in '{_place.Describe("")}' is not complete, so nothing can be restored yet"
             : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
                 + "the destination that they were written to, one backup, or an empty destination");
+    }
+
+    /// <summary>A restore of an earlier moment may have been abandoned, so only the predecessor's last backup stands in.</summary>
+    private async Task<BackupFile> OpenStandInAsync(
+        StoreFamily.Member current, Guid id, ILookup<Guid?, PlacedFile> byStore, DateTimeOffset now, CancellationToken token)
+    {
+        BackupFile standIn = await OpenAsync(id, token);
+        Guid predecessor = Array.Find(current.Line, store => byStore[store].Any(StoreFamily.IsBackup));
+        PlacedFile[] files = [.. byStore[predecessor]];
+        bool endsLog = standIn.Head.Store == predecessor && new BackupCatalog(files).All.Count == 0
+            && SegmentLog.AllIn(_place, files, _key) is [var log] && log.Index.Tip == LogFile.PositionIn(id);
+        return !endsLog && await FindByDateAsync(files, latest: null, now, [], token) is { } last && last.Backup.Head.Id != id
+            ? throw new BackupException("BadArgument", $"the latest store was restored from '{standIn.Path}' and has no backup "
+                + $"yet, but the store before it ends with '{last.Backup.Path}'; name one of the two files")
+            : standIn;
     }
 
     private async Task RequireOneHistoryAsync(StoreFamily family, StoreFamily.Member current,
