@@ -129,7 +129,8 @@ internal sealed class BackupSource : IDisposable
                 return mayStandIn && current.Record.Origin!.Backup is { } first
                     ? (StoredBackup.FolderOf(store), await OpenStandInAsync(current, first, byStore, now, token))
                     : throw new BackupException("FileNotFound", $"the latest store, {StoreFamily.Describe(_place, [current])}, "
-                        + "has no full backup there yet; use the destination of its backups, or name the folder of an earlier store");
+                        + "has no full backup there yet; use the destination of its backups, or wait for its first one"
+                        + DescribeEarlier(current, byStore));
             }
         }
         if (await FindByDateAsync(dated, latest, now, firstDates, token) is { } found) return found;
@@ -142,6 +143,12 @@ internal sealed class BackupSource : IDisposable
             : $"'{_place.Describe("")}' has no scheduled backups, but other files, such as '{other.Name}'; name "
                 + "the destination that they were written to, one backup, or an empty destination");
     }
+
+    /// <summary>The cut of a promotion never stands in, because the promoted cluster may have later backups elsewhere.</summary>
+    private string DescribeEarlier(StoreFamily.Member current, ILookup<Guid?, PlacedFile> byStore) =>
+        Array.FindAll(current.Line, store => byStore[store].Any(StoreFamily.IsBackup)) is [var earlier, ..]
+            ? $". For the data from before that store began, name the folder '{_place.Describe(StoredBackup.FolderOf(earlier))}'"
+            : "";
 
     /// <summary>A restore of an earlier moment may have been abandoned, so only the predecessor's last backup stands in.</summary>
     private async Task<BackupFile> OpenStandInAsync(
