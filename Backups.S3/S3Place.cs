@@ -104,6 +104,12 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             return false;
         }
+        catch (IOException failure) when (failure.InnerException is AmazonS3Exception refusal
+            && (refusal.StatusCode == HttpStatusCode.NotImplemented
+                || refusal.ErrorCode is "NotImplemented" or "NotSupported" or "InvalidArgument" or "InvalidRequest"))
+        {
+            throw new IOException(failure.Message, new NotSupportedException(refusal.Message));
+        }
     }
 
     public async Task DeleteAsync(string name, CancellationToken token)

@@ -12,7 +12,7 @@ internal sealed partial class LineageFiles(IBackupPlace place, string folder)
 {
     private const int MostBytes = 1 << 20;
 
-    /// <summary>A passing failure must not lead to a plain write, which could replace another cluster's file.</summary>
+    /// <summary>A write is repeated, because its failure can refuse a start.</summary>
     private const int ConditionalAttempts = 3;
 
     /// <summary>A folder that was mounted again may have fewer versions, which only a listing shows.</summary>
@@ -43,18 +43,20 @@ internal sealed partial class LineageFiles(IBackupPlace place, string folder)
     /// <summary>Writes a small file, and returns false if it exists.</summary>
     public static async Task<bool> TryCreateAsync(IBackupPlace place, string name, byte[] bytes, CancellationToken token)
     {
-        for (int attempt = 0; attempt < ConditionalAttempts; attempt++)
+        for (int attempt = 1; ; attempt++)
         {
             try
             {
                 return await place.TryCreateAsync(name, write => write(bytes).AsTask(), token);
             }
-            catch (IOException)
+            catch (IOException failure)
             {
                 if (await place.FindAsync(name, token) is not null) return false;
+                if (failure.GetBaseException() is NotSupportedException) break;
+                if (attempt == ConditionalAttempts) throw;
             }
         }
-        // A destination of scheduled backups need not support conditional writes. Any other failure comes again.
+        // A destination of scheduled backups need not support conditional writes.
         await place.WriteAsync(name, write => write(bytes).AsTask(), token);
         return true;
     }

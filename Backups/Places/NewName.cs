@@ -16,13 +16,17 @@ internal static partial class NewName
         if (OperatingSystem.IsWindows()) return TryMove(file, name);
         if (Link(file, name) == 0) return true;
         int error = Marshal.GetLastPInvokeError();
+        // EPERM, EACCES, EXDEV, EINVAL, EMLINK, ENOSYS, and ENOTSUP or EOPNOTSUPP.
+        bool isUnsupported = error is 1 or 13 or 18 or 22 or 31 or 38 or 45 or 95 or 102;
         // NFS has only the first call, and SMB often only the second.
         if (error != Exists && OperatingSystem.IsLinux() && HasRename())
         {
             if (Rename(CurrentDirectory, file, CurrentDirectory, name, NoReplace) == 0) return true;
             error = Marshal.GetLastPInvokeError();
+            isUnsupported &= error is 1 or 22 or 38 or 95;
         }
-        return error == Exists ? false : throw new IOException($"'{name}' cannot be created: {Marshal.GetPInvokeErrorMessage(error)}.");
+        return error == Exists ? false : throw new IOException($"'{name}' cannot be created: {Marshal.GetPInvokeErrorMessage(error)}.",
+            isUnsupported ? new NotSupportedException("The file system has neither hard links nor a rename that does not replace.") : null);
     }
 
     private static bool TryMove(string file, string name)
