@@ -85,6 +85,23 @@ public sealed class LineageTests : IAsyncLifetime
         Assert.Equal("saved", await standby.Draft().Type(""));
     }
 
+    [Fact]
+    public async Task A_lost_region_with_the_seeds_of_its_promoted_standby_must_name_a_folder()
+    {
+        IHost first = await _silos.StartShippingAsync("first", Place);
+        IHost standby = await _silos.StartStandbyAsync("standby", Place, shipsTo: Place);
+        await standby.CatchUpWithAsync(first);
+        Guid store = (await BackupRecords.Schedule.ReadAsync(first.Store(), default)).Record!.Store;
+        await RaftTestCluster.WaitAsync("the seeds are recorded", () => File.Exists(Path.Combine(Place, $"{store:N}", OwnFolder.Anchor)));
+        await _silos.StopAsync(first);
+        await standby.RunAsync(["promote", "--yes"]);
+        await RaftTestCluster.WaitAsync("the application starts", () => standby.Get<AlarmBell>().HasStarted);
+        await RestoreAtStartTests.WaitForBackupAsync(standby);
+        await _silos.StopAsync(standby);
+
+        Assert.Contains("have the same seeds", await RefusalAsync("returned"));
+    }
+
     private Task<IHost> StartScheduledAsync(string folder) => _silos.StartAsync(folder, options =>
         (options.RestoreFrom, options.Backup.To, options.Backup.Every) = (Place, Place, TimeSpan.FromSeconds(1)));
 
