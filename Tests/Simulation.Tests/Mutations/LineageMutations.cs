@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Mutations;
 
-/// <summary>Deliberate bugs in a silo's life and in the lineage. Each hunt begins with a seed whose events suit its bug.</summary>
+/// <summary>Deliberate bugs in a silo's life and in the lineage. Each hunt begins with a seed that has found its bug.</summary>
 [Trait(Tier.Name, Tier.Hunt)]
 public sealed class LineageMutations
 {
@@ -40,11 +40,11 @@ public sealed class LineageMutations
 
     [Fact]
     public void Detects_the_promotion_of_an_abandoned_history() => Mutation.IsFound(
-        FaultPoint.StandbyIgnoresLineage, "was promoted although", 65);
+        FaultPoint.StandbyIgnoresLineage, "was promoted although", 77);
 
     [Fact]
     public void Detects_a_lost_cluster_that_cannot_restore_itself() => Mutation.IsFound(
-        FaultPoint.SuccessionNotRecorded, "is refused in vain", 1);
+        FaultPoint.SuccessionNotRecorded, "reports in vain that the destination holds several histories", 1);
 
     [Fact]
     public void Detects_backups_into_an_empty_mount_point() => Mutation.IsFound(

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
@@ -6,6 +7,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Simulator;
 
 /// <summary>One life of a silo: the real driver and rules, and an application that obeys their verdict.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "A killed silo disposes of nothing.")]
 internal sealed class RegionSilo : IServingHost, ILogger
 {
     private readonly Region _region;
