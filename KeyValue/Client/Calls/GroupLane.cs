@@ -45,7 +45,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_backlog is not null && operation.MayBeShed && _queue.TryPeek(out PendingOperation? oldest)
                 && _backlog.IsTooLong(_queue.Count, oldest.Deadline - Client.Now))
             {
-                Shed(operation);
+                // The refusal waits its turn. A caller that tries again at once would otherwise never give up its thread.
+                SharedWork.Start(refused => Shed((PendingOperation)refused!), operation,
+                    TaskCreationOptions.PreferFairness, Client.Scheduler);
                 return;
             }
             _queue.Enqueue(operation);
