@@ -80,7 +80,9 @@ internal sealed class StrictBucket : IAsyncDisposable
         return (http.Request.Method, http.Request.Query.ContainsKey("uploads")) switch
         {
             ("GET", true) => http.Response.WriteAsync("<ListMultipartUploadsResult/>"),
-            ("GET", _) => key.Length == 0 ? ListAsync(http) : GetAsync(http, key),
+            ("GET", _) when key.Length == 0 => ListAsync(http),
+            ("GET", _) when Objects.ContainsKey(key) => GetAsync(http, key),
+            ("GET", _) => RefuseAsync(http.Response, StatusCodes.Status404NotFound, "NoSuchKey"),
             ("PUT", _) => PutAsync(http, key),
             ("POST", true) => http.Response.WriteAsync(
                 "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"),
