@@ -94,6 +94,9 @@ public sealed partial class KvClient
         var request =
             new WatchRequest(new([new KeyRange(position.Start, position.End)]), position.Version) { CatchesUp = true };
         GroupReply reply = await Connection.ExecuteAsync(group, new GroupRequest(RequestKind.Watch, request.Encode()));
+        // The request needs no new format, only a leader that knows it.
+        if (reply.Status == GroupReplyStatus.Malformed && groups.Level < FeatureLevel.CatchUp)
+            throw new UpgradeNeededException($"{FeatureLevel.Refusal("A count or a query in reverse order", FeatureLevel.CatchUp)}.");
         WatchReply? answer = reply.Status == GroupReplyStatus.Answered ? WatchReply.Decode(reply.Answers.Span) : null;
         if (answer?.Group is not { } owner) return answer;
         Learn(owner);
