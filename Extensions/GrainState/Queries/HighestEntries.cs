@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Reads a page of entries in reverse order.</summary>
 /// <remarks>
 /// Such a query usually ends with its first page, so it never reaches the search for missed states. Each page therefore also has
-/// the entries that were written while it was read, unless the cluster keeps the formats of 0.3.0.
+/// the entries that were written while it was read.
 /// </remarks>
 internal static class HighestEntries
 {
@@ -23,9 +23,9 @@ internal static class HighestEntries
         if (IndexEntries.IsEmpty(range)) return ([], true);
         for (int scan = 0; scan < MostScans; scan++)
         {
-            WatchToken? start = await client.CanCatchUpAsync(token) ? await client.MarkAsync(range, token) : null;
+            WatchToken start = await client.MarkAsync(range, token);
             KeyValueEntry[] read = await client.ScanAsync(range, new ScanOptions(Limit: limit, Reverse: true), token).ToArrayAsync(token);
-            if (start is null || faults.Has(FaultPoint.TopIgnoresMovedStates)) return (read, read.Length < limit);
+            if (faults.Has(FaultPoint.TopIgnoresMovedStates)) return (read, read.Length < limit);
             if (await client.CatchUpAsync(range, start, token) is not { } since) continue;
             IEnumerable<KeyValueEntry> written = since.Changes
                 .Where(change => change.Value is not null && (read.Length < limit || ByKey.Compare(change.Key, read[^1].Key) >= 0))

@@ -102,7 +102,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     {
         var entries = new IndexEntries(rows, index, values);
         KvClient client = RequireClient("A query in reverse order");
-        QueryCursor? cursor = step.IsExact && !IndexEntries.IsEmpty(entries.Range) && await client.CanCatchUpAsync(token)
+        QueryCursor? cursor = step.IsExact && !IndexEntries.IsEmpty(entries.Range)
             ? QueryCursor.Of(index, await client.MarkAsync(entries.Range, token))
             : null;
         byte[]? after = step.After is null ? null : IndexEntries.ParsePlace(step.After);

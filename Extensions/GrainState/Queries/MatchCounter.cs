@@ -13,8 +13,6 @@ internal sealed class MatchCounter(StateRows rows, KvClient client, StoredIndex 
     public async Task<long> CountAsync(CancellationToken token)
     {
         if (IndexEntries.IsEmpty(entries.Range)) return 0;
-        // The formats of 0.3.0 cannot show what has moved, and a read must never end the way back to that release.
-        if (!await client.CanCatchUpAsync(token)) return await client.CountAsync(entries.Range, default, token);
         WatchToken start = await client.MarkAsync(entries.Range, token);
         long count = await client.CountAsync(entries.Range, default, token);
         // An entry that has moved during the count may have been met twice, or never.
