@@ -31,8 +31,7 @@ internal sealed class Leaderboard(StateWorld world, Random random)
     public Task QueryAsync() => TryAsync(async rows =>
     {
         if (!_hasIndex) await AddIndexAsync(rows);
-        // These queries are exact only with the new formats.
-        if (_stored.Count < Players || !await ((KvClient)rows.Store).CanCatchUpAsync(default)) return;
+        if (_stored.Count < Players) return;
         var values = new ValueRange([], "~"u8.ToArray(), FindsOne: false, Limit: random.Next(2) == 0 ? 1 : 2 * Players + 1)
         {
             IsReversed = random.Next(2) == 0,

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Text;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Simulator;
 
@@ -10,8 +9,6 @@ internal sealed class StateCounter(StateWorld world, Random random)
 {
     public Task QueryAsync() => world.Silos[random.Next(world.Silos.Length)].TryAsync(async rows =>
     {
-        // These queries are exact only with the new formats.
-        if (!await ((KvClient)rows.Store).CanCatchUpAsync(default)) return;
         Dictionary<SimulatedGrain, List<Person?>> had = world.Grains.ToDictionary(grain => grain, grain => grain.Possible.ToList());
         var values = new ValueRange(random.Next(3) == 0 ? "b"u8.ToArray() : [], "~"u8.ToArray(), FindsOne: false, Limit: random.Next(2, 14))
         {
