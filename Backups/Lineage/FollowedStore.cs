@@ -62,6 +62,11 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
         var successor = new Succession(claim.Log!.Successor!.Value, IsPromotion: true, new(claim.Log.Position, 0));
         LineageRecord replaced = await _files.ChangeAsync(record => record.With(successor), token);
         bool sharesSeeds = replaced.Origin?.Seeds == seeds || await HasAnchorAsync(OwnFolder.AnchorOf(seeds), token);
+        if (replaced.Origin?.Seeds is null && !_files.Listed.Any(file => file.Name == folder + OwnFolder.Anchor))
+        {
+            warn("the first cluster has not recorded its seeds, as 0.4.0 never does. If it has the same seeds as this one, remove its "
+                + "RestoreFrom: with empty disks, it would pass for this cluster while this one is down");
+        }
         StoreOrigin origin = ((claim.Store ?? StoreFamily.StoreOf(folder)) is { } store
             ? StoreOrigin.After(store, replaced.Origin)
             : new([], 0)) with { Seeds = sharesSeeds ? StoreOrigin.Shared(seeds) : seeds };

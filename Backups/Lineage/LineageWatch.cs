@@ -14,10 +14,13 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
     /// <summary>Only silos of 0.4.0 begin another history without changing the store's record.</summary>
     public static readonly TimeSpan SurveyPeriod = TimeSpan.FromMinutes(1);
 
+    /// <summary>The search for restores of earlier releases lists the whole destination.</summary>
+    private static readonly TimeSpan SearchPeriod = TimeSpan.FromHours(1);
+
     private LineageFiles? _files;
     private (Guid Store, int Version, long At)? _surveyed;
     private string[]? _reports;
-    private long? _reportedAt;
+    private long? _reportedAt, _searchedAt;
 
     public async Task AnswerAsync(CancellationToken token)
     {
@@ -53,6 +56,16 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
         string? contest = await FindContestAsync(store, isRegular, token);
         await LineageStatus.ChangeAsync(client, status => status with { Contest = contest }, token);
         _surveyed = (store, version, client.Time.GetTimestamp());
+        if (isRegular && schedule.Good is not null) await SearchAsync(store, token);
+    }
+
+    /// <summary>A find changes the store's record, so the next survey judges it.</summary>
+    private async Task SearchAsync(Guid store, CancellationToken token)
+    {
+        if (_searchedAt is { } last && client.Time.GetElapsedTime(last) < SearchPeriod) return;
+        if (await UnrecordedRestores.RecordAsync(own, store, token) is { } origin)
+            await LineageStatus.ChangeAsync(client, status => status with { Origin = status.Origin ?? origin }, token);
+        _searchedAt = client.Time.GetTimestamp();
     }
 
     private async Task<ScheduleRecord?> ReadScheduleAsync(CancellationToken token) =>

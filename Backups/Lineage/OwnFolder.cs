@@ -55,6 +55,15 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         return isMissing;
     }
 
+    /// <summary>Call it before and after a scheduled backup.</summary>
+    /// <exception cref="IOException">The store has branched.</exception>
+    public async Task CheckAsync(Guid store, CancellationToken token)
+    {
+        await IsMissingAsync(store, token);
+        if (await TryBranchAsync(store, readsLog: true, token))
+            throw new IOException("A copy of this store writes to its folder, so this cluster continues in a new one.");
+    }
+
     /// <summary>
     /// Records in the store that this silo will write a file. Call it after the file's cut: a copy of the disks that
     /// knows the signature then has the file's rows too.
@@ -115,7 +124,8 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             && (await BackupRecords.Schedule.ReadAsync(client, token)).Record?.Good is { } good && !explains(good.Id);
     }
 
-    private async Task<BackupHead?> TryReadAsync(PlacedFile file, CancellationToken token)
+    /// <summary>Null if the file has another key, or is damaged.</summary>
+    public async Task<BackupHead?> TryReadAsync(PlacedFile file, CancellationToken token)
     {
         BackupKey? key = readKey();
         try
@@ -124,7 +134,6 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         }
         catch (BackupException)
         {
-            // It has another key, or is damaged. Its name decides then.
             return null;
         }
     }
