@@ -201,7 +201,8 @@ internal sealed class BackupTaker(
         catch (Exception) when (!token.IsCancellationRequested)
         {
             // A restore would choose it as the latest. If the place refuses this too, the first failure says more.
-            await place.DeleteAsync(name, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await place.DeleteAsync(name, token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             throw;
         }
     }

@@ -43,13 +43,6 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         if (record?.Failure is { } failure) throw new IOException($"The last backup has failed: {failure.Message}");
     }
 
-    private async Task CheckFolderAsync(Guid own, CancellationToken token)
-    {
-        await serving.Folder.IsMissingAsync(own, token);
-        if (await serving.Folder.TryBranchAsync(own, readsLog: true, token))
-            throw new IOException("A copy of this store writes to its folder, so this cluster continues in a new one.");
-    }
-
     private async Task<Guid?> ReadWishAsync(CancellationToken token) =>
         (await BackupRecords.Wish.ReadAsync(store.Client, token)).Record?.Id;
 
@@ -76,7 +69,7 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, runtime.Time)
         {
             Progress = (done, total) => nodes.NoteWork(Work, done, total),
-            CheckFolder = CheckFolderAsync,
+            CheckFolder = serving.Folder.CheckAsync,
             Sign = serving.Folder.SignAsync,
         };
         try
