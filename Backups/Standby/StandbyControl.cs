@@ -81,7 +81,8 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
         if ((await BackupRecords.Standby.ReadAsync(store, token)).Record is { IsPromoted: false })
             throw new BackupException("Refused", "this cluster is a standby; demote the one that it follows");
         LineageStatus? lineage = (await BackupRecords.Lineage.ReadAsync(store, token)).Record;
-        if (lineage?.Missing is { } missing) throw new BackupException("Refused", missing);
+        // In a contest the standby stands still, and it may follow the other history.
+        if (lineage?.Problem is { } problem) throw new BackupException("Refused", $"this cluster keeps serving, because {problem}");
         return (await BackupRecords.Schedule.ReadAsync(store, token)).Record switch
         {
             { Log.AwaitsFull: false, Good: not null, Failure: null } record =>
@@ -102,12 +103,12 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
         await BackupRecords.Retirement.TryWriteAsync(store, null, new RetirementRecord(IsReplaced: false) { Caller = Caller }, token);
         ScheduleRecord shipped = await WaitAsync(BackupRecords.Schedule, record => record.Log is { IsComplete: true },
             "The cluster is demoted, but its last writes are not shipped yet. See `backups`, and run this again.", token);
-        return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.{warning}";
+        return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.{warning}"
+            + (warning == "" ? "" : " If none follows that folder, start one with Follow set to it, and promote that.");
     }
 
-    private static string WarningOf(LineageStatus? lineage) => lineage?.Contest is { } contest ? $" Warning: {contest}."
-        : lineage is { HasStandby: true } ? ""
-        : " Warning: no standby has lately reported that it is current.";
+    private static string WarningOf(LineageStatus? lineage) =>
+        lineage is { HasStandby: true } ? "" : " Warning: no standby has lately reported that it is current.";
 
     private static string Describe(StandbyRecord promoted) => $"It serves the store as of {promoted.Moment?.UtcDateTime:s}Z. "
         + (promoted.IsComplete ? "No write was lost." : "Later writes are lost. Stop the first cluster if it still runs.");
