@@ -83,7 +83,7 @@ internal static class ServingRules
         { Record.IsPromoted: true } =>
             state with { Phase = Deciding, IsProven = true, HasTried = false, Why = "the promoted cluster starts" },
         { IsCurrent: true } =>
-            state with { Phase = Standby, Why = "this cluster is a standby, and serves nothing until it is promoted" },
+            state with { Phase = Standby, WasStandby = true, Why = "this cluster is a standby, and serves nothing until it is promoted" },
         _ => state,
     }) with { Standby = read.Record };
 }

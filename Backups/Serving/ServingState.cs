@@ -32,6 +32,9 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
     /// <summary>Whether the silo has started before the store could form, and still lacks leaders.</summary>
     public bool AwaitsStore { get; init; }
 
+    /// <summary>Whether the silo has opened its gateway as a standby, and so before its application's start.</summary>
+    public bool WasStandby { get; init; }
+
     public bool IsStopping { get; init; }
 
     /// <summary>Whether the silo takes no more writes, because it ships its last ones.</summary>
@@ -59,6 +62,12 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
         Phase is ServingPhase.Standby or ServingPhase.Retired || (Source == StoreSource.Follow && !IsProven) ? Why
         : IsDrained ? "this silo stops"
         : null;
+
+    /// <summary>Why the gateway passes no call to the application's grains, which another silo may already activate.</summary>
+    public string? WhyNoClients => WasStandby && Phase is < ServingPhase.Starting or ServingPhase.Refused ? Why : null;
+
+    /// <summary>Whether all calls of clients wait, until an ordinary start would open the gateway. An outage needs the operator's.</summary>
+    public bool HoldsClients => WasStandby && !IsOutage && Phase is ServingPhase.Deciding or ServingPhase.CheckingProviders;
 
     public string? WhyNotReady => Phase > ServingPhase.Serving ? Why : WhyHeldBack;
 

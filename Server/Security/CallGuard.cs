@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
@@ -36,6 +37,9 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <summary>Null to pass calls of any size.</summary>
     public LargeCalls? LargeCalls { get; init; }
 
+    /// <summary>Says when the clients of a standby get in; null on a silo without a store.</summary>
+    public ServingDriver? Serving { get; init; }
+
     public async Task RunAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         IDuplexPipe transport = connection.Transport;
@@ -64,6 +68,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         {
             while (await input.ReadAsync(ended) is { IsCanceled: false } read)
             {
+                if (Serving is { State.HoldsClients: true }) await Serving.UntilAsync(state => !state.HoldsClients, ended);
                 Access access = caller.Access;
                 if (access == Access.None)
                 {
@@ -104,6 +109,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
             Exception? refusal = message.IsResponse ? null : LargeCalls?.Check(message);
             if (refusal is null && !message.IsComplete) break;
             if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message);
+            if (Serving?.State.WhyNoClients is { } why && !message.IsResponse && IsForApplication(message))
+                refusal ??= new UnavailableException($"The grain is not called: {why.TrimEnd('.')}.");
             if (refusal is null)
             {
                 Copy(message.Bytes, output);
@@ -133,6 +140,13 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         bytes = bytes.Slice(dropped);
     }
 
+    private bool IsForApplication(OrleansMessage message) =>
+        CallOf(message.FindBodyType(serializer)) is { } call && CallRules.IsOfApplication(call.GetInterfaceType());
+
+    private static IInvokable? CallOf(Type? type) => type is { IsAbstract: false } && type.IsAssignableTo(typeof(IInvokable))
+        ? (IInvokable)RuntimeHelpers.GetUninitializedObject(type)
+        : null;
+
     private Exception? Check(OrleansMessage message)
     {
         try
@@ -155,8 +169,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         if (_dataCalls.Contains(type)) return null;
         if (!_batchChecks.TryGetValue(type, out Func<IInvokable, string?>? check))
         {
-            if (type.IsAbstract || !type.IsAssignableTo(typeof(IInvokable))) return "a message that is not a call";
-            var call = (IInvokable)RuntimeHelpers.GetUninitializedObject(type);
+            if (CallOf(type) is not { } call) return "a message that is not a call";
             (Type contract, string method) = (call.GetInterfaceType(), call.GetMethodName());
             if (CallRules.IsData(contract, method))
             {

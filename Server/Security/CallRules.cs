@@ -34,16 +34,19 @@ internal static class CallRules
         // Every client reads the manifest, which lists the cluster's grain types.
         if (contract.IsAssignableTo(typeof(ISystemTarget)))
             return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";
-        return contract.Assembly.GetName().Name switch
-        {
-            "Orleans.Raft.Grains.Interfaces" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Server"
-                or "Orleans.Raft.Silo" => false,
-            "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
-            _ => !contract.Assembly.IsDefined(typeof(FrameworkPartAttribute)) || contract.Name
-                is "IAsyncEnumerableGrainExtension" or "ICancellationSourcesExtension"
-                or "IGrainCallCancellationExtension",
-        };
+        return IsOfApplication(contract);
     }
+
+    /// <summary>Whether an interface belongs to the application's grains, or to the parts of Orleans that they use.</summary>
+    public static bool IsOfApplication(Type contract) => contract.Assembly.GetName().Name switch
+    {
+        "Orleans.Raft.Grains.Interfaces" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Server"
+            or "Orleans.Raft.Silo" => false,
+        "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
+        _ => !contract.Assembly.IsDefined(typeof(FrameworkPartAttribute)) || contract.Name
+            is "IAsyncEnumerableGrainExtension" or "ICancellationSourcesExtension"
+            or "IGrainCallCancellationExtension",
+    };
 
     /// <summary>Returns the check for a method that takes batches; null for other methods. The check names the part of
     /// a call's arguments that needs an administrator.</summary>

@@ -81,6 +81,7 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
         {
             IsOpen = security.Rules.Everybody == Access.Administration,
             LargeCalls = large,
+            Serving = services.GetService<Backups.ServingDriver>(),
         }.RunAsync(connection, next);
     }
 

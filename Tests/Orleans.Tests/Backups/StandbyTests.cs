@@ -170,6 +170,34 @@ public sealed class StandbyTests : IAsyncLifetime
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _silos.StartAsync("standby", options => options.Follow = Place,
             silo => silo.UseOrleansRaft().Services.AddSingleton<Streams.IQueueAdapterFactory>(_ => null!)));
         Assert.Contains("has no step 'PersistentStreamProvider'", refusal.Message);
+
+        // Only a standby depends on the names.
+        await _silos.StartAsync("first", options => options.Backup.To = Place,
+            silo => silo.UseOrleansRaft().Services.AddSingleton<Streams.IQueueAdapterFactory>(_ => null!));
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task After_a_promotion_clients_wait_for_the_stages_that_precede_the_gateway()
+    {
+        var mayStart = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        IHost standby = await _silos.StartAsync("standby", options => options.Follow = Place, silo =>
+            ContinuousSilos.AddApplication(silo.AddStartupTask(async (services, token) =>
+            {
+                await mayStart.Task.WaitAsync(token);
+                await services.GetRequiredService<IGrainFactory>().GetGrain<IDraftGrain>(0).Type("started");
+            }, ServiceLifecycleStage.ApplicationServices)));
+        await standby.CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
+        IHost tool = await ConnectAsync(standby, RaftTestCluster.Patient), client = await ConnectAsync(standby, s_impatient);
+        Assert.Contains("is not called: this cluster is a standby", (await Assert.ThrowsAsync<UnavailableException>(tool.Alarm().Read)).Message);
+
+        Task<string> promotion = tool.RunAsync(["promote", "--yes"]);
+        await RaftTestCluster.WaitAsync("the start resumes", () => standby.Get<ServingDriver>().State.Phase == ServingPhase.CheckingProviders);
+        Task<string> early = tool.Draft().Type("");
+        await Assert.ThrowsAsync<UnavailableException>(() => client.Store().ReadAsync("a"));
+        mayStart.SetResult();
+
+        Assert.Equal("started", await early);
+        Assert.Contains("It serves the store", await promotion);
     }
 
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
