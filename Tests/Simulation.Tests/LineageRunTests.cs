@@ -11,7 +11,7 @@ public sealed class LineageRunTests
         HashSet<string> missing =
         [
             "restore", "named-restore", "refused", "standby", "demote", "promote", "not-promoted", "clone", "stop", "loss",
-            "return", "unmount", "mount", "choice",
+            "return", "unmount", "mount", "choice", "scheduled",
         ];
         for (int seed = 1; seed <= 100 && (seed <= 10 || missing.Count > 0); seed++)
         {
@@ -22,12 +22,14 @@ public sealed class LineageRunTests
         Assert.Empty(missing);
     }
 
-    [Fact]
-    public void A_seed_repeats_its_run()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_seed_repeats_its_run(int seed)
     {
         List<string> first = [], second = [];
-        new LineageRun(1, trace: first.Add).Run();
-        new LineageRun(1, trace: second.Add).Run();
+        new LineageRun(seed, trace: first.Add).Run();
+        new LineageRun(seed, trace: second.Add).Run();
         Assert.Equal(first, second);
     }
 }

@@ -54,7 +54,7 @@ internal sealed partial class LineageRun
 
     private bool Follow()
     {
-        if (!HasRoom || _current.Count > 1) return false;
+        if (IsScheduled || !HasRoom || _current.Count > 1) return false;
         Add(Usual with { RestoreFrom = null, Follow = "" }, $"west-{_names}").Start();
         return Tell("standby", _regions[^1]);
     }
@@ -119,7 +119,7 @@ internal sealed partial class LineageRun
         {
             _world.Require(region.IsAway || _world.Share.HasFaults, $"{region} cannot ship at its stop");
         }
-        else if (region.Serves)
+        else if (region.Serves && !IsScheduled)
         {
             _world.Require(ReadBackup(region.Store!.Value)?.IsSupersetOf(region.Keys) == true, $"{region} has stopped without shipping");
             NoteShipped(region, region.Keys);
@@ -135,7 +135,7 @@ internal sealed partial class LineageRun
         Pass(2);
         region.Crash();
         Tell(!_world.OneIn(3) && _regions.Remove(region) ? "loss" : "crash", region);
-        if (!wasStandby || _regions.Exists(other => other.IsIn(ServingPhase.Standby))
+        if (!wasStandby || _current.Count > 1 || _regions.Exists(other => other.IsIn(ServingPhase.Standby))
             || Pick(other => other is { Serves: true, IsAway: false }) is not { } first) return true;
         Settle();
         Until(() => Ask(async () => await new StandbyControl(first.Client, first.Client.Time).PlanDemotionAsync(default) is var plan

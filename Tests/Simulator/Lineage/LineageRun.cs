@@ -25,10 +25,15 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     /// <summary>The events and their outcomes.</summary>
     public List<string> Story { get; } = [];
 
-    private BackupSettings Usual => field ??= new("", default, new(null, 1), null, RestoreFrom: "", null)
+    /// <summary>Whether the clusters take only scheduled backups, which no standby can follow.</summary>
+    private bool IsScheduled => seed % 4 == 2;
+
+    private BackupSettings Usual => field ??= new(
+        "", TimeSpan.FromSeconds(seed % 8 == 2 ? 6 : 25), new(TimeSpan.FromDays(7), null), null, RestoreFrom: "", null)
     {
         Faults = _world.Faults,
-        Continuous = new(TimeSpan.FromSeconds(_world.OneIn(4) ? 5 : 1), TimeSpan.FromDays(1), TimeSpan.FromDays(7)) { Faults = _world.Faults },
+        Continuous = IsScheduled ? null
+            : new(TimeSpan.FromSeconds(_world.OneIn(4) ? 5 : 1), TimeSpan.FromDays(1), TimeSpan.FromDays(7)) { Faults = _world.Faults },
     };
 
     private bool HasRoom => _regions.Count < 3;
@@ -37,6 +42,7 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     public string? Run()
     {
         Add(Usual, "east").Start();
+        if (IsScheduled) Tell("scheduled", _regions[0]);
         Settle();
         Func<bool>[] events = [Restore, Restore, Follow, Follow, Promote, Promote, Clone, Stop, Lose, Return, Return, Remount, Choose];
         for (int done = 0; Rest() && done < Events; done++)
@@ -157,12 +163,12 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     /// <summary>Null if the latest moment cannot be restored.</summary>
     private HashSet<string>? ReadBackup(Guid store) => _world.Root.Run(async () =>
     {
-        var log = new SegmentLog(new SimulatedPlace(_world.Share.Files), StoredBackup.FolderOf(store), () => null);
+        using var source = new BackupSource(new MountedPlace(() => new SimulatedPlace(_world.Share.Files), StoredBackup.FolderOf(store)), key: null);
         try
         {
-            await log.ListAsync(default);
-            return await (await log.OpenCutAsync(log.Index.Tip, default)).ReadAsync(default)
-                .Select(row => Encoding.ASCII.GetString(row.Key.Span)).ToHashSetAsync();
+            return await source.OpenLatestAsync(latest: null, _world.Root.Time.GetUtcNow(), default) is { } backup
+                ? await backup.ReadAsync(default).Select(row => Encoding.ASCII.GetString(row.Key.Span)).ToHashSetAsync()
+                : null;
         }
         catch (BackupException)
         {

@@ -55,7 +55,7 @@ internal sealed class Region
 
     public required string Seeds { get; init; }
 
-    public BackupSettings Settings { get; }
+    public BackupSettings Settings { get; set; }
 
     public StoreCluster Cluster { get; }
 

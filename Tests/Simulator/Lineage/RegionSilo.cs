@@ -30,6 +30,7 @@ internal sealed class RegionSilo : IServingHost, ILogger
         ]));
         _driver = new ServingDriver(new Mounted(settings, this), _process.Client, _agreement, this, this);
         region.Cluster.Begin(RunAsync);
+        if (settings is { To: not null, Continuous: null }) region.Cluster.Begin(() => ScheduleAsync(settings));
     }
 
     public string Name { get; }
@@ -156,6 +157,39 @@ internal sealed class RegionSilo : IServingHost, ILogger
             foreach (Exception? failure in Enum.GetValues<ServingWork>().Select(_driver.FailureOf))
                 if (!_isDead && failure is not (null or IOException or KeyValueException or BackupException)) World.Require(false, $"{failure}");
         }
+    }
+
+    /// <summary>Stands in for the silo's job, which needs Orleans.</summary>
+    private async Task ScheduleAsync(BackupSettings settings)
+    {
+        for (; !_isDead; await Time.AfterAsync(TimeSpan.FromMilliseconds(World.Random.Next(2000))))
+        {
+            try
+            {
+                if (State is { IsConfirmed: true, Phase: ServingPhase.Serving, IsStopping: false })
+                    await TryAloneAsync("backup", token => BackUpIfDueAsync(settings, token), default);
+            }
+            catch (Exception failure) when (_isDead || failure is KeyValueException)
+            {
+                Inform($"no backup: {failure.Message}");
+            }
+        }
+    }
+
+    private async Task BackUpIfDueAsync(BackupSettings settings, CancellationToken token)
+    {
+        (KvClient client, OwnFolder folder) = (_driver.Client, _driver.Folder);
+        (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
+        if (Time.GetUtcNow() - record?.Attempted < settings.Every * (record?.Writer == Name ? 1 : 1.5)) return;
+        var taker = new BackupTaker(client, folder.Place, settings.ReadKey, settings.Keep, settings.Every, Time)
+        {
+            CheckFolder = folder.CheckAsync,
+            Sign = folder.SignAsync,
+        };
+        record = record is null ? new(BackupRecords.NewId(client)) : await taker.RunAsync(record with { Writer = Name }, token);
+        World.Require(_isDead || record.Failure is not { Code: "Internal" }, $"{record.Failure}");
+        Inform($"backup to {record.Place}: {record.Failure?.Message ?? "ok"}");
+        await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token);
     }
 
     private async Task DeactivateAsync()
