@@ -1,3 +1,5 @@
+using System.Formats.Tar;
+using System.IO.Compression;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
@@ -100,6 +102,23 @@ public sealed class LineageTests : IAsyncLifetime
         await _silos.StopAsync(standby);
 
         Assert.Contains("have the same seeds", await RefusalAsync("returned"));
+    }
+
+    /// <summary>In the sample, a store has put a. A second was restored from it, and has put b. Both shipped continuously.</summary>
+    [Fact]
+    public async Task A_destination_of_the_fourth_release_is_restored_and_followed()
+    {
+        await using Stream packed = typeof(LineageTests).Assembly.GetManifestResourceStream("0.4.0-destination.tar.gz")!;
+        await using var unpacked = new GZipStream(packed, CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(unpacked, Place, overwriteFiles: false);
+
+        IHost restored = await _silos.StartAsync("restored", options => options.RestoreFrom = Place);
+        IHost standby = await _silos.StartStandbyAsync("standby", Place, shipsTo: Place);
+        await standby.WaitForStatusAsync("state=following");
+        await standby.RunAsync(["promote", "--yes"]);
+
+        foreach (IHost host in new[] { restored, standby })
+            Assert.Equal(("1", "2"), ((await host.Store().ReadAsync("a"))?.Text, (await host.Store().ReadAsync("b"))?.Text));
     }
 
     private Task<IHost> StartScheduledAsync(string folder) => _silos.StartAsync(folder, options =>

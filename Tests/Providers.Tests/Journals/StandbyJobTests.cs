@@ -1,0 +1,55 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>The <see cref="SampleApplication"/> has every step that a standby must find by name and hold back.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class StandbyJobTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("jobs-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task A_durable_job_that_the_first_cluster_could_not_finish_runs_after_the_promotion()
+    {
+        (Guid old, Guid fresh) = (Guid.NewGuid(), Guid.NewGuid());
+        Recorders.Of(old).Before = _ => throw new InvalidOperationException("Not in this region.");
+        using (IHost first = await StartAsync("first", follows: false))
+        {
+            await ScheduleAsync(first, old);
+            await Wait.UntilAsync(() => TryRunAsync(first, "demote"));
+            await first.StopAsync();
+        }
+        Recorders.Of(old).Before = _ => Task.CompletedTask;
+        using IHost standby = await StartAsync("standby", follows: true);
+        try
+        {
+            await Wait.UntilAsync(() => TryRunAsync(standby, "promote"));
+
+            Assert.Single(await Recorders.Of(old).NextAsync(1));
+            await ScheduleAsync(standby, fresh);
+            Assert.Equal([1], await Recorders.Of(fresh).NextAsync(1));
+        }
+        finally
+        {
+            await standby.StopAsync();
+        }
+    }
+
+    private static async Task ScheduleAsync(IHost host, Guid id) =>
+        await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IJobGrain>(id).Schedule(TimeSpan.Zero);
+
+    /// <summary>The commands are refused until the first backup is written, or loaded.</summary>
+    private static async Task<bool> TryRunAsync(IHost host, string command) => await new ShellSession(
+        host.Services.GetRequiredService<IKeyValueStore>(), host.Services.GetRequiredService<IClusterAdministration>(),
+        faults: null, nodes: null, new ShellOptions()).ExecuteAsync([command, "--yes"], Stream.Null) == 0;
+
+    private Task<IHost> StartAsync(string data, bool follows) => SampleApplication.StartAsync(_folder, data, add: silo => silo
+        .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1))
+        .Configure<OrleansRaftSiloOptions>(options => (options.RestoreFrom, options.Backup.KeyFile, options.Backup.Continuous, options.Follow) =
+            (null, null, true, follows ? options.Backup.To : null)));
+}
