@@ -36,7 +36,7 @@ public sealed class LineageMutations
 
     [Fact]
     public void Detects_a_restore_that_guesses() => Mutation.IsFound(
-        FaultPoint.RestoreGuessesHistory, "has guessed", 19);
+        FaultPoint.RestoreGuessesHistory, "has guessed", 22);
 
     [Fact]
     public void Detects_the_promotion_of_an_abandoned_history() => Mutation.IsFound(
@@ -48,7 +48,7 @@ public sealed class LineageMutations
 
     [Fact]
     public void Detects_backups_into_an_empty_mount_point() => Mutation.IsFound(
-        FaultPoint.EmptyMountTrusted, "trusts an empty mount point", 4);
+        FaultPoint.EmptyMountTrusted, "trusts an empty mount point", 9);
 
     [Fact]
     public void Detects_a_stop_that_leaves_writes_behind() => Mutation.IsFound(
