@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Journaling;
 using Orleans.Journaling.Json;
@@ -34,7 +35,8 @@ public static class OrleansRaftJournalingExtensions
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
-            token => services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token)));
+            token => services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token),
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping));
     }
 
     /// <summary>

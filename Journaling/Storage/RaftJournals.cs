@@ -11,7 +11,7 @@ namespace Orleans.Raft.Journaling;
 /// after the silo's start has checked that.</param>
 internal sealed class RaftJournals(
     IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership,
-    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null)
+    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null, CancellationToken stopping = default)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
     public IJournalStorage CreateStorage(JournalId journalId)
@@ -20,7 +20,7 @@ internal sealed class RaftJournals(
         bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
         var journal = new RaftJournal(store, new RecordStore(store, runtime) { AwaitsOutcomes = hasJobs }, keys,
             journalId, formatKey, hasJobs ? null : requireNoOther);
-        return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System) : journal;
+        return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System, stopping) : journal;
     }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(

@@ -10,52 +10,62 @@ namespace Orleans.Raft.Journaling;
 /// jobs until their silo is restarted.
 /// </summary>
 /// <param name="journal">Must find out by itself whether a write without an answer was applied.</param>
-internal sealed class WaitingJournal(IJournalStorage journal, ProviderRuntime runtime) : IJournalStorage
+internal sealed class WaitingJournal(IJournalStorage journal, ProviderRuntime runtime, CancellationToken stopping) : IJournalStorage
 {
+    /// <summary>Orleans' stop waits for these calls, and a retired store never answers.</summary>
+    private static readonly TimeSpan LongestWaitAtStop = TimeSpan.FromSeconds(5);
+
     public bool IsCompactionRequested => journal.IsCompactionRequested;
 
     public ValueTask<bool> CreateIfNotExistsAsync(
         IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default) =>
-        RepeatAsync(() => journal.CreateIfNotExistsAsync(metadata, cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.CreateIfNotExistsAsync(metadata, token), cancellationToken);
 
     public ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default) =>
-        RepeatAsync(() => journal.GetMetadataAsync(cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.GetMetadataAsync(token), cancellationToken);
 
     public ValueTask<IJournalMetadata?> UpdateMetadataAsync(IReadOnlyDictionary<string, string>? set = null,
         IEnumerable<string>? remove = null, string? expectedETag = null,
             CancellationToken cancellationToken = default) =>
-        RepeatAsync(() => journal.UpdateMetadataAsync(set, remove, expectedETag, cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.UpdateMetadataAsync(set, remove, expectedETag, token), cancellationToken);
 
     public ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken) =>
-        RepeatAsync(() => journal.ReadAsync(consumer, cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.ReadAsync(consumer, token), cancellationToken);
 
     public ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken) =>
-        RepeatAsync(() => journal.AppendAsync(value, cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.AppendAsync(value, token), cancellationToken);
 
     public ValueTask ReplaceAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken) =>
-        RepeatAsync(() => journal.ReplaceAsync(value, cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.ReplaceAsync(value, token), cancellationToken);
 
     public ValueTask DeleteAsync(CancellationToken cancellationToken) =>
-        RepeatAsync(() => journal.DeleteAsync(cancellationToken), cancellationToken);
+        RepeatAsync(token => journal.DeleteAsync(token), cancellationToken);
 
-    private async ValueTask RepeatAsync(Func<ValueTask> call, CancellationToken token) =>
-        await RepeatAsync(async () =>
+    private async ValueTask RepeatAsync(Func<CancellationToken, ValueTask> call, CancellationToken token) =>
+        await RepeatAsync(async limit =>
     {
-        await call();
+        await call(limit);
         return true;
     }, token);
 
-    private async ValueTask<T> RepeatAsync<T>(Func<ValueTask<T>> call, CancellationToken token)
+    private async ValueTask<T> RepeatAsync<T>(Func<CancellationToken, ValueTask<T>> call, CancellationToken token)
     {
-        while (true)
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        using CancellationTokenRegistration ending = stopping.Register(() => limit.CancelAfter(LongestWaitAtStop));
+        for (bool isRepeat = false; ; isRepeat = true)
         {
             try
             {
-                return await call();
+                if (isRepeat) await runtime.DelayAsync(RecordStore.RetryPause, limit.Token);
+                return await call(limit.Token);
             }
             catch (UnavailableException)
             {
-                await runtime.DelayAsync(RecordStore.RetryPause, token);
+                // The call has changed nothing, and is repeated.
+            }
+            catch (OperationCanceledException) when (limit.IsCancellationRequested && !token.IsCancellationRequested)
+            {
+                throw new OutcomeUnknownException("This silo stops, and the store does not answer. Another silo will adopt its jobs.");
             }
         }
     }

@@ -22,7 +22,7 @@ public sealed class StandbyJobTests : IDisposable
         {
             await ScheduleAsync(first, old);
             await Wait.UntilAsync(() => TryRunAsync(first, "demote"));
-            await first.StopAsync();
+            await first.StopAsync().WaitAsync(Wait.Deadline);
         }
         Recorders.Of(old).Before = _ => Task.CompletedTask;
         using IHost standby = await StartAsync("standby", follows: true);
