@@ -51,7 +51,17 @@ public static class OrleansRaftJournalingExtensions
             // By default Orleans abandons jobs for good once four silos have died while they held them.
             options.MaxAdoptedCount = int.MaxValue;
             configure?.Invoke(options);
-        }).ConfigureServices(services => services.PostConfigure<JsonJournalOptions>(KeepReflection));
+        }).ConfigureServices(services => services.PostConfigure<JsonJournalOptions>(KeepReflection)
+            .AddOptions<DurableJobsOptions>().PostConfigure<IServiceProvider>(KeepRefusedJobs));
+
+    /// <summary>During a demotion the store still takes writes, so a job whose grain is refused could be dropped for good.</summary>
+    private static void KeepRefusedJobs(DurableJobsOptions options, IServiceProvider services)
+    {
+        if (options.ShouldRetry is not { } policy) return;
+        options.ShouldRetry = (job, failure) => policy(job, failure) ?? (services.GetService<ClosedActivations>()?.WhyRefused is null
+            ? null
+            : services.GetRequiredService<ProviderRuntime>().Time.GetUtcNow().AddSeconds(5));
+    }
 
     /// <summary>
     /// Orleans gives the JSON of all journals a resolver for its jobs. As the only one, it would turn reflection off,

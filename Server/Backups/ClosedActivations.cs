@@ -12,7 +12,7 @@ internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, Gr
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
     private volatile string? _whyEnded;
 
-    private string? WhyRefused => options.Value.Gate.WhyClosed ?? _whyEnded;
+    public string? WhyRefused => options.Value.Gate.WhyClosed ?? _whyEnded;
 
     /// <summary>An activation would otherwise answer from its memory and get its reminders, beside its twin in the other cluster.</summary>
     public Task DeactivateAllAsync(string reason)

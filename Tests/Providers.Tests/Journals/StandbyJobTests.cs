@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;
 
@@ -21,7 +22,10 @@ public sealed class StandbyJobTests : IDisposable
         using (IHost first = await StartAsync("first", follows: false))
         {
             await ScheduleAsync(first, old);
+            DurableJobsOptions jobs = first.Services.GetRequiredService<IOptions<DurableJobsOptions>>().Value;
+            Assert.Null(jobs.ShouldRetry(null!, new UnavailableException("Refused.")));
             await Wait.UntilAsync(() => TryRunAsync(first, "demote"));
+            Assert.NotNull(jobs.ShouldRetry(null!, new UnavailableException("Refused.")));
             await first.StopAsync().WaitAsync(Wait.Deadline);
         }
         Recorders.Of(old).Before = _ => Task.CompletedTask;
@@ -49,7 +53,8 @@ public sealed class StandbyJobTests : IDisposable
         faults: null, nodes: null, new ShellOptions()).ExecuteAsync([command, "--yes"], Stream.Null) == 0;
 
     private Task<IHost> StartAsync(string data, bool follows) => SampleApplication.StartAsync(_folder, data, add: silo => silo
-        .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1))
+        .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, failure) =>
+            failure is InvalidOperationException ? DateTimeOffset.UtcNow.AddSeconds(1) : null)
         .Configure<OrleansRaftSiloOptions>(options => (options.RestoreFrom, options.Backup.KeyFile, options.Backup.Continuous, options.Follow) =
             (null, null, true, follows ? options.Backup.To : null)));
 }
