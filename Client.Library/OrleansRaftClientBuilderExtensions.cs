@@ -42,6 +42,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton<IGrainStates>(provider => new GrainStates(
             new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()),
             provider.GetRequiredService<IGrainFactory>()));
+        services.AddSingleton(provider => new ClusterName(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
         var lostGateways = new LostGatewayFilter();

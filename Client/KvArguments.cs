@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Npgsql;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Seeds;
@@ -38,10 +37,10 @@ internal sealed class KvArguments
             + $"{DatabaseVariable}, which is used if neither option is given." };
     private readonly Option<string> _clusterId = new("--cluster-id") { Description = "Name of the Orleans cluster.",
         DefaultValueFactory = _ => "orleans-raft" };
-    private readonly Option<int> _connectWithin = StrictCommandLine.Number("--connect-within", 60, 1, MostSeconds,
-        "The longest time that connecting may take, in seconds. Refused connections are retried for 5 s at most.");
-    private readonly Option<int> _timeout = StrictCommandLine.Number("--timeout", 5, 1, MostSeconds,
-        $"The longest time that one call to the store may take, in seconds. {TimeoutVariable} changes the default.");
+    private readonly Option<int> _connectWithin = StrictCommandLine.Seconds("--connect-within", 60, 1, MostSeconds, DurationText.ParseSeconds,
+        "The longest time that connecting may take, in seconds or as 5m. Refused connections are retried for 5 s at most.");
+    private readonly Option<int> _timeout = StrictCommandLine.Seconds("--timeout", 5, 1, MostSeconds, DurationText.ParseSeconds,
+        $"The longest time that one call to the store may take, in seconds or as 1m. {TimeoutVariable} changes the default.");
     private readonly Option<bool> _noColor = new("--no-color") { Description = "No colours on a terminal." };
     private readonly Option<bool> _verbose = new("--verbose") { Description =
         "Log what Orleans' client does to standard error." };
@@ -65,7 +64,8 @@ internal sealed class KvArguments
             _gateways, _database, _clusterId, _connectWithin, _timeout, _noColor, _verbose, _command,
         };
         foreach (Option option in _security.Options) Root.Options.Add(option);
-        ProgramHelp.Extend(Root, () => HelpCommand.Overview(isEmbedded: false), "kv [options] [<command>...]");
+        ProgramHelp.Extend(Root, () => HelpCommand.Overview(isEmbedded: false, hasHeadings: !Console.IsOutputRedirected),
+            "kv [options] [<command>...]");
     }
 
     public RootCommand Root { get; }
@@ -108,7 +108,7 @@ internal sealed class KvArguments
         if (parsed.GetResult(_timeout) is { Implicit: false }
             || Environment.GetEnvironmentVariable(TimeoutVariable) is not { Length: > 0 } text)
             return parsed.GetValue(_timeout);
-        return int.TryParse(text, NumberStyles.None, null, out int seconds) && seconds is >= 1 and <= MostSeconds
+        return DurationText.ParseSeconds(text) is <= MostSeconds and int seconds
             ? seconds
             : throw new ArgumentException($"{TimeoutVariable} is '{text}'; it must be 1 to {MostSeconds} seconds.");
     }

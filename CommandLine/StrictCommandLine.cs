@@ -96,9 +96,20 @@ public static class StrictCommandLine
         },
     };
 
+    /// <summary>An option that is a number of seconds, or a time with a unit.</summary>
+    /// <param name="parse">Returns the seconds of a time with a unit; null for any other text.</param>
+    internal static Option<int> Seconds(string name, int absent, int least, int most, Func<string, int?> parse, string description)
+    {
+        Option<int> option = Number(name, absent, least, most, description);
+        option.CustomParser = result => result.Tokens is [var token] && parse(token.Value) is { } seconds && seconds >= least && seconds <= most
+            ? seconds
+            : Read(result, least, most, " seconds, such as 90 or 5m") ?? 0;
+        return option;
+    }
+
     // Parses a number and checks its range. A validator cannot do this: the parser also calls validators when the text
     // is not a number, and then they cannot read the value.
-    private static T? Read<T>(ArgumentResult result, T least, T most)
+    private static T? Read<T>(ArgumentResult result, T least, T most, string unit = "")
         where T : struct, INumber<T>
     {
         // The parser itself reports a missing value and too many values.
@@ -106,7 +117,7 @@ public static class StrictCommandLine
         if (T.TryParse(token.Value, Digits, CultureInfo.InvariantCulture, out T value)
             && value >= least && value <= most) return value;
         result.AddError(string.Create(CultureInfo.InvariantCulture,
-            $"{((OptionResult)result.Parent!).Option.Name} is '{token.Value}'; it must be {least} to {most}."));
+            $"{((OptionResult)result.Parent!).Option.Name} is '{token.Value}'; it must be {least} to {most}{unit}."));
         return null;
     }
 

@@ -31,7 +31,7 @@ internal sealed class EmbeddedArguments
     private readonly Option<int?> _mergeSize = StrictCommandLine.Number("--merge-size", 0, 1 << 19,
         "The size below which two neighbouring groups together are merged, in MiB; at most half of --split-size. "
         + "0: never. Without it, only groups that were split for load merge again.");
-    private readonly Option<int> _goneAfter = StrictCommandLine.Number("--gone-after", 600, 5, 1 << 30,
+    private readonly Option<int> _goneAfter = StrictCommandLine.Seconds("--gone-after", 600, 5, 1 << 30, DurationText.ParseSeconds,
         "After how many seconds without an answer a node's replicas are replaced.");
     private readonly Option<int> _moves = StrictCommandLine.Number("--moves", 4, 1, 1000,
         "How many replicas may move at the same time.");
@@ -39,8 +39,8 @@ internal sealed class EmbeddedArguments
         "A new cluster does not balance replicas and leaders until 'balance on'." };
     private readonly Option<bool> _noFlush = new("--no-fsync") { Description =
         "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes." };
-    private readonly Option<int> _timeout = StrictCommandLine.Number("--timeout", 5, 1, 3600,
-        "The longest time that one call to the store may take, in seconds.");
+    private readonly Option<int> _timeout = StrictCommandLine.Seconds("--timeout", 5, 1, 3600, DurationText.ParseSeconds,
+        "The longest time that one call to the store may take, in seconds or as 1m.");
 
     private readonly Option<StoreEngine?> _engine = new("--engine")
     { Description = "Where the nodes keep their rows. A store of the other engine is converted." };

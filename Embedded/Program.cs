@@ -37,7 +37,7 @@ arguments.Root.SetAction(async (parsed, cancellation) =>
     }
 });
 
-ProgramHelp.Extend(arguments.Root, () => HelpCommand.Overview(isEmbedded: true));
+ProgramHelp.Extend(arguments.Root, () => HelpCommand.Overview(isEmbedded: true, hasHeadings: !Console.IsOutputRedirected));
 return await ShellProgram.RunAsync(arguments.Root, args);
 
 static async Task<int> ServeAsync(

@@ -65,5 +65,5 @@ public static class OfflineCommands
         }
     }
 
-    private static List<Word> Read(IReadOnlyList<string> arguments) => [.. arguments.Select(Lexer.FromArgument)];
+    private static List<Word> Read(IReadOnlyList<string> arguments) => CommandWords.OfArguments(arguments, TextWriter.Null);
 }

@@ -90,7 +90,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
             output is null ? OutputOf(standardOutput) : new PlainOutput(output), () => [Console.OpenStandardInput()]));
         try
         {
-            await runner.RunAsync(where: null, () => ReadArguments(words), cancellationToken);
+            await runner.RunAsync(where: null, () => CommandWords.OfArguments(words, _options.Log), cancellationToken);
         }
         catch (OutputFailedException exception)
         {
@@ -103,22 +103,6 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
     internal static ShellOutput OutputOf(Stream standardOutput) =>
         IsOnTerminal ? new TerminalOutput(AnsiConsole.Console, standardOutput) : new PlainOutput(standardOutput);
 
-    /// <summary>Reads program arguments, and warns of escapes in them. Arguments often hold JSON or Windows paths,
-    /// whose backslashes were not meant as escapes.</summary>
-    private List<Word> ReadArguments(IReadOnlyList<string> arguments)
-    {
-        List<Word> words = [.. arguments.Select(Lexer.FromArgument)];
-        for (int index = 0; index < words.Count; index++)
-        {
-            int at = arguments[index].IndexOf('\\', StringComparison.Ordinal);
-            if (at < 0) continue;
-            // Print only the escape, because the argument may be a secret.
-            _options.Log.WriteLine($"Note: {arguments[index].Substring(at, 2)} in argument {index + 1} is taken as an "
-                + "escape. To keep a backslash, write two, or put the value from a file: put K --file FILE.");
-        }
-        return words;
-    }
-
     private static ShellOptions Validated(ShellOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -128,7 +112,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
     }
 
     private List<Word> Split(LineRead line) => line.Kind == LineKind.Line
-        ? Lexer.Split(line.Bytes.Span)
+        ? CommandWords.OfLine(line.Bytes.Span)
         : throw new ShellException("LineTooLong",
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
@@ -137,6 +121,7 @@ public sealed class ShellSession(IKeyValueStore store, IClusterAdministration ad
         {
             TakeInput = takeInput,
             States = States,
+            Confirm = output is TerminalOutput ? question => Confirmation.Ask(new ConsoleTerminal(), question) : null,
             OpenScreen = output is TerminalOutput && ConsoleTerminal.CanEdit ? () => new ConsoleScreen() : null,
         };
 }

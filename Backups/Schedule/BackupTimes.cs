@@ -3,16 +3,12 @@ using System.Globalization;
 namespace Orleans.Raft.Backups;
 
 /// <summary>
-/// Reads the times in settings and commands. Each method returns null for a text that breaks its rule.
+/// Reads the durations in settings and commands. Each method returns null for a text that breaks its rule.
 /// </summary>
 internal static class BackupTimes
 {
     public const string SpanRule = "a time from 1 second to 10 years, such as 30s, 5m, 12h, 7d or 00:05:00";
     public const string RetentionRule = $"a number of backups, or {SpanRule}";
-    public const string MomentRule = "a date and time such as 2026-03-01T14:30:00Z; without a zone it is UTC";
-
-    private static readonly string[] s_moments =
-        ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd HH:mm:ss.FFFFFFFK", "yyyy-MM-dd HH:mmK"];
 
     public static bool IsInRange(TimeSpan span) => span >= TimeSpan.FromSeconds(1) && span <= TimeSpan.FromDays(3653);
 
@@ -40,13 +36,6 @@ internal static class BackupTimes
     public static Retention? ParseRetention(string text) => ParseNumber(text) is { } count
         ? count > 0 ? new Retention(Age: null, count) : null
         : ParseSpan(text) is { } age ? new Retention(age, Count: null) : null;
-
-    /// <summary>Times are printed to the second, so a time without a fraction includes its whole second.</summary>
-    public static DateTimeOffset? ParseMoment(string text) => DateTimeOffset.TryParseExact(
-        text, s_moments, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset moment)
-        && moment.Year < 9999
-        ? text.Contains('.') ? moment : moment.AddTicks(TimeSpan.TicksPerSecond - 1)
-        : null;
 
     private static int? ParseNumber(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;

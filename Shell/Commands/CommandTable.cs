@@ -5,19 +5,27 @@ namespace Orleans.Raft.Shell;
 /// <summary>All commands, in the order of <c>help</c>.</summary>
 internal static class CommandTable
 {
-    public static readonly IReadOnlyList<ShellCommand> All =
+    public static readonly IReadOnlyList<(string Heading, ShellCommand[] Commands)> Sections =
     [
-        new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(),
-        new CompareAndSetCommand(), new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(),
-        new WatchCommand(), new ImportCommand(), new ExportCommand(), new StatusCommand(), new TopCommand(),
-        new StreamsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand(),
-        new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new PromoteCommand(), new DemoteCommand(),
-        new CheckCommand(), new RecoverCommand(),
-        new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(), new TransferCommand(),
-        new NodesCommand(), new NodeCommand(), new BalanceCommand(), new UpgradeCommand(), new KillCommand(),
-        new StartNodeCommand(), new IsolateCommand(), new HealCommand(), new WaitCommand(), new BenchCommand(),
-        new HelpCommand(), new ExitCommand(),
+        ("Keys",
+        [
+            new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(), new CompareAndSetCommand(),
+            new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(), new WatchCommand(),
+        ]),
+        ("Files", [new ImportCommand(), new ExportCommand()]),
+        ("Monitoring", [new StatusCommand(), new TopCommand()]),
+        ("Grains and streams", [new StreamsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand()]),
+        ("Backups and the standby", [new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new PromoteCommand(), new DemoteCommand()]),
+        ("Groups and nodes",
+        [
+            new CheckCommand(), new RecoverCommand(), new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(),
+            new TransferCommand(), new NodesCommand(), new NodeCommand(), new BalanceCommand(), new UpgradeCommand(),
+        ]),
+        ("Faults, in the embedded shell only", [new KillCommand(), new StartNodeCommand(), new IsolateCommand(), new HealCommand()]),
+        ("Others", [new WaitCommand(), new BenchCommand(), new HelpCommand(), new ExitCommand()]),
     ];
+
+    public static readonly IReadOnlyList<ShellCommand> All = [.. Sections.SelectMany(section => section.Commands)];
 
     /// <summary>What other stores and shells call some of the commands.</summary>
     private static readonly Dictionary<string, string> s_otherNames = new()

@@ -34,6 +34,7 @@ internal sealed class HelpCommand : ShellCommand
     {
         if (arguments.Count == 1) Explain(output, CommandTable.Find(arguments[0]));
         else if (output.Json is { } json) json.List("commands", CommandTable.All, command => Explain(output, command));
+        else if (output is TerminalOutput) PrintLines(output, $"{List(isEmbedded: true, hasHeadings: true)}\n\nWords:\n{WordRules}");
         else
         {
             foreach (ShellCommand command in CommandTable.All)
@@ -53,14 +54,18 @@ internal sealed class HelpCommand : ShellCommand
 
     /// <summary>The list of commands for a program's <c>--help</c>.</summary>
     /// <param name="isEmbedded">If false, the commands that only the embedded host can run are left out.</param>
-    public static string Overview(bool isEmbedded)
+    public static string Overview(bool isEmbedded, bool hasHeadings = false) =>
+        $"{List(isEmbedded, hasHeadings)}\n\nAfter a command, --help explains it, and --json prints its result as JSON.";
+
+    private static string List(bool isEmbedded, bool hasHeadings)
     {
         int width = CommandTable.Names.Max(name => name.Length);
-        IEnumerable<string> lines = CommandTable.All
-            .Where(one => isEmbedded || one is not (FaultCommand or HealCommand))
-            .Select(one => $"  {one.Name.PadRight(width)}  {one.Summary}");
-        return $"Commands:\n{string.Join('\n', lines)}\n\n"
-            + "After a command, --help explains it, and --json prints its result as JSON.";
+        return string.Join("\n\n",
+            from section in CommandTable.Sections
+            from command in section.Commands
+            where isEmbedded || command is not (FaultCommand or HealCommand)
+            group $"  {command.Name.PadRight(width)}  {command.Summary}" by hasHeadings ? section.Heading : "Commands" into lines
+            select $"{lines.Key}:\n{string.Join('\n', lines)}");
     }
 
     private static void PrintLines(ShellOutput output, string text)

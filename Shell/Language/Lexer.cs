@@ -5,6 +5,7 @@ namespace Orleans.Raft.Shell;
 /// <summary>
 /// Splits a line into words. Blanks separate words. Text in <c>'...'</c> is literal. Text in <c>"..."</c> and text
 /// without quotes can hold the escapes of <see cref="ByteText"/>. Pieces without a blank between them form one word.
+/// In a path, <see cref="PathText"/> decides what a backslash means.
 /// </summary>
 internal ref struct Lexer
 {
@@ -12,6 +13,8 @@ internal ref struct Lexer
     private readonly byte[] _bytes; // The unescaped words, concatenated. Unescaping never makes a word longer.
     private int _at;
     private int _used;
+    private bool _keepsEscapes;
+    private ShellException? _badEscape;
 
     private Lexer(ReadOnlySpan<byte> line)
     {
@@ -21,7 +24,7 @@ internal ref struct Lexer
 
     /// <summary>The words of a line; none if it is blank or a comment.</summary>
     /// <exception cref="ShellException">Code <c>Syntax</c>: an unclosed quote or a bad escape.</exception>
-    public static List<Word> Split(ReadOnlySpan<byte> line)
+    public static List<Word> Split(ReadOnlySpan<byte> line, PathRule? isPath = null)
     {
         if (line.EndsWith("\r"u8)) line = line[..^1];
         var lexer = new Lexer(line);
@@ -29,7 +32,7 @@ internal ref struct Lexer
         while (lexer.SkipBlanks())
         {
             if (words.Count == 0 && line[lexer._at] == '#') break;
-            words.Add(lexer.ReadWord());
+            words.Add(lexer.ReadWordOrPath(words, isPath));
         }
         return words;
     }
@@ -48,6 +51,28 @@ internal ref struct Lexer
         return new Word(bytes.AsMemory(0, length), !text.AsSpan().Contains((byte)'\\'), Column: 1);
     }
 
+    /// <summary>Like <see cref="FromArgument"/>; null unless the argument is a path with a backslash.</summary>
+    public static Word? FromPathArgument(string argument, IReadOnlyList<Word> before, PathRule isPath)
+    {
+        byte[] text = Encoding.UTF8.GetBytes(argument);
+        if (FindPath(text, before, isPath) is not { } start) return null;
+        byte[] bytes = new byte[text.Length];
+        bool isValid = ByteText.TryUnescape(text, bytes, out int length, out _, out _);
+        return PathWord(text, isValid ? bytes[..length] : null, start, column: 1);
+    }
+
+    /// <summary>Where a path with a backslash begins in a word: at 0, or after <c>--name=</c>. Null if there is none.</summary>
+    private static int? FindPath(ReadOnlySpan<byte> typed, IReadOnlyList<Word> before, PathRule? isPath)
+    {
+        if (isPath is null || !typed.Contains((byte)'\\')) return null;
+        int equals = typed.StartsWith("--"u8) ? typed.IndexOf((byte)'=') : -1;
+        return isPath(before, equals < 0 ? null : Encoding.UTF8.GetString(typed[2..equals])) ? equals + 1 : null;
+    }
+
+    private static Word PathWord(byte[] typed, byte[]? unescaped, int start, int column) => new(
+        (byte[])[.. typed[..start], .. PathText.Choose(typed[start..], unescaped?[start..], OperatingSystem.IsWindows())],
+        IsPlain: start > 0, column);
+
     private static bool IsBlank(byte value) => value is (byte)' ' or (byte)'\t';
 
     private static int ColumnOf(ReadOnlySpan<byte> text, int offset)
@@ -65,6 +90,15 @@ internal ref struct Lexer
     {
         while (_at < _line.Length && IsBlank(_line[_at])) _at++;
         return _at < _line.Length;
+    }
+
+    private Word ReadWordOrPath(List<Word> before, PathRule? isPath)
+    {
+        (int begin, _badEscape) = (_at, null);
+        Word word = ReadWord();
+        if (FindPath(_line[begin.._at], before, isPath) is not { } start) return _badEscape is null ? word : throw _badEscape;
+        Word typed = new Lexer(_line[begin.._at]) { _keepsEscapes = true }.ReadWord();
+        return PathWord(typed.Bytes.ToArray(), _badEscape is null ? word.Bytes.ToArray() : null, start, word.Column);
     }
 
     private Word ReadWord()
@@ -102,8 +136,8 @@ internal ref struct Lexer
             return;
         }
         int length = ByteText.ReadEscape(_line[_at..], out _bytes[_used], out string? problem);
-        if (length == 0) throw new ShellException("Syntax", problem!, ColumnOf(_line, _at));
-        _at += length;
-        _used++;
+        if (length == 0) _badEscape ??= new ShellException("Syntax", problem!, ColumnOf(_line, _at));
+        if (length > 0 && !_keepsEscapes) (_at, _used) = (_at + length, _used + 1);
+        else for (int left = Math.Max(1, length); left > 0; left--) _bytes[_used++] = _line[_at++];
     }
 }

@@ -9,6 +9,7 @@ internal enum OutputStyle
     Good,
     Muted,
     Key,
+    Warning,
     Bad,
 }
 
@@ -19,7 +20,7 @@ internal interface IProgressSink
     void Report(double? fraction, string text);
 }
 
-/// <summary>Where results go. The lines are the same everywhere; a terminal adds colours and progress.</summary>
+/// <summary>Where results go. A terminal adds colours and progress, and shows messages with their blanks.</summary>
 internal abstract class ShellOutput
 {
     private readonly ArrayBufferWriter<byte> _escaped = new();
@@ -52,10 +53,10 @@ internal abstract class ShellOutput
 
     public void Nil() => EmitLine(OutputStyle.Muted, "(nil)"u8);
 
-    public void Line(string text) => EmitLine(OutputStyle.Normal, Encoding.UTF8.GetBytes(text));
+    public virtual void Line(string text) => EmitLine(OutputStyle.Normal, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Prints arbitrary text as one line, with its control characters escaped.</summary>
-    public void Text(string text) => Line(OneLine(text));
+    public void Text(string text, OutputStyle style = OutputStyle.Normal) => EmitLine(style, Encoding.UTF8.GetBytes(OneLine(text)));
 
     /// <summary>Prints a value in a form that the shell accepts as input.</summary>
     public void Value(ReadOnlySpan<byte> value) => EmitLine(OutputStyle.Normal, EscapeValue(value));

@@ -21,7 +21,7 @@ internal sealed class Completer(Func<NameKind, IReadOnlyCollection<byte[]>> find
         try
         {
             // The blank keeps the lexer from taking a carriage return for the line's end.
-            List<Word> words = Lexer.Split(Encoding.UTF8.GetBytes($"{line}{closing} "));
+            List<Word> words = CommandWords.OfLine(Encoding.UTF8.GetBytes($"{line}{closing} "));
             Word typed = start < line.Length ? words[^1] : new Word(default, IsPlain: true, Column: 0);
             if (start < line.Length) words.RemoveAt(words.Count - 1);
             return words.Count == 0

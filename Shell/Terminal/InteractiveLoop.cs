@@ -39,7 +39,7 @@ internal sealed class InteractiveLoop(CommandRunner runner, ILineSource lines, S
         Volatile.Write(ref _running, running);
         try
         {
-            await runner.RunAsync(where: null, () => Lexer.Split(Encoding.UTF8.GetBytes(line)), running.Token);
+            await runner.RunAsync(where: null, () => CommandWords.OfLine(Encoding.UTF8.GetBytes(line)), running.Token);
         }
         finally
         {

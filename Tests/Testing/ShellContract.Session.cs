@@ -58,7 +58,7 @@ public abstract partial class ShellContract : ShellTests
     [InlineData("import /nowhere/at/all.tsv", "FileNotFound")]
     [InlineData("export /nowhere/at/all.tsv", "FileNotFound")]
     [InlineData("import ''", "BadArgument")]
-    [InlineData("import \\xff", "BadArgument")]
+    [InlineData("node drain \\xff", "BadArgument")]
     [InlineData("import f --format xls", "BadOption")]
     [InlineData("import f --encoding rot13", "BadOption")]
     [InlineData("export f --format csv", "BadOption")]

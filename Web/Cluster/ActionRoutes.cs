@@ -10,6 +10,8 @@ namespace Orleans.Raft.Web;
 /// <summary>Changes the cluster. Each action can first say what it would do.</summary>
 internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 {
+    private const string ThisHistory = "thisHistory";
+
     public IEnumerable<Route> All =>
     [
         Of<SplitBody>("split", "Splits a group, so that a new one begins at the key.", Split),
@@ -19,7 +21,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
         OfSwitch("promote", "Makes a standby serve.",
-            (control, token) => control.PlanPromotionAsync(token), (control, token) => control.PromoteAsync(Guid.NewGuid(), token)),
+            (control, token) => control.PlanPromotionAsync(token), (control, token) => control.PromoteAsync(Guid.NewGuid(), token),
+            new Parameter(ThisHistory, "Whether to promote it although the destination holds another history.", "boolean")),
         OfSwitch("demote", "Makes the cluster stop serving for good, and ships its last writes for its standby.",
             (control, token) => control.PlanDemotionAsync(token), (control, token) => control.DemoteAsync(token)),
         Of<StorageBody>("finish-move", "Ends a move from another provider.", (body, _) => FinishMove(body)),
@@ -83,19 +86,20 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     }
 
     private Route OfSwitch(string name, string summary, Func<StandbyControl, CancellationToken, Task<string>> plan,
-        Func<StandbyControl, CancellationToken, Task<string>> run) => OfAsked<EmptyBody>(name, summary, async (_, call) =>
+        Func<StandbyControl, CancellationToken, Task<string>> run, params Parameter[] options) => OfAsked<EmptyBody>(name, summary, async (_, call) =>
     {
         var control = new StandbyControl(backend.Records, TimeProvider.System)
         {
             Caller = $"{call.Context.User.Identity?.Name ?? "an HTTP client"} at {call.Context.Connection.RemoteIpAddress}",
+            ChoosesHistory = call.Flag(ThisHistory),
         };
         return new Plan(await plan(control, call.Token), async (_, token) => new Outcome("done", await run(control, token)));
-    });
+    }, options);
 
     private Route Of<T>(string name, string summary, Func<T, ClusterPicture, Plan> makePlan) =>
         OfAsked<T>(name, summary, async (body, call) => makePlan(body, await PictureAsync(call)));
 
-    private Route OfAsked<T>(string name, string summary, Func<T, Call, Task<Plan>> makePlan) =>
+    private Route OfAsked<T>(string name, string summary, Func<T, Call, Task<Plan>> makePlan, params Parameter[] options) =>
         new("POST", $"/v1/actions/{name}", Right.Admin, summary, async call =>
         {
             Plan plan = await makePlan(await call.ReadJsonAsync<T>(), call);
@@ -111,6 +115,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
                 new("dryRun", "Whether only to say what would be done.", "boolean"),
                 new("repeat",
                     "Set this to follow an action that is under way, or whose outcome is unknown.", "boolean"),
+                .. options,
             ],
             Body = typeof(T),
             Answer = typeof(Outcome),

@@ -36,8 +36,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         NodeOverview? known = cluster.Nodes?.FirstOrDefault(one => one.Name == node.Node);
         return new NodeRow(
             node.Node.Value, node.IsUp ? (known?.State ?? NodeState.Up).ToString().ToLowerInvariant() : "down",
-            cluster.Status.Members.Count(group => group.Descriptor.Group != GroupId.Meta
-                && group.Descriptor.Replicas.Any(place => place.Node == node.Node)),
+            cluster.CountReplicas(node.Node),
             cluster.Status.Groups.Count(group => group.Leader == node.Node), node.LogBytes, node.MemoryBytes,
             known?.Bytes, known?.Zone is [_, ..] zone ? zone : null, node.Silo, node.Problem, node.Health,
             cluster.WhyNoDrain(node.Node));
@@ -48,7 +47,8 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         ClusterPicture cluster = await watch.GetAsync(call.Token);
         DateTimeOffset now = DateTimeOffset.UtcNow;
         ScheduleRecord? backups = cluster.Backups;
-        return new ClusterRow(Verdict.Of(cluster, backend.Backups?.Problem, now), now, cluster.Status.Groups.Count,
+        (string level, string text) = ClusterVerdict.Of(cluster, backend.Backups?.Problem, now);
+        return new ClusterRow(new Verdict(level, text), now, cluster.Status.Groups.Count,
             [.. cluster.Status.Nodes.Select(node => Describe(node, cluster))], backend.Faults is not null,
             new BackupRow(backend.Backups?.IsScheduled ?? backups is not null, backups?.Good?.Moment,
                 backups?.Good?.Bytes, backups?.Place, backups?.Failure?.Message,
@@ -56,7 +56,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes),
             SiloEvent.Of(cluster.Status.Nodes),
             cluster.Standby is { } standby ? new(standby.State, standby.Place, standby.Moment, standby.SecondsBehind(now), standby.Problem) : null,
-            cluster.Retirement?.State);
+            cluster.Retirement?.State, backend.ClusterName);
     }
 
     private async Task<Paged<JobRow>> JobsAsync(Call call) => new([.. (await watch.GetAsync(call.Token)).Status.Jobs
@@ -92,7 +92,9 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
     /// <param name="HasFaults">Whether nodes can be killed, isolated and started.</param>
     private sealed record ClusterRow(Verdict Verdict, DateTimeOffset Time, int Groups, NodeRow[] Nodes, bool HasFaults,
         BackupRow Backup, long? Keys = null, long? Bytes = null, SiloEvent[]? Events = null, StandbyRow? Standby = null,
-        string? Retired = null);
+        string? Retired = null, string? Name = null);
+
+    private sealed record Verdict(string Level, string Text);
 
     private sealed record JobRow(string Name, string Silo, bool Failing, DateTimeOffset? LastSuccess = null,
         string? LastError = null, DateTimeOffset? LastErrorAt = null);

@@ -29,7 +29,7 @@ internal sealed class HistoryRoutes(Backend backend)
             Query =
             [
                 .. StateLookup.OfState, new("version", "The version's number.", "integer"),
-                new("at", $"Instead of `version`: {BackupTimes.MomentRule}."),
+                new("at", $"Instead of `version`: {MomentText.Rule}."),
             ],
             Headers = [Parameter.IfMatch, Parameter.IfNoneMatch], Answer = "application/json", AnswerHeaders = [Parameter.ETag],
         },
@@ -61,8 +61,8 @@ internal sealed class HistoryRoutes(Backend backend)
     {
         var conditions = new Preconditions(call.Request);
         long? number = call.Number("version", 1, long.MaxValue);
-        DateTimeOffset? moment = call.Text("at") is not { } at ? null : BackupTimes.ParseMoment(at)
-            ?? throw Refusal.BadArgument($"at must be {BackupTimes.MomentRule}. Write %2B for a plus sign.");
+        DateTimeOffset? moment = call.Text("at") is not { } at ? null : MomentText.Parse(at, DateTimeOffset.UtcNow, out string rule)
+            ?? throw Refusal.BadArgument($"at must be {rule}. Write %2B for a plus sign.");
         if (number.HasValue == moment.HasValue) throw Refusal.BadArgument("Give either version or at.");
         StateHistory history = StateHistory.Of(backend.Store, await _lookup.FindAsync(call));
         KeptVersion version = number is { } wanted

@@ -27,6 +27,9 @@ internal sealed class Backend(IServiceProvider services)
     /// <summary>Null unless the nodes run in this process.</summary>
     public IFaultControl? Faults => services.GetService<IFaultControl>();
 
+    /// <summary>Null in the embedded host.</summary>
+    public string? ClusterName => services.GetService<ClusterName>()?.Value;
+
     /// <summary>Null outside a silo.</summary>
     public IBackupWatch? Backups => services.GetService<IBackupWatch>();
 

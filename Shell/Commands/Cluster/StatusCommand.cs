@@ -10,11 +10,12 @@ internal sealed class StatusCommand : ShellCommand
 
     public override string Name => "status";
 
-    public override string Usage => "status [--health|--formats]";
+    public override string Usage => "status [--all|--health|--formats]";
 
     public override string Summary => "Prints groups, replicas and nodes, one in each line.";
 
     public override string Details => """
+        A terminal shows a verdict, tables and the problems. With --all, and in a pipe, the lines are:
         group g1 start= end= leader= term= commit=
         replica g1 node-1 role= term= commit= applied=      and reason= if role=failed
         node node-1 state=up|down log_bytes= snapshots= memory_bytes=      and problem= if it has one
@@ -29,11 +30,11 @@ internal sealed class StatusCommand : ShellCommand
         only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
         line for each background job, and with that of `upgrade status`:
         job expiry state=ok|failing last_success=      and last_error_at= silo= last_error= if it has had one
-        An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
+        An empty start= or end= is unbounded, an empty leader= unknown. In a pipe, blanks in values print as \x20.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("health", TakesValue: false), new("formats", TakesValue: false)];
+        [new("all", TakesValue: false), new("health", TakesValue: false), new("formats", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (0, 0);
 
@@ -48,12 +49,13 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         ClusterStatus status = await context.GetStatusAsync(cancellationToken);
-        BackupRoles backups = await FindExtraAsync<BackupRoles>(context, status,
-            async token => await BackupRoles.ReadAsync(context.Store, token), cancellationToken) ?? new(null, null, null);
-        bool knowsUpgrades = status.Nodes.Any(
-            node => Version.TryParse(node.Health?.Version, out Version? version) && version >= new Version(0, 4));
-        string? upgrade = arguments.Has("health") || !knowsUpgrades ? null : await FindExtraAsync<string>(context, status,
-            async token => await UpgradeCommand.DescribeAsync(context, token), cancellationToken);
+        if (context.Output is TerminalOutput { Json: null } && !arguments.Has("health") && !arguments.Has("all"))
+        {
+            await SummarizeAsync(context, status, cancellationToken);
+            return;
+        }
+        BackupRoles backups = await FindBackupsAsync(context, status, ExtrasWithin, cancellationToken) ?? new(null, null, null);
+        string? upgrade = arguments.Has("health") ? null : await FindUpgradeAsync(context, status, cancellationToken);
         DateTimeOffset now = context.Options.TimeProvider.GetUtcNow();
         if (context.Output.Json is { } json)
         {
@@ -75,17 +77,41 @@ internal sealed class StatusCommand : ShellCommand
         PrintItems(context, status);
         // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
-        foreach (string line in health.Concat(JobLines.Of(status))) await context.Options.Log.WriteLineAsync(line);
-        if (upgrade is not null) await context.Options.Log.WriteLineAsync(upgrade);
+        Action<string> print = context.Output is TerminalOutput ? context.Output.Line : context.Options.Log.WriteLine;
+        foreach (string line in health.Concat(JobLines.Of(status))) print(line);
+        if (upgrade is not null) print(upgrade);
     }
+
+    private static async Task SummarizeAsync(ShellContext context, ClusterStatus status, CancellationToken cancellationToken)
+    {
+        // A missing answer changes the verdict, so these get as much time as the status.
+        TimeSpan within = context.Options.StatusTimeout;
+        Task<AdministrationAnswer?> nodes = FindExtraAsync<AdministrationAnswer>(context, status, within,
+            async token => await context.AskAsync(new ListNodesRequest(), token), cancellationToken);
+        BackupRoles? backups = await FindBackupsAsync(context, status, within, cancellationToken);
+        DateTimeOffset now = context.Options.TimeProvider.GetUtcNow();
+        StatusView.Print(context.Output, status, (await nodes)?.Nodes, backups, now);
+        foreach (string line in status.Nodes.SelectMany(node => node.Health?.Work ?? [], DescribeWork).Concat(backups?.Describe(now) ?? []))
+            context.Output.Line(line);
+        context.Output.Text("`status --all` prints every replica, each node's health, and the jobs.", OutputStyle.Muted);
+        if (await FindUpgradeAsync(context, status, cancellationToken) is { } upgrade) context.Output.Line(upgrade);
+    }
+
+    private static Task<BackupRoles?> FindBackupsAsync(ShellContext context, ClusterStatus status, TimeSpan within, CancellationToken stop) =>
+        FindExtraAsync<BackupRoles>(context, status, within, async token => await BackupRoles.ReadAsync(context.Store, token), stop);
+
+    private static async Task<string?> FindUpgradeAsync(ShellContext context, ClusterStatus status, CancellationToken stop) =>
+        status.Nodes.Any(node => Version.TryParse(node.Health?.Version, out Version? version) && version >= new Version(0, 4))
+            ? await FindExtraAsync<string>(context, status, ExtrasWithin, async token => await UpgradeCommand.DescribeAsync(context, token), stop)
+            : null;
 
     /// <summary>The status must also come from a cluster that cannot serve data, or does not serve it to this user.
     /// </summary>
-    private static async Task<T?> FindExtraAsync<T>(ShellContext context, ClusterStatus status,
+    private static async Task<T?> FindExtraAsync<T>(ShellContext context, ClusterStatus status, TimeSpan within,
         Func<CancellationToken, Task<T?>> find, CancellationToken cancellationToken) where T : class
     {
         if (status.Groups.Any(group => group.Leader is null)) return null;
-        using var limit = new CancellationTokenSource(ExtrasWithin, context.Options.TimeProvider);
+        using var limit = new CancellationTokenSource(within, context.Options.TimeProvider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {

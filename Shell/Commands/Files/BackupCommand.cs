@@ -21,7 +21,9 @@ internal sealed class BackupCommand : ShellCommand
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("since", TakesValue: true), new("verify", TakesValue: false), OptionSpec.KeyFile];
+        [new("since", TakesValue: true, IsPath: true), new("verify", TakesValue: false), OptionSpec.KeyFile];
+
+    public override bool HasPathArguments => true;
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 

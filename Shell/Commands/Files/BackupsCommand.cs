@@ -23,6 +23,8 @@ internal sealed class BackupsCommand : ShellCommand
         log first= last= files= bytes= restorable=yes|no path=      for all files of a continuous backup
         """;
 
+    public override bool HasPathArguments => true;
+
     public override (int Min, int Max) ArgumentCount => (0, 1);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,

@@ -18,6 +18,8 @@ internal sealed class ExportCommand : ShellCommand
     public override IReadOnlyList<OptionSpec> Options { get; } =
         [new("format", TakesValue: true, Choices.Of("tsv", "ndjson"))];
 
+    public override bool HasPathArguments => true;
+
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
@@ -25,6 +27,9 @@ internal sealed class ExportCommand : ShellCommand
     {
         string path = TransferFile.PathOf(arguments[0]);
         var exporter = new Exporter(context.Store, path, TransferFormats.Choose(path, arguments.Option("format")));
+        if (!arguments.Has("format") && Path.GetExtension(path).ToUpperInvariant() is ".CSV" or ".JSON" or ".XLSX")
+            await context.Options.Log.WriteLineAsync($"Warning: in spite of its name, '{path}' gets tab-separated values with the "
+                + "shell's escapes. Name the file .tsv, or .ndjson for JSON.");
         await TransferReport.RunAsync(context, "export", "exported", progress =>
             exporter.RunAsync(progress, cancellationToken), isApart: ExportTarget.IsStandardOutput(path));
     }

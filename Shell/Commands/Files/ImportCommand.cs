@@ -15,6 +15,8 @@ internal sealed class ImportCommand : ShellCommand
         new("format", TakesValue: true, Choices.Of("tsv", "csv", "ndjson", "json")), new("encoding", TakesValue: true),
     ];
 
+    public override bool HasPathArguments => true;
+
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,

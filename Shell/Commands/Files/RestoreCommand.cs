@@ -17,9 +17,12 @@ internal sealed class RestoreCommand : ShellCommand
         A backup taken with --since needs the earlier ones: name them too, or keep them in the same folder.
         If a restore is interrupted, run it again.
         PLACE is a folder or a bucket's URL with scheduled backups: the latest counts, or the last one up to --at.
+        TIME is like 2026-03-01T14:30:00Z, '2026-03-01 23:30 +09' or '10m ago'. Without a zone it is UTC.
         --prefix brings only those keys back, into a running cluster and with new versions. It prints what it would
         overwrite, and writes only with --yes. Keys that the backup lacks stay.
         """;
+
+    public override bool HasPathArguments => true;
 
     public override (int Min, int Max) ArgumentCount => (1, int.MaxValue);
 
@@ -36,8 +39,9 @@ internal sealed class RestoreCommand : ShellCommand
         using var backup = new NamedBackup(context, arguments, paths, cancellationToken);
         if (prefix is null)
         {
+            BackupFile file = await NamedBackup.ReadAsync(backup.OpenAsync);
             await TransferReport.RunAsync(context, "restore", "restored",
-                async progress => await RestoreAsync(context, await backup.OpenAsync(), progress, cancellationToken));
+                progress => RestoreAsync(context, file, progress, cancellationToken));
             return;
         }
         await RestorePrefixAsync(context, backup, prefix.Value, arguments.Has("yes"), cancellationToken);
@@ -75,7 +79,8 @@ internal sealed class RestoreCommand : ShellCommand
             && failure is KeyValueException or BackupException or IOException or OperationCanceledException)
         {
             throw new ShellException("RestoreUnfinished", "the cluster may hold only a part of the backup; run the "
-                + $"same restore again. The step that failed says: {failure.Message}");
+                + $"same restore again. Instead of a relative time, give --at {backup.Head.Moment.UtcDateTime:o}. "
+                + $"The step that failed says: {failure.Message}");
         }
     }
 }

@@ -16,12 +16,12 @@ internal sealed class PutCommand : ShellCommand
     public override string Details => """
         --file stores the bytes of a file. --file - stores standard input up to its end. If the commands come from
         standard input, too, that is everything after this line.
-        --ttl removes the key after SECONDS, unless it is written again before.
+        --ttl removes the key after SECONDS, or a time such as 5m, unless it is written again before.
         --if-version writes only if the key has the version that stat prints; 0: only if the key is missing.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [OptionSpec.Family, OptionSpec.IfVersion, new("file", TakesValue: true), new("ttl", TakesValue: true)];
+        [OptionSpec.Family, OptionSpec.IfVersion, new("file", TakesValue: true, IsPath: true), new("ttl", TakesValue: true)];
 
     public override (int Min, int Max) ArgumentCount => (1, 2);
 

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>An option of a command, without its leading dashes.</summary>
 /// <param name="Values">What Tab offers as its value; null for nothing.</param>
-internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices? Values = null)
+internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices? Values = null, bool IsPath = false)
 {
     public static readonly OptionSpec Help = new("help", TakesValue: false);
     public static readonly OptionSpec Json = new("json", TakesValue: false);
@@ -16,7 +16,7 @@ internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices
     public static readonly OptionSpec Consistency =
         new("consistency", TakesValue: true, Choices.Of("linearizable", "lease", "stale"));
     public static readonly OptionSpec IfVersion = new("if-version", TakesValue: true);
-    public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true);
+    public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true, IsPath: true);
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
 }
 
@@ -53,8 +53,9 @@ internal sealed class CommandArguments
         Has("if-version") ? Integer("if-version", min: 0, max: long.MaxValue, absent: 0) : null;
 
     /// <summary>The moment that <c>--at</c> names; null if the option is absent.</summary>
-    public DateTimeOffset? At => Option("at") is not { } time ? null : BackupTimes.ParseMoment(time.ToText("--at"))
-        ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {BackupTimes.MomentRule}");
+    public DateTimeOffset? At(TimeProvider clock) => Option("at") is not { } time ? null
+        : MomentText.Parse(time.ToText("--at"), clock.GetUtcNow(), out string rule)
+            ?? throw new ShellException("BadOption", $"--at is {time.Quoted}; it must be {rule}");
 
     /// <exception cref="ShellException">Unknown or repeated options, too few words or too many.</exception>
     public static CommandArguments Parse(ShellCommand command, IReadOnlyList<Word> words)
@@ -95,15 +96,16 @@ internal sealed class CommandArguments
             "BadOption", $"--{option} is a whole number from {min} to {max}, not {word.Quoted}; correct it");
     }
 
-    /// <summary>Parses an option as a number of seconds, which may be fractional.</summary>
+    /// <summary>Parses an option as a number of seconds, which may be fractional, or as a time with a unit.</summary>
     public TimeSpan Seconds(string option, double min, double max, double absent)
     {
         if (!_options.TryGetValue(option, out Word word)) return TimeSpan.FromSeconds(absent);
         bool valid = double.TryParse(
             word.Bytes.Span, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value);
-        if (valid && value >= min && value <= max) return TimeSpan.FromSeconds(value);
+        if (!valid) value = DurationText.ParseSeconds(Encoding.UTF8.GetString(word.Bytes.Span)) ?? double.NaN;
+        if (value >= min && value <= max) return TimeSpan.FromSeconds(value);
         throw new ShellException("BadOption",
-            $"--{option} is a number of seconds from {min} to {max}, not {word.Quoted}; correct it");
+            $"--{option} is a number of seconds from {min} to {max}, or a time such as 5m, not {word.Quoted}; correct it");
     }
 
     /// <summary>The keys between two arguments, or those that <c>--prefix</c> names; null if neither is given.</summary>

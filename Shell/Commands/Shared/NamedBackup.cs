@@ -10,11 +10,12 @@ internal sealed class NamedBackup : IDisposable
     private readonly BackupSource? _source;
     private readonly DateTimeOffset? _latest;
     private readonly TimeProvider _time;
+    private readonly TextWriter _log;
     private readonly CancellationToken _token;
 
     public NamedBackup(ShellContext context, CommandArguments arguments, string[] paths, CancellationToken token)
     {
-        (_paths, _time, _token) = (paths, context.Options.TimeProvider, token);
+        (_paths, _time, _log, _token) = (paths, context.Options.TimeProvider, context.Options.Log, token);
         bool isPlace = paths is [var place] && (BackupPlace.IsUrl(place) || Directory.Exists(place));
         _latest = ReadTime(arguments, isPlace);
         _files = new BackupFiles(context.TakeInput, arguments.Option("key-file"), token);
@@ -36,10 +37,18 @@ internal sealed class NamedBackup : IDisposable
         }
     }
 
-    public async Task<BackupFile> OpenAsync() => _source is null
-        ? (await _files.OpenChainAsync(_paths))[0]
-        : await _source.OpenLatestAsync(_latest, _time.GetUtcNow(), _token)
-            ?? throw new ShellException("FileNotFound", $"'{_paths[0]}' holds no backup");
+    /// <summary>Opens the backup, and says which moment it holds.</summary>
+    public async Task<BackupFile> OpenAsync()
+    {
+        DateTimeOffset now = _time.GetUtcNow();
+        BackupFile backup = _source is null
+            ? (await _files.OpenChainAsync(_paths))[0]
+            : await _source.OpenLatestAsync(_latest, now, _token)
+                ?? throw new ShellException("FileNotFound", $"'{_paths[0]}' holds no backup");
+        await _log.WriteLineAsync($"Note: this uses the backup of {backup.Head.Moment.UtcDateTime:o}"
+            + (_latest is { } latest ? $", the last one up to {latest.UtcDateTime:s}Z" : "") + $". It is {now.UtcDateTime:s}Z now.");
+        return backup;
+    }
 
     public void Dispose()
     {
@@ -47,7 +56,7 @@ internal sealed class NamedBackup : IDisposable
         _files.Dispose();
     }
 
-    private static DateTimeOffset? ReadTime(CommandArguments arguments, bool isPlace) => isPlace || !arguments.Has("at")
-        ? arguments.At
+    private DateTimeOffset? ReadTime(CommandArguments arguments, bool isPlace) => isPlace || !arguments.Has("at")
+        ? arguments.At(_time)
         : throw new ShellException("BadOption", "--at chooses among the backups of a folder or bucket");
 }

@@ -23,6 +23,9 @@ internal abstract class ShellCommand
     /// <c>--json</c>.</summary>
     public virtual bool HasOwnJson => false;
 
+    /// <summary>Whether the arguments name files or folders.</summary>
+    public virtual bool HasPathArguments => false;
+
     /// <summary>The allowed values of the first argument; empty if any value is allowed.</summary>
     public virtual IReadOnlyList<string> Verbs => [];
 

@@ -26,6 +26,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     /// the terminal on which the commands are typed.</summary>
     public Func<Stream[]>? TakeInput { get; init; }
 
+    /// <summary>Asks a question, and blocks until it is answered. Null without a terminal.</summary>
+    public Func<string, bool>? Confirm { get; init; }
+
     /// <summary>Takes over the whole terminal. Null unless the output is a terminal that can move the cursor.</summary>
     public Func<IScreen>? OpenScreen { get; init; }
 

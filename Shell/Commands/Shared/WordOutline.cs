@@ -10,6 +10,7 @@ internal sealed class WordOutline
 {
     private readonly HashSet<string> _options = [];
     private readonly List<Word> _arguments = [];
+    private int _next = 1;
 
     /// <summary>The words that are neither options nor their values.</summary>
     public IReadOnlyList<Word> Arguments => _arguments;
@@ -22,18 +23,20 @@ internal sealed class WordOutline
 
     /// <param name="command">Null if the first word names no command.</param>
     /// <param name="words">All words, including the command's name.</param>
-    public static WordOutline Of(ShellCommand? command, IReadOnlyList<Word> words)
+    public static WordOutline Of(ShellCommand? command, IReadOnlyList<Word> words) => new WordOutline().Extend(command, words);
+
+    /// <summary>Reads the words that were added since the last call.</summary>
+    public WordOutline Extend(ShellCommand? command, IReadOnlyList<Word> words)
     {
-        var outline = new WordOutline();
-        for (int index = 1; index < words.Count; index++)
+        for (; _next < words.Count; _next++)
         {
-            Word word = words[index];
-            if (outline.OpenOption is not null) outline.OpenOption = null;
-            else if (!outline.TakesOptions || !word.IsOption) outline._arguments.Add(word);
-            else if (word.Equals("--"u8)) outline.TakesOptions = false;
-            else outline.AddOption(command, Encoding.UTF8.GetString(word.Bytes.Span[2..]));
+            Word word = words[_next];
+            if (OpenOption is not null) OpenOption = null;
+            else if (!TakesOptions || !word.IsOption) _arguments.Add(word);
+            else if (word.Equals("--"u8)) TakesOptions = false;
+            else AddOption(command, Encoding.UTF8.GetString(word.Bytes.Span[2..]));
         }
-        return outline;
+        return this;
     }
 
     public bool Has(OptionSpec option) => _options.Contains(option.Name);

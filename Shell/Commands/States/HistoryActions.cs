@@ -18,9 +18,9 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
     {
         if (s_selections.Count(arguments.Has) > 1)
             throw new ShellException("BadOption", "give only one of --limit, --version and --at");
-        (long? number, DateTimeOffset? moment) = (Version, arguments.At);
+        (long? number, DateTimeOffset? moment) = (Version, arguments.At(context.Options.TimeProvider));
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue);
-        StateHistory history = StateHistory.Of(context.Store, await _edits.FindAsync(arguments.Count));
+        StateHistory history = StateHistory.Of(context.Store, await _edits.FindAsync(arguments.Count, changes: false));
         if (number is not null) await PrintAsync(history, await RequireAsync(history, number.Value));
         else if (moment is not null) await PrintAsync(history, await history.FindAsOfAsync(moment.Value, token));
         else await ListAsync(history, limit);
@@ -33,12 +33,15 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
         long number = Version!.Value;
         StateAddress address = await _edits.FindAsync(arguments.Count);
         StateHistory history = StateHistory.Of(context.Store, address);
-        await _edits.ChangeAsync(address, await history.ReadValueAsync(await RequireAsync(history, number), token));
+        KeptVersion version = await RequireAsync(history, number);
+        if (version.WrittenAt is { } time) await context.Options.Log.WriteLineAsync($"Note: this uses the version of {time.UtcDateTime:o}.");
+        await _edits.ChangeAsync(address, await history.ReadValueAsync(version, token));
     }
 
     public async Task EraseAsync()
     {
-        StateFilter grain = StateWords.FilterOf(arguments, await new KeySpelling(context, arguments, token).ReadKeyAsync(), arguments.Count);
+        byte[] key = await new KeySpelling(context, arguments, token).ReadKeyAsync(changes: true);
+        StateFilter grain = StateWords.FilterOf(arguments, key, arguments.Count);
         if (!await new StateBrowser(context.Store).KindsAsync(grain, token).AnyAsync(token))
             throw new ShellException("BadArgument", "no grain of this type has a state with a history; state types lists the types");
         long count = await StateHistory.EraseAllAsync(context.Store, grain, service => HandEdits.RowsOf(context.Store, service), token);

@@ -11,9 +11,14 @@ internal sealed class KeySpelling(ShellContext context, CommandArguments argumen
     private readonly Dictionary<string, GrainKeyKind> _kinds = [];
 
     /// <summary>The stored key of the grain that <c>VERB TYPE KEY</c> names.</summary>
-    public async Task<byte[]> ReadKeyAsync() => arguments.Has(Option)
-        ? AppKeys.ToStored(await KindOfAsync(arguments[1].Bytes.ToArray()), arguments[2].Bytes.ToArray())
-        : arguments[2].Bytes.ToArray();
+    /// <param name="changes">Whether the command will change the grain's data.</param>
+    public async Task<byte[]> ReadKeyAsync(bool changes)
+    {
+        byte[] key = arguments[2].Bytes.ToArray();
+        if (arguments.Has(Option)) return AppKeys.ToStored(await KindOfAsync(arguments[1].Bytes.ToArray()), key);
+        await new StoredKeyCheck(context, arguments, typeAt: 1, token).RunAsync(changes, Option);
+        return key;
+    }
 
     /// <summary>The key to print; null if only its shortened form is stored.</summary>
     public async Task<byte[]?> FindKeyAsync(StateAddress state)

@@ -29,6 +29,7 @@ internal sealed class RemindersCommand : ShellCommand
         ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
         long limit = arguments.Integer("limit", 1, 1_000_000, DefaultLimit), count = 0;
+        if (arguments.Count == 2) await new StoredKeyCheck(context, arguments, typeAt: 0, cancellationToken).RunAsync(changes: false);
         DateTime now = context.Options.TimeProvider.GetUtcNow().UtcDateTime;
         // The latest of the kept lines leaves first.
         PriorityQueue<DueReminder, long> kept = new();
@@ -42,6 +43,8 @@ internal sealed class RemindersCommand : ShellCommand
             kept.Enqueue(new DueReminder(due, reminder, ProviderKeys.Describe(row.Key).Split('/')[2]), -due.Ticks);
             if (++count > limit) kept.Dequeue();
         }
+        if (count == 0 && arguments.Count > 0)
+            await context.Options.Log.WriteLineAsync("Note: no reminder matches. Without arguments, reminders lists the types and keys.");
         IEnumerable<DueReminder> next =
             kept.UnorderedItems.Select(item => item.Element).OrderBy(one => one.Line, StringComparer.Ordinal);
         if (context.Output.Json is { } json)

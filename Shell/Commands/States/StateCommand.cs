@@ -29,6 +29,7 @@ internal sealed class StateCommand : ShellCommand
         state stop-feed|resend-feed CLASS [--provider STREAM-PROVIDER] [--namespace NAME]
         TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
         With --app-keys, keys are read and printed as the application writes them: 26, or a GUID with dashes.
+        Without it, a terminal asks before a change if KEY, read that way, would name another grain.
         VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
         history lists the versions, or prints one. restore --version writes one back, as a new version.
@@ -47,7 +48,7 @@ internal sealed class StateCommand : ShellCommand
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
         new("reverse", TakesValue: false),
         .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace" }
-            .Select(name => new OptionSpec(name, true)),
+            .Select(name => new OptionSpec(name, true, IsPath: name == "file")),
     ];
 
     public override (int Min, int Max) ArgumentCount => (1, 5);
@@ -71,11 +72,14 @@ internal sealed class StateCommand : ShellCommand
         _ => base.ChoicesAfter(arguments),
     };
 
-    /// <remarks>For <c>get</c>, <c>--version</c> is a flag.</remarks>
+    /// <remarks>For <c>get</c>, <c>--version</c> is a flag. For a query, <c>--from</c> is a value.</remarks>
     public override OptionSpec? FindOption(string name, IReadOnlyList<Word> arguments) =>
-        name == "version" && arguments is [var verb, ..] && VerbOf(verb) is "history" or "restore"
-            ? new OptionSpec(name, TakesValue: true)
-            : base.FindOption(name, arguments);
+        (name, arguments is [var verb, ..] ? VerbOf(verb) : null) switch
+        {
+            ("version", "history" or "restore") => new OptionSpec(name, TakesValue: true),
+            ("from", "restore") => new OptionSpec(name, TakesValue: true, IsPath: true),
+            _ => base.FindOption(name, arguments),
+        };
 
     public override IEnumerable<OptionSpec> OptionsAfter(IReadOnlyList<Word> arguments) => arguments.Count == 0
         ? Options

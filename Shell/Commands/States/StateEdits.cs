@@ -31,7 +31,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         string path = TransferFile.PathOf(
             arguments.Option("from") ?? throw new ShellException("BadOption", "--from must name the backup, or --version a version in the history"));
         using var backups = new NamedBackup(context, arguments, [path], token);
-        byte[] key = await _keys.ReadKeyAsync();
+        byte[] key = await _keys.ReadKeyAsync(changes: true);
         StateFilter filter = StateWords.FilterOf(arguments, key, arguments.Count);
         (StateAddress address, ReadOnlyMemory<byte> value) =
             await NamedBackup.ReadAsync(async () => await FindInAsync(await backups.OpenAsync(), filter));
@@ -66,9 +66,9 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
     }
 
     /// <summary>Finds the state that the first words name. It need not have a row.</summary>
-    public async Task<StateAddress> FindAsync(int words)
+    public async Task<StateAddress> FindAsync(int words, bool changes = true)
     {
-        byte[] key = await _keys.ReadKeyAsync();
+        byte[] key = await _keys.ReadKeyAsync(changes);
         StateFilter filter = StateWords.FilterOf(arguments, key, words);
         var states = new StateBrowser(context.Store);
         StateKind? kind = StateWords.Only(await states.ListAsync(filter, keysOnly: true, token: token)

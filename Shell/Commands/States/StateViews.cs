@@ -61,9 +61,10 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
 
     public async Task GetAsync()
     {
-        StateAddress[] found = await _states
-            .ListAsync(StateWords.FilterOf(arguments, await _keys.ReadKeyAsync(), arguments.Count), keysOnly: true, token: token)
-            .Select(row => row.Address).ToArrayAsync(token);
+        StateFilter filter = StateWords.FilterOf(arguments, await _keys.ReadKeyAsync(changes: false), arguments.Count);
+        StateAddress[] found = await _states.ListAsync(filter, keysOnly: true, token: token).Select(row => row.Address).ToArrayAsync(token);
+        // Scripts rely on (nil), so only a terminal gets the note alone.
+        if (found is [] && await NoteOtherKindsAsync(filter with { Key = null }) && context.Output is TerminalOutput { Json: null }) return;
         StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
             ? await HandEdits.RowsOf(context.Store, kind.Service).ReadAsync(found[0], token)
             : null;
@@ -89,16 +90,19 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     }
 
     /// <summary>Keeps a misspelled name from looking like a type without states.</summary>
-    private async Task NoteOtherKindsAsync(StateFilter filter)
+    /// <returns>False if such states are stored, so that there is no note.</returns>
+    private async Task<bool> NoteOtherKindsAsync(StateFilter filter)
     {
         StateKind[] kinds = await _states.KindsAsync(new StateFilter(), token).ToArrayAsync(token);
-        if (Array.Exists(kinds, filter.Takes)) return;
+        if (Array.Exists(kinds, filter.Takes) || await _states.ListAsync(filter, keysOnly: true, token: token).AnyAsync(token)) return false;
         string[] own = [.. kinds.Where(kind => kind.Type == filter.Type).Select(StateWords.Describe)];
         string[] types = [.. kinds.Select(kind => StateWords.Id(kind.Type)).Distinct()];
+        types = [.. Spelling.Likely(arguments[1].Bytes.Span, types).Union(types)];
         await context.Output.FlushAsync();
         await context.Options.Log.WriteLineAsync(own is not []
             ? $"Note: no such state is stored. The type has: {Some(own)}"
             : $"Note: no state of this type is stored.{(types is [] ? "" : $" The stored types are: {Some(types)}")}");
+        return true;
 
         static string Some(string[] names) =>
             string.Join(", ", names.Take(MostNamed)) + (names.Length > MostNamed ? ", ...; see state types" : "");

@@ -5,19 +5,17 @@ namespace Orleans.Raft.Shell;
 /// <summary>Lays out the text of <c>top</c>. Names and keys are escaped, so no line has a control character.</summary>
 internal static class TopView
 {
-    private const int CellColumns = 40;
     private const int BarColumns = 10;
 
     /// <summary>The summary, and for each table an empty line and a header.</summary>
     private const int FixedLines = 5;
 
-    private static readonly string[] s_units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
     private static readonly string[] s_nodeColumns = ["STATE", "OPS/S", "SHARE", "LEADERS", "REPLICAS", "SIZE"];
     private static readonly string[] s_groupColumns = ["LEADER", "OPS/S", "SHARE", "KEYS", "SIZE", "START"];
 
     /// <param name="limit">The most groups to show.</param>
     /// <param name="height">The most lines. If not all rows fit, each table gets at least half of them.</param>
-    public static IEnumerable<string> Lines(LoadSample sample, int limit, int height)
+    public static IEnumerable<string> Lines(LoadSample sample, int limit, int height, bool hasDate = false)
     {
         int room = Math.Max(2, height - FixedLines);
         int groups = Math.Min(limit, sample.Groups.Count);
@@ -25,12 +23,12 @@ internal static class TopView
         groups = Math.Min(groups, room - nodes);
         return
         [
-            Summary(sample),
+            (hasDate ? $"{sample.Time.UtcDateTime:yyyy-MM-dd}T" : "") + Summary(sample),
             "",
-            .. Table([Heading("NODE", nodes, sample.Nodes.Count), .. s_nodeColumns],
+            .. TextTable.Lines([Heading("NODE", nodes, sample.Nodes.Count), .. s_nodeColumns],
                 numbers: [2, 4, 5, 6], sample.Nodes.Take(nodes).Select(node => Row(node.Node, node.Load, sample))),
             "",
-            .. Table([Heading("GROUP", groups, sample.Groups.Count), .. s_groupColumns],
+            .. TextTable.Lines([Heading("GROUP", groups, sample.Groups.Count), .. s_groupColumns],
                 numbers: [2, 4, 5], sample.Groups.Take(groups).Select(group => Row(group, sample.Load))),
         ];
     }
@@ -43,7 +41,7 @@ internal static class TopView
         return $"{sample.Time.UtcDateTime:HH:mm:ss}Z  {sample.Load:N0} ops/s  {up} of {states.Length} nodes up  "
             + $"{sample.Groups.Count:N0} groups"
             + (sample.GroupsWithoutLeader > 0 ? $", {sample.GroupsWithoutLeader:N0} without a leader" : "")
-            + $"  {sample.Keys:N0} keys  {Size(sample.Bytes)}";
+            + $"  {sample.Keys:N0} keys  {TextTable.Size(sample.Bytes)}";
     }
 
     private static string Heading(string name, int shown, int all) => shown < all ? $"{name} ({shown} of {all})" : name;
@@ -51,35 +49,17 @@ internal static class TopView
     private static string[] Row(NodeOverview node, double load, LoadSample sample) =>
     [
         Fields.Of(node.Name.Value), NodesCommand.NameOf(node.State), $"{load:N0}", Bar(load, sample.Load),
-        $"{node.Leaders:N0}", $"{node.Replicas:N0}", Size(node.Bytes),
+        $"{node.Leaders:N0}", $"{node.Replicas:N0}", TextTable.Size(node.Bytes),
     ];
 
     private static string[] Row(GroupOverview group, double total) =>
     [
         group.Descriptor.Group.ToString(), group.Leader is { } leader ? Fields.Of(leader.Value) : "(none)",
-        $"{group.OperationsPerSecond:N0}", Bar(group.OperationsPerSecond, total), $"{group.Keys:N0}", Size(group.Bytes),
+        $"{group.OperationsPerSecond:N0}", Bar(group.OperationsPerSecond, total), $"{group.Keys:N0}", TextTable.Size(group.Bytes),
         Fields.Typed(group.Descriptor.Start),
     ];
 
     private static string Bar(double load, double total) =>
         new string('#', load > 0 ? Math.Clamp((int)Math.Round(BarColumns * load / total), 0, BarColumns) : 0)
             .PadRight(BarColumns, '.');
-
-    private static string Size(long bytes)
-    {
-        (double size, int unit) = (bytes, 0);
-        for (; size >= 1024 && unit < s_units.Length - 1; unit++) size /= 1024;
-        return unit == 0 ? $"{bytes} B" : $"{size:0.0} {s_units[unit]}";
-    }
-
-    /// <param name="numbers">The columns that are aligned to the right.</param>
-    private static IEnumerable<string> Table(string[] header, int[] numbers, IEnumerable<string[]> rows)
-    {
-        string[][] cells = [.. rows.Prepend(header)
-            .Select(row => Array.ConvertAll(row, cell => ScreenText.Fit(ScreenText.Escape(cell), CellColumns)))];
-        int[] widths = [.. header.Select((_, column) => cells.Max(row => TextWidth.Of(row[column])))];
-        return cells.Select(row => string.Join("  ", row.Select((cell, column) => numbers.Contains(column)
-            ? ScreenText.Padding(cell, widths[column]) + cell
-            : cell + ScreenText.Padding(cell, widths[column]))).TrimEnd());
-    }
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
@@ -103,6 +104,38 @@ public sealed class OperatorHistoryTests(OperatorHistoryTests.Silo silo) : IClas
         Assert.EndsWith("(2 rows)", await RunAsync("state history memo 9 text"));
         Assert.StartsWith("ERR BadArgument", await RunAsync("state erase-history memos 8"));
         Assert.Contains("nothing was erased", await RunAsync("state erase-history memo 7654321"));
+    }
+
+    [Fact]
+    public async Task A_key_that_is_another_grains_number_is_explained_and_changed_only_after_a_yes()
+    {
+        foreach (int key in new[] { 500, 0x500 }) await WriteAsync(key, $"twin-1-{key}", $"twin-2-{key}");
+        using var log = new StringWriter();
+        List<string> questions = [];
+        bool agrees = false;
+        var runner = new CommandRunner(new ShellContext(Store, null!, null, null, new() { Log = log }, new PlainOutput(Stream.Null))
+        {
+            States = silo.Cluster.Client.ServiceProvider.GetRequiredService<IStateEditor>(),
+            Confirm = question =>
+            {
+                questions.Add(question);
+                return agrees;
+            },
+        });
+        string[] lines = ["get memo 500 text", "del memo 500 text", "erase-history memo 500", "put memo 500 text {}"];
+        foreach (string line in lines) await runner.RunAsync(null, () => Lexer.Split(Encoding.UTF8.GetBytes($"state {line}")), default);
+        Assert.Contains("names the grain memo/1280. For memo/500, use the key 1F4 or add --app-keys.", log.ToString());
+        Assert.Equal(Enumerable.Repeat("Change memo/1280, and not memo/500?", 3), questions);
+        Assert.EndsWith("(2 rows)", await RunAsync("state history memo 500 text"));
+
+        await WriteAsync(0x600, "single");
+        await runner.RunAsync(null, () => Lexer.Split("state put memo 600 text {}"u8), default);
+        Assert.Equal("Change memo/1536, and not memo/600?", questions[^1]);
+
+        agrees = true;
+        await runner.RunAsync(null, () => Lexer.Split("state del memo 500 text"u8), default);
+        Assert.Equal("(nil)", await RunAsync("state get memo 1280 text --app-keys"));
+        Assert.Contains("twin-2", await RunAsync("state get memo 500 text --app-keys"));
     }
 
     [Fact]

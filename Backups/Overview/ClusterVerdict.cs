@@ -1,17 +1,16 @@
-using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Web;
+namespace Orleans.Raft.Backups;
 
 /// <summary>The worst thing about the cluster, and what to do about it, in one sentence.</summary>
 /// <param name="Level"><c>good</c>, <c>warning</c> or <c>failure</c>.</param>
-internal sealed record Verdict(string Level, string Text)
+internal sealed record ClusterVerdict(string Level, string Text)
 {
     private static readonly TimeSpan CertificateWarning = TimeSpan.FromDays(7);
 
     /// <param name="backupProblem">Why backups are overdue or fail, if this process knows.</param>
-    public static Verdict Of(ClusterPicture cluster, string? backupProblem, DateTimeOffset now)
+    public static ClusterVerdict Of(ClusterPicture cluster, string? backupProblem, DateTimeOffset now)
     {
         ClusterStatus status = cluster.Status;
         HashSet<NodeName> needed =
@@ -36,7 +35,7 @@ internal sealed record Verdict(string Level, string Text)
                 + (cluster.HotSpot is { } hot ? $" But look at {hot}." : ""));
     }
 
-    private static Verdict OfStandby(StandbyRecord standby, string? problem, DateTimeOffset now) =>
+    private static ClusterVerdict OfStandby(StandbyRecord standby, string? problem, DateTimeOffset now) =>
         standby.Problem is not null ? new("warning", $"This standby does not advance: {standby.Problem.TrimEnd('.')}.")
         : standby.SecondsBehind(now) is not { } behind ? new("warning", "This standby is loading its first backup.")
         : new(problem is null ? "good" : "warning",
@@ -73,7 +72,7 @@ internal sealed record Verdict(string Level, string Text)
         foreach (NodeStatus node in cluster.Status.Nodes)
         {
             if (node.Health?.CertificateEnd is { } end && end - now < CertificateWarning)
-                return $"The certificate of {node.Node} ends on {end.UtcDateTime:yyyy-MM-dd}: replace its files.";
+                return $"The certificate of {node.Node} ends on {end.UtcDateTime:s}Z: replace its files.";
             if (node.Health?.Notice is { } notice) return $"Look at {node.Node}: {notice.TrimEnd('.')}.";
         }
         return null;

@@ -1,0 +1,57 @@
+using System.Globalization;
+using System.Text;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Shell;
+
+/// <summary>Keeps a key from the page or the application from being taken silently as another grain's stored key.</summary>
+/// <param name="typeAt">The position of TYPE among the arguments. KEY follows it.</param>
+internal sealed class StoredKeyCheck(ShellContext context, CommandArguments arguments, int typeAt, CancellationToken token)
+{
+    private readonly byte[] _type = arguments[typeAt].Bytes.ToArray();
+    private readonly byte[] _key = arguments[typeAt + 1].Bytes.ToArray();
+
+    /// <summary>Says which grain a key names if it has two readings. Before a change, a terminal asks if either is stored:
+    /// the grain that is meant may be the one that has lost its state.</summary>
+    /// <param name="option">The command's option for the application's spelling, if it has one.</param>
+    /// <exception cref="ShellException">The person has not agreed.</exception>
+    public async Task RunAsync(bool changes, string? option = null)
+    {
+        string head = Encoding.Latin1.GetString(_key).Split('+')[0];
+        bool isInteger = long.TryParse(head, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
+        if (!isInteger && !Guid.TryParse(head, out _)) return;
+        GrainKeyKind kind = isInteger ? GrainKeyKind.Integer : GrainKeyKind.Guid;
+        byte[] other = AppKeys.ToStored(kind, _key);
+        if (other.AsSpan().SequenceEqual(_key)) return;
+        GrainKeyKind? known = await FindKindAsync();
+        if (known is null ? !await IsStoredAsync(other) : known != kind) return;
+
+        string? taken = AppKeys.FromStored(kind, _key) is { } spelled ? NameOf(spelled) : null;
+        await context.Options.Log.WriteLineAsync($"Note: {(known is null ? "unless this type has string keys, " : "")}"
+            + (taken is null ? $"{Fields.Of(_key)} is no grain's stored key." : $"{Fields.Of(_key)} is hexadecimal here, and names the grain {taken}.")
+            + $" For {NameOf(_key)}, use the key {Fields.Of(other)}{(known is null || option is null ? "" : $" or add --{option}")}.");
+        if (!changes || context.Confirm is not { } confirm || !(await IsStoredAsync(other) || await IsStoredAsync(_key))) return;
+        string question = $"Change {taken ?? "this stored key"}, and not {NameOf(_key)}?";
+        if (!await Task.Run(() => confirm(question), token).WaitAsync(token)) throw new ShellException("Canceled", "nothing was changed");
+    }
+
+    private string NameOf(byte[] key) => $"{Fields.Of(_type)}/{Fields.Of(key)}";
+
+    private ValueTask<bool> IsStoredAsync(byte[] key) => new StateBrowser(context.Store).ListAsync(
+        StateWords.FilterOf(arguments, key, words: 1) with { Type = StateWords.IdOf(arguments[typeAt]) }, keysOnly: true, token: token).AnyAsync(token);
+
+    private async Task<GrainKeyKind?> FindKindAsync()
+    {
+        if (context.States is not { } silos) return null;
+        try
+        {
+            return await silos.FindKeyKindAsync(_type, token).WaitAsync(context.Options.StatusTimeout, context.Options.TimeProvider, token);
+        }
+        catch (Exception failure) when (failure is KeyValueException or TimeoutException)
+        {
+            // Stored keys must work without a silo that can tell. The note then says that the kind is unknown.
+            return null;
+        }
+    }
+}
