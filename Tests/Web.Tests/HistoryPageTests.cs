@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Deque.AxeCore.Playwright;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Playwright;
@@ -31,13 +32,14 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
             Args = ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
             Timeout = (float)Wait.Deadline.TotalMilliseconds,
         });
-        _page = await browser.NewPageAsync(new() { ViewportSize = new() { Width = 1280, Height = 860 }, Locale = "en-GB" });
+        _page = await browser.NewPageAsync(new() { ViewportSize = new() { Width = 1280, Height = 860 }, Locale = "en-GB", TimezoneId = "Asia/Tokyo" });
         _page.SetDefaultTimeout((float)Wait.Deadline.TotalMilliseconds);
         SetDefaultExpectTimeout((float)Wait.Deadline.TotalMilliseconds);
         await UndoAsync(await CompareAsync());
         await QueryAsync();
         // This comes last, because the index cannot read its binary state.
         await CompareSizesAsync();
+        await SwitchAsync();
         Assert.Empty(await _page.PageErrorsAsync());
     }
 
@@ -55,6 +57,8 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
             "Votes/bobremoved1",
         ]);
         await Expect(_page.Locator("main b")).ToHaveCountAsync(0);
+        string shown = await _page.Locator("td[data-name=Written]").Nth(1).InnerTextAsync();
+        Assert.Contains("9007199254740993", (await application.Api.SendAsync($"GET /raft/v1/state-version?type=draft&key=ada&at={shown}")).Text);
         return versions[1];
     }
 
@@ -102,6 +106,13 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         await Grains.GetGrain<ILedgerGrain>(1).Write(new Ledger());
         await OpenAsync("raft", "type=ledger&key=1");
         await Expect(_page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/1"]);
+
+        await Grains.GetGrain<ILedgerGrain>(26).Write(new Ledger());
+        await OpenAsync("raft", "type=ledger&key=1A");
+        await Expect(_page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/26"]);
+        await _page.GetByText("Commands for kv").ClickAsync();
+        await Expect(_page.GetByText("state del ledger 26 --app-keys")).ToBeVisibleAsync();
+        await CheckAsync("commands");
     }
 
     private async Task QueryAsync()
@@ -115,6 +126,31 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         await Button("Find").ClickAsync();
         await Expect(keys).ToHaveTextAsync(["d3", "d2", "d1"]);
         await CheckAsync("query");
+    }
+
+    /// <summary>The page is told of a continuous backup and a standby that the silo lacks, so the silo refuses both steps.</summary>
+    private async Task SwitchAsync()
+    {
+        JsonNode cluster = JsonNode.Parse((await application.Api.SendAsync("GET /raft/v1/cluster")).Text)!;
+        cluster["backup"]!["continuous"] = new JsonObject { ["atRiskSeconds"] = 1 };
+        string answer = cluster.ToJsonString();
+        await _page.RouteAsync("**/v1/cluster", route => route.FulfillAsync(new() { ContentType = "application/json", Body = answer }));
+        await _page.GotoAsync($"{application.Api.Address}/raft/");
+        await Button("Demote…").ClickAsync();
+        await Button("Review").ClickAsync();
+        await Expect(Dialog).ToContainTextAsync("not this cluster's name");
+        await Dialog.GetByRole(AriaRole.Textbox).FillAsync((string)cluster["name"]!);
+        await Button("Review").PressAsync("Enter");
+        await Expect(Dialog).ToContainTextAsync("no continuous backup");
+        await _page.Keyboard.PressAsync("Escape");
+        await CheckAsync("demote");
+
+        cluster["standby"] = new JsonObject { ["state"] = "following", ["moment"] = "2026-03-01T14:30:00Z" };
+        answer = cluster.ToJsonString();
+        await Button("Promote").ClickAsync();
+        await Dialog.GetByRole(AriaRole.Combobox).SelectOptionAsync("true");
+        await _page.RunAndWaitForRequestAsync(() => Button("Review").ClickAsync(), request => request.Url.Contains("thisHistory=true"));
+        await Expect(Dialog).ToContainTextAsync("not a standby");
     }
 
     private async Task OpenAsync(string site, string place) => await _page.GotoAsync($"{application.Api.Address}/{site}/#data?{place}");

@@ -2,7 +2,7 @@
 
 import { Problem, pause, post, send } from "./api.js";
 import { byId, h, patch } from "./dom.js";
-import { button, notice, row, valuesOf } from "./parts.js";
+import { button, input, notice, row, select, valuesOf } from "./parts.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 /** @typedef {Record<string, string>} Values */
@@ -11,6 +11,7 @@ import { button, notice, row, valuesOf } from "./parts.js";
  * @typedef {object} Action
  * @property {string} title
  * @property {string} verb
+ * @property {boolean} [isDangerous]
  * @property {Child[]} [fields]
  * @property {(values: Values) => Promise<string> | string} plan
  * @property {(values: Values, report: (progress: string) => boolean) => Promise<string>} run
@@ -38,7 +39,7 @@ function ignoreSecondClick(event) {
 }
 
 /** @param {Action} action */
-export function offer({ title, verb, fields = [], plan, run }) {
+export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
   const message = h("div", { role: "status" });
   const buttons = row();
   const form = h("form", { class: "card" }, h("h2", { id: "dialog-title" }, title), fields, message, buttons);
@@ -51,7 +52,8 @@ export function offer({ title, verb, fields = [], plan, run }) {
   function show(said, next) {
     patch(message, said);
     const close = button(next ? "Cancel" : "Close", () => dialog.close());
-    patch(buttons, [close, next && h("button", { class: "main", onclick: ignoreSecondClick }, next)]);
+    const style = isDangerous && next === verb ? "main danger" : "main";
+    patch(buttons, [close, next && h("button", { class: style, onclick: ignoreSecondClick }, next)]);
     if (!form.contains(document.activeElement)) form.querySelector("button")?.focus();
   }
 
@@ -115,11 +117,42 @@ export function offerAction(name, title, bodyOf, ...fields) {
   });
 }
 
-/** Offers a step of the switch to a standby. Its outcome says whether writes were lost.
- * @param {"promote" | "demote"} name @param {string} title */
-export function offerSwitch(name, title) {
-  const ask = async (/** @type {boolean} */ dryRun) => (await post(`actions/${name}`, { dryRun }, {})).text;
-  offer({ title, verb: title.split(" ")[0], plan: () => ask(true), run: () => ask(false) });
+export function offerPromotion() {
+  /** @param {Values} values @param {boolean} dryRun */
+  const ask = async ({ thisHistory }, dryRun) => (await post("actions/promote", { dryRun, thisHistory }, {})).text;
+  const choice = " If the destination holds another history, this cluster will not have its writes.";
+  offer({
+    title: "Promote this standby",
+    verb: "Promote",
+    isDangerous: true,
+    fields: [
+      select("If the destination holds another history of the store", "thisHistory", "false", [
+        ["false", "Refuse the promotion"],
+        ["true", "Promote this standby's history anyway"],
+      ]),
+    ],
+    plan: async (values) => (await ask(values, true)) + (values.thisHistory === "true" ? choice : ""),
+    run: (values) => ask(values, false),
+  });
+}
+
+/** @param {Cluster} cluster */
+export function offerDemotion({ name = "orleans-raft", nodes }) {
+  const ask = async (/** @type {boolean} */ dryRun) => (await post("actions/demote", { dryRun }, {})).text;
+  offer({
+    title: `Demote ${name}`,
+    verb: "Demote",
+    isDangerous: true,
+    fields: [
+      h("p", {}, `The cluster on ${nodes.map((node) => node.name).join(", ")} will never serve again.`),
+      input(`Type its name, ${name}`, "cluster", undefined),
+    ],
+    plan: ({ cluster }) => {
+      if (cluster.trim() !== name.trim()) throw new Problem(400, "That is not this cluster's name.");
+      return ask(true);
+    },
+    run: () => ask(false),
+  });
 }
 
 /** @param {Cluster} cluster */

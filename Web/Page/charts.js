@@ -2,7 +2,7 @@
 
 import { SLICES } from "./activity.js";
 import { h, svg } from "./dom.js";
-import { clock, duration } from "./format.js";
+import { date, duration } from "./format.js";
 import { badge, link, row, table } from "./parts.js";
 
 /** @type {Record<string, string>} */
@@ -119,8 +119,11 @@ export function joinElections(events) {
   }
   return runs.map((run) => {
     const { time, kind } = run[run.length - 1];
-    const groups = new Set(run.map((event) => event.group)).size;
-    return groups > 1 ? { time, kind, text: `${groups} groups have elected a leader.` } : run[run.length - 1];
+    // No count on the page includes the meta group.
+    const counted = run.filter((event) => event.group !== "g0");
+    const groups = new Set(counted.map((event) => event.group)).size;
+    if (groups > 1) return { time, kind, text: `${groups} groups have elected a leader.` };
+    return counted.at(-1) ?? run[run.length - 1];
   });
 }
 
@@ -130,7 +133,7 @@ export const latest = (events, count) =>
     "Latest events",
     events.slice(-count).reverse(),
     {
-      Time: (event) => h("time", {}, clock(event.time)),
+      Time: (event) => h("time", {}, date(event.time)),
       Kind: (event) => badge(TONES[event.kind], event.kind),
       "What happened": (event) => [
         event.group && [link(event.group, "groups", { group: event.group }), ": "],

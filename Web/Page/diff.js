@@ -1,13 +1,14 @@
 // Finds the members that differ between two versions of a state. Numbers are compared as they are written.
 
 import { size } from "./format.js";
-import { entriesOf, headOf, itemsOf, textOf, wrappedIn } from "./json.js";
+import { ANY_DEFAULT, entriesOf, headOf, itemsOf, textOf, wrappedIn } from "./json.js";
 import { binarySize, hasEntries, unwrapped } from "./tree.js";
 
 /** @typedef {import("./json.js").State} State */
 /** @typedef {import("./json.js").Value} Value */
 
-/** A member of one version. One that $defaults names has no value. @typedef {{state: State, value?: Value}} Side */
+/** A member of one version. One that $defaults names has no value.
+ * @typedef {{state: State, value?: Value, implied?: string}} Side */
 
 /** A member that was added has no old text, and one that was removed has no new text.
  * @typedef {{path: string[], was?: string, now?: string}} Change */
@@ -16,8 +17,8 @@ import { binarySize, hasEntries, unwrapped } from "./tree.js";
 const branchOf = (side) => (side?.value && hasEntries(unwrapped(side.value)) ? unwrapped(side.value) : undefined);
 
 /** Describes a member that has no members of its own. @param {Side} side @returns {{text: string, content?: string}} */
-function leafOf({ state, value: stored }) {
-  if (!stored) return { text: "default" };
+function leafOf({ state, value: stored, implied = ANY_DEFAULT }) {
+  if (!stored) return { text: implied };
   const value = unwrapped(stored);
   if (value.kind === "leaf") return { text: textOf(value) === undefined ? value.token : JSON.stringify(textOf(value)) };
   const bytes = binarySize(value);
@@ -31,12 +32,13 @@ function leafOf({ state, value: stored }) {
 /** @param {Side | undefined} side @returns {[string, Side][]} */
 function membersOf(side) {
   const branch = branchOf(side);
-  return side && branch ? entriesOf(branch).map(({ name, value }) => [name, { state: side.state, value }]) : [];
+  return side && branch ? entriesOf(branch).map((entry) => [entry.name, { ...entry, state: side.state }]) : [];
 }
 
 /** Yields changes lazily, so that a test for equality stops at the first.
  * @param {string[]} path @param {Side | undefined} was @param {Side | undefined} now @returns {Generator<Change>} */
 function* compare(path, was, now) {
+  if (was?.implied && now?.implied && [was.implied, now.implied].includes(ANY_DEFAULT)) return;
   const [oldBranch, newBranch] = [branchOf(was), branchOf(now)];
   const oldLeaf = was && !oldBranch ? leafOf(was) : undefined;
   const newLeaf = now && !newBranch ? leafOf(now) : undefined;

@@ -10,11 +10,11 @@ export const number = (count) => (count === undefined ? UNKNOWN : SHORT.format(c
 /** @param {number | undefined} count */
 export const milliseconds = (count) => (count === undefined ? UNKNOWN : `${Number(count.toPrecision(2))} ms`);
 
-/** @param {number | string} time */
-export const clock = (time) => new Date(time).toLocaleTimeString();
+/** In UTC, as kv prints and reads it. @param {number | string} time */
+export const date = (time) => new Date(time).toISOString().replace(/\.\d+/, "");
 
-/** @param {number | string} time */
-export const date = (time) => new Date(time).toLocaleString();
+/** With all its digits, because several versions may share a second. @param {string} time */
+export const exactDate = (time) => date(time).replace("Z", `${/\.\d+/.exec(time)?.[0] ?? ".0"}Z`);
 
 /** @param {number | undefined} bytes */
 export function size(bytes) {
@@ -37,7 +37,7 @@ export const ago = (time, now) => (time ? `${duration((Date.parse(now) - Date.pa
 export const count = (many, noun) => `${many.toLocaleString("en")} ${noun}${many === 1 ? "" : "s"}`;
 
 /** @param {string} text */
-function encode(text) {
+export function encode(text) {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
 }
 
@@ -48,7 +48,7 @@ export function bytesOf(row, name) {
 }
 
 /** @param {string} bytes */
-function escapes(bytes) {
+export function escapes(bytes) {
   return Array.from(bytes, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`).join("");
 }
 

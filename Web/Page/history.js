@@ -4,10 +4,9 @@ import { offer } from "./actions.js";
 import { Problem, get, send } from "./api.js";
 import { changesBetween } from "./diff.js";
 import { h } from "./dom.js";
-import { count, date, size, visible } from "./format.js";
+import { count, exactDate, size, visible } from "./format.js";
 import { parse } from "./json.js";
 import { address, badge, button, card, notice, pager, quiet, row, table } from "./parts.js";
-import { DEFAULT_NOTE } from "./tree.js";
 
 /** @typedef {import("./api.js").Query} Query */
 /** @typedef {import("./diff.js").Change} Change */
@@ -76,7 +75,6 @@ const changeTable = (changes) => [
     "No value has changed.",
   ),
   changes.length > MOST_CHANGES && quiet(`${count(changes.length - MOST_CHANGES, "more change")} not shown.`),
-  changes.some(({ was, now }) => was === "default" || now === "default") && quiet(DEFAULT_NOTE),
 ];
 
 /** @param {Subject} subject @param {Version} chosen */
@@ -151,7 +149,7 @@ export async function history(place, subject) {
       table(
         "Versions",
         page.rows,
-        { Version: versionLink, Written: (one) => (one.time ? date(one.time) : "unknown"), Size: sizeOf },
+        { Version: versionLink, Written: (one) => (one.time ? exactDate(one.time) : "unknown"), Size: sizeOf },
         "The history has no version of this state.",
       ),
       pager("data", place, page.next),

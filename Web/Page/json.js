@@ -12,13 +12,16 @@
 
 /** @typedef {{name: string, start: number, value: Value}} Member */
 
-/** A member as the application sees it. One that $defaults names has no value.
- * @typedef {{name: string, owner: Value, value?: Value}} Entry */
+/** A member as the application sees it. One that $defaults names has no value, but words for it.
+ * @typedef {{name: string, owner: Value, value?: Value, implied?: string}} Entry */
 
 /** @typedef {{text: string, root: Value, byId: Map<string, Value>, exact: string[]}} State */
 
 /** The format allows more, but a browser's stack may not. */
 const MOST_DEPTH = 400;
+
+/** Versions up to 0.4.0 did not store which of these a member is. */
+export const ANY_DEFAULT = "0, false or null";
 
 /** @param {Value | undefined} value @returns {string | undefined} */
 export const textOf = (value) => (value?.token.startsWith('"') ? JSON.parse(value.token) : undefined);
@@ -105,8 +108,13 @@ export function entriesOf(owner) {
     }
     if (hasAnyNames && !isExact) return [{ name, owner, value }];
     if (name === "$defaults" && textOf(value) !== undefined) {
-      const names = (textOf(value) ?? "").split(",").filter((one) => one && one !== "$null");
-      return names.filter((one) => !memberOf(owner, one)).map((one) => /** @type {Entry} */ ({ name: one, owner }));
+      const names = (textOf(value) ?? "").split(",");
+      const nulls = names.indexOf("$null");
+      return names.flatMap((one, position) => {
+        const implied = nulls < 0 ? ANY_DEFAULT : position < nulls ? "0 or false" : "null";
+        const isShown = one && position !== nulls && !memberOf(owner, one);
+        return isShown ? [/** @type {Entry} */ ({ name: one, owner, implied })] : [];
+      });
     }
     return name.startsWith("$exact:") || isExact ? [] : [{ name, owner, value }];
   });

@@ -1,7 +1,7 @@
 // Keys by prefix, and their changes as they happen.
 
 import { get, pause, watch } from "./api.js";
-import { bytesOf, clock, typed } from "./format.js";
+import { bytesOf, date, typed } from "./format.js";
 import { badge, button, card, code, input, notice, pager, row, search, table } from "./parts.js";
 
 const MOST_CHANGES = 30;
@@ -71,7 +71,7 @@ export async function keys(place) {
           "Changes",
           follower.changes,
           {
-            Seen: (change) => clock(change.time),
+            Seen: (change) => date(change.time),
             Change: (change) => badge({ put: "good", delete: "failure" }[change.event] ?? "", change.event),
             Key: (change) => code(bytesOf(change.data, "key")),
             Value: (change) => value(change.data),

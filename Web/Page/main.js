@@ -3,7 +3,7 @@
 import { NO_ANSWER, Problem, get, useToken } from "./api.js";
 import { data } from "./data.js";
 import { byId, h, patch } from "./dom.js";
-import { clock } from "./format.js";
+import { date } from "./format.js";
 import { groups } from "./groups.js";
 import { heat } from "./heat.js";
 import { overview } from "./overview.js";
@@ -86,7 +86,7 @@ async function refresh() {
 function showFailure(failure) {
   // An answer that breaks off fails in the browser, not with a problem.
   if (!(failure instanceof Problem) || failure.status === NO_ANSWER || failure.status === 502) {
-    showConnection("failure", `Connection lost${shownAt ? `; this is from ${clock(shownAt)}` : ""}. Trying again…`);
+    showConnection("failure", `Connection lost${shownAt ? `; this is from ${date(shownAt)}` : ""}. Trying again…`);
     if (!(failure instanceof Problem)) reportError(failure);
     return;
   }

@@ -1,11 +1,11 @@
 // The first view: whether all is well, the load, and the silos.
 
-import { offerAction, offerBackup, offerSwitch } from "./actions.js";
+import { offerAction, offerBackup, offerDemotion, offerPromotion } from "./actions.js";
 import { readActivity } from "./activity.js";
 import { Problem, lately } from "./api.js";
 import { chart, joinElections, latest, withSilos } from "./charts.js";
 import { h } from "./dom.js";
-import { ago, bytesOf, clock, date, duration, milliseconds, number, show, size } from "./format.js";
+import { ago, bytesOf, date, duration, milliseconds, number, show, size } from "./format.js";
 import { badge, button, card, columns, facts, link, notice, progress, quiet, row, table } from "./parts.js";
 import { census, countOf, keyOf, stateLink } from "./states.js";
 
@@ -39,6 +39,7 @@ export async function overview(cluster) {
       cluster.standby ? standby(cluster.standby) : backups(cluster),
     ),
     slowest(),
+    cluster.backup.continuous && !cluster.standby && !cluster.retired && demotion(cluster),
   ];
 }
 
@@ -56,7 +57,7 @@ function slowest() {
             Request: (one) => `${one.operation} ${one.state.name}`,
             Took: (one) => milliseconds(one.milliseconds),
             Silo: (one) => one.silo,
-            Time: (one) => clock(one.time),
+            Time: (one) => date(one.time),
           },
           "No grain has waited 5 ms or more for its state in the last five minutes.",
         )
@@ -187,11 +188,18 @@ function backups(cluster) {
               ["Destination", place],
             ],
       ),
-    !cluster.retired &&
-      row(
-        button("Back up", () => offerBackup(cluster)),
-        continuous && button("Demote", () => offerSwitch("demote", "Demote this cluster")),
-      ),
+    !cluster.retired && row(button("Back up", () => offerBackup(cluster))),
+  );
+}
+
+/** @param {Cluster} cluster */
+function demotion(cluster) {
+  return h(
+    "section",
+    { class: "card danger" },
+    h("h2", {}, "End this cluster"),
+    h("p", {}, "For a planned switch to the standby, demote this cluster. It then stops serving for good."),
+    row(button("Demote…", () => offerDemotion(cluster))),
   );
 }
 
@@ -208,6 +216,6 @@ function standby({ state, follows, moment, behindSeconds, problem }) {
           ["Follows", follows],
         ])
       : quiet("It is loading its first backup."),
-    moment && row(button("Promote", () => offerSwitch("promote", "Promote this standby"))),
+    moment && row(button("Promote", offerPromotion)),
   );
 }

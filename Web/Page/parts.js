@@ -63,7 +63,7 @@ export function table(title, rows, cells, none) {
     { class: "scrolls", tabindex: 0, role: "group", "aria-label": title },
     h(
       "table",
-      { class: all.length > 3 && "wide" },
+      { class: all.length > 2 && "wide" },
       h(
         "thead",
         {},

@@ -2,6 +2,7 @@
 
 import { offer } from "./actions.js";
 import { Problem, get, send } from "./api.js";
+import { commands } from "./commands.js";
 import { h } from "./dom.js";
 import { indent, size, typed, visible } from "./format.js";
 import { history } from "./history.js";
@@ -117,7 +118,9 @@ export async function state(place, cluster) {
     throw failure;
   });
   const versions = await history(place, { title, query, tag: found instanceof Problem ? undefined : found.version });
-  if (found instanceof Problem) return [card(title, notice("warning", found.message), back), versions];
+  const forKv = commands(cluster, place, spelled, versions !== undefined);
+  if (found instanceof Problem)
+    return [card(title, notice("warning", found.message), back, versions && forKv), versions];
   const { version, content } = found;
   const isShown = content.type === "application/json" && content.size <= MOST_SHOWN_BYTES;
   const text = isShown ? await content.text() : "";
@@ -163,6 +166,7 @@ export async function state(place, cluster) {
         ? h("pre", { class: "scrolls", tabindex: 0, role: "group", "aria-label": "The state" }, indent(text))
         : quiet(content.type === "application/json" ? "It is too large to show; use kv state get." : "It is not JSON."),
     row(isShown && button("Edit JSON", () => editWhole(target, text, parsed)), button("Delete", clear), back),
+    forKv,
   );
   return [present, versions];
 }

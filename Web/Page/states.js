@@ -6,7 +6,7 @@ import { bytesOf, number, show, size, visible } from "./format.js";
 import { entriesOf, isDictionary, itemsOf, parse } from "./json.js";
 import { card, code, input, link, pager, quiet, search, table } from "./parts.js";
 import { queryOf, state } from "./state.js";
-import { DEFAULT_NOTE, summary } from "./tree.js";
+import { summary } from "./tree.js";
 
 const MOST_COLUMNS = 6;
 const MOST_LETTERS = 40;
@@ -107,11 +107,14 @@ async function list(place) {
     visible(column).slice(0, MOST_LETTERS),
     ({ state, entries }) => {
       const entry = entries?.find((one) => one.name === column);
-      return state ? entry && summary(state, entry.value, MOST_LETTERS) : unread.cloneNode(true);
+      return state ? entry && summary(state, entry, MOST_LETTERS) : unread.cloneNode(true);
     },
   ]);
   if (shown.some((one) => one.state && !one.entries))
-    members.push(["Value", ({ state, entries }) => state && !entries && summary(state, state.root, MOST_LETTERS)]);
+    members.push([
+      "Value",
+      ({ state, entries }) => state && !entries && summary(state, { value: state.root }, MOST_LETTERS),
+    ]);
   if (new Set(rows.map((one) => one.name)).size > 1) members.unshift(["State", (one) => one.name.name]);
   const kind = { integer: "an integer", guid: "a GUID" }[rows[0]?.keyKind ?? ""];
   return card(
@@ -134,7 +137,6 @@ async function list(place) {
       ],
       "There are none.",
     ),
-    shown.some((one) => one.entries?.some((entry) => !entry.value)) && quiet(DEFAULT_NOTE),
     shown.some((one) => !one.state) && quiet("A state that is not JSON, or is above 64 KiB, shows no members here."),
     pager("data", place, next),
   );

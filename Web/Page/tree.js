@@ -16,10 +16,8 @@ const MOST_LETTERS = 2000;
 const OPEN_ENTRIES = 12;
 const OPEN_DEPTH = 2;
 
-export const DEFAULT_NOTE = "“default” stands for zero, false or null, whichever the member's type has.";
-
-/** @param {string} text @param {string} [title] */
-const remark = (text, title) => h("span", { class: "quiet", title }, text);
+/** @param {string} text */
+const remark = (text) => h("span", { class: "quiet" }, text);
 
 /** @param {string} text @param {number} most */
 const cut = (text, most) => (text.length > most ? `${visible(text.slice(0, most))}…` : visible(text));
@@ -40,9 +38,9 @@ export const hasEntries = (value) =>
   headOf(value, "$ref") === undefined &&
   entriesOf(value).length > 0;
 
-/** @param {State} state @param {Value | undefined} stored @param {number} letters @returns {Child} */
-export function summary(state, stored, letters) {
-  if (!stored) return remark("default", "Zero, false or null");
+/** @param {State} state @param {Partial<Entry>} entry @param {number} letters @returns {Child} */
+export function summary(state, { value: stored, implied }, letters) {
+  if (!stored) return remark(implied ?? "");
   const value = unwrapped(stored);
   if (value.kind === "leaf") return textOf(value) === "" ? remark("empty") : cut(textOf(value) ?? value.token, letters);
   if (binarySize(value) !== undefined) return remark(`binary, ${size(binarySize(value))}`);
@@ -67,7 +65,7 @@ export function tree(state, edit) {
     const name = h("span", { class: "name" }, cut(entry.name, 200));
     if (value && hasEntries(value)) {
       const open = depth < OPEN_DEPTH && entriesOf(value).length <= OPEN_ENTRIES;
-      return h("details", { open }, h("summary", {}, name, summary(state, value, 60)), branch(value, depth + 1));
+      return h("details", { open }, h("summary", {}, name, summary(state, entry, 60)), branch(value, depth + 1));
     }
     const isEditable = (!entry.value || entry.value.kind === "leaf") && !isInsideExact(state, entry);
     const change = h(
@@ -75,7 +73,7 @@ export function tree(state, edit) {
       { type: "button", onclick: () => edit(entry), "aria-label": `Edit ${entry.name}` },
       "Edit",
     );
-    return h("div", {}, name, h("span", { class: "value" }, summary(state, value, MOST_LETTERS)), isEditable && change);
+    return h("div", {}, name, h("span", { class: "value" }, summary(state, entry, MOST_LETTERS)), isEditable && change);
   }
 
   /** @param {Value} owner @param {number} depth */
@@ -95,7 +93,6 @@ export function tree(state, edit) {
   return h(
     "div",
     { class: "tree", role: "group", "aria-label": "The state" },
-    hasEntries(root) ? branch(root, 0) : summary(state, root, MOST_LETTERS),
-    state.text.includes('"$defaults"') && quiet(DEFAULT_NOTE),
+    hasEntries(root) ? branch(root, 0) : summary(state, { value: root }, MOST_LETTERS),
   );
 }

@@ -1,6 +1,7 @@
 // The answers that several views use. /v1/openapi.json describes all of them.
 
 interface Cluster {
+  name?: string;
   verdict: { level: "good" | "warning" | "failure"; text: string };
   time: string;
   groups: number;
