@@ -29,7 +29,7 @@ internal static class SiloHost
         builder.Logging.AddSimpleConsole(console =>
         {
             console.SingleLine = true;
-            console.TimestampFormat = "HH:mm:ss.fff ";
+            (console.TimestampFormat, console.UseUtcTimestamp) = ("yyyy-MM-dd'T'HH':'mm':'ss.fff'Z' ", true);
         });
         // Standard output is for the program that starts the silo.
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);

@@ -21,6 +21,7 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
     public void Check()
     {
         if (options.Value.Seeds is not null) return;
+        if (options.Value.Instance > 0 && !folder.HasStore) LogNewInstance(logger, options.Value.Instance, folder.StoreDirectory);
         if (string.IsNullOrEmpty(ReadVariable(Variable) ?? ReadVariable($"{Variable}__0"))
             || configuration?.GetSection("OrleansRaft:Seeds").Exists() == true)
             LogAlone(logger, folder.StoreDirectory);
@@ -32,6 +33,10 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
     [LoggerMessage(504, LogLevel.Information, "This silo runs alone, because OrleansRaft:Seeds is not set. The only "
         + "copy of its data is in {Directory}.")]
     private static partial void LogAlone(ILogger logger, string directory);
+
+    [LoggerMessage(664, LogLevel.Warning, "OrleansRaft:Instance is {Instance}, so this silo begins a new store in {Directory}, "
+        + "without the data of any other copy. To use the first copy's data, stop that copy and leave out the setting.")]
+    private static partial void LogNewInstance(ILogger logger, int instance, string directory);
 
     [LoggerMessage(505, LogLevel.Warning, "This silo runs alone, with its own store in {Directory}. {Reason}")]
     private static partial void LogUnread(ILogger logger, string directory, string reason);

@@ -23,7 +23,9 @@ internal static class BackupOptionsReader
         backup.ShipEvery = Parse(ShipEvery, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.ShipEvery;
         backup.KeepAll = Parse(KeepAll, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.KeepAll;
         options.Follow = Text(Follow);
-        options.RestoreAt = Parse(RestoreAt, BackupTimes.ParseMoment, BackupTimes.MomentRule);
+        options.RestoreAt = MomentText.Parse(Text(RestoreAt) ?? "", DateTimeOffset.UtcNow, out string momentRule, isSetting: true);
+        if (options.RestoreAt is null && Text(RestoreAt) is { } moment)
+            options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(RestoreAt, moment, momentRule));
         // If a key were misspelt and ignored, there would be no backups, or unencrypted ones.
         string[] known = [To, Every, Keep, KeyFile, Continuous, ShipEvery, KeepAll];
         options.ReadProblems.AddRange(section.GetSection("Backup").AsEnumerable()

@@ -17,6 +17,7 @@ internal static class HealthServices
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()
+        .AddSingleton(provider => new ClusterName(provider.GetOptions<Configuration.ClusterOptions>().ClusterId))
         .AddSingleton<IStateEditor, Client.RemoteStateEditor>()
         .AddSingleton<ServingHost>().AddSingleton<IServingHost>(provider => provider.GetRequiredService<ServingHost>())
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<ServingHost>());

@@ -133,7 +133,8 @@ internal sealed class BackupTextTarget : FuzzTarget
         string text = Encoding.UTF8.GetString(input);
         object?[] read =
         [
-            CloudAddress.Parse(text), LogFile.Of(new PlacedFile(text, 1)), BackupTimes.ParseRetention(text), BackupTimes.ParseMoment(text),
+            CloudAddress.Parse(text), LogFile.Of(new PlacedFile(text, 1)), BackupTimes.ParseRetention(text),
+            MomentText.Parse(text, DateTimeOffset.MaxValue, out _),
             BackupKey.Parse(input), StoredBackup.Of(new PlacedFile(text, 0)), MaintenanceRequest.Decode(input),
             Try(() => BackupRecords.Restore.Decode(input)), Try(() => BackupRecords.Schedule.Decode(input)),
             Try(() => BackupRecords.Standby.Decode(input)), Try(() => BackupRecords.Retirement.Decode(input)),

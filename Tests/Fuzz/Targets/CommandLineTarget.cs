@@ -171,6 +171,7 @@ internal abstract class CommandLineTarget(Command command, params string[] gramm
         }
 
         // .NET ignores NUL characters after a number; a real argument cannot contain them.
-        private static double Number(string text) => double.Parse(text.TrimEnd('\0'), CultureInfo.InvariantCulture);
+        private static double Number(string text) =>
+            Shell.DurationText.ParseSeconds(text) ?? double.Parse(text.TrimEnd('\0'), CultureInfo.InvariantCulture);
     }
 }

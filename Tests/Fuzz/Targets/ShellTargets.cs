@@ -17,7 +17,7 @@ internal static class FuzzLines
     {
         try
         {
-            List<Word> words = Lexer.Split(line);
+            List<Word> words = CommandWords.OfLine(line);
             return words.Count == 0
                 || !(words[0].Equals("import"u8) || words[0].Equals("export"u8) || words[0].Equals("bench"u8)
                     || words[0].Equals("backup"u8) || words[0].Equals("restore"u8) || words[0].Equals("wait"u8)
@@ -96,7 +96,7 @@ internal sealed class ShellWordsTarget : FuzzTarget
     {
         try
         {
-            List<Word> words = Lexer.Split(input);
+            List<Word> words = CommandWords.OfLine(input);
             if (words.Count > 0)
             {
                 ShellCommand command = CommandTable.Find(words[0]);
@@ -125,7 +125,8 @@ internal sealed class ShellWordsTarget : FuzzTarget
         for (int i = 0; i < words.Count; i++) RequireSame(words[i].Bytes.Span, again[i].Bytes.Span);
     }
 
-    public override long AllocationBound(int inputLength) => 12_000 + (120L * inputLength);
+    /// <remarks>A path of one backslash is read both ways, and so costs the most for its length.</remarks>
+    public override long AllocationBound(int inputLength) => 12_000 + (400L * inputLength);
 
     private static void ReadOptions(CommandArguments arguments)
     {

@@ -16,7 +16,7 @@ internal static class Targets
         new BackupFileTarget(), new BackupTextTarget(),
         new FileHeaderTarget(), new LogRecordsTarget(), new StorageTarget(),
         new ShellWordsTarget(), new ShellLinesTarget(), new LineReaderTarget(),
-        new ShellCompletionTarget(), new ShellJsonTarget(), new HttpInputTarget(),
+        new ShellCompletionTarget(), new ShellJsonTarget(), new HttpInputTarget(), new MomentTarget(),
         new TsvTarget(), new NdjsonTarget(), new CsvFileTarget(), new JsonFileTarget(),
         new EmbeddedOptionsTarget(), new LedgerOptionsTarget(), new ChaosOptionsTarget(), new FuzzOptionsTarget(),
         new BenchOptionsTarget(), new EtcdAnswerTarget(),

@@ -44,7 +44,7 @@ internal sealed class ShellCompletionTarget : FuzzTarget
             if (Count(kept + text) != Count(kept) + 1) throw new FindingException($"{text} is not one word");
         }
 
-        static int Count(string line) => Lexer.Split(Encoding.UTF8.GetBytes(line)).Count;
+        static int Count(string line) => CommandWords.OfLine(Encoding.UTF8.GetBytes(line)).Count;
     }
 
     public override long AllocationBound(int inputLength) => 60_000 + (200L * inputLength);
@@ -70,7 +70,7 @@ internal sealed class ShellJsonTarget : FuzzTarget
         List<Word> words;
         try
         {
-            words = Lexer.Split(input);
+            words = CommandWords.OfLine(input);
         }
         catch (ShellException)
         {

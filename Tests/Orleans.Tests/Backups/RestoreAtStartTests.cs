@@ -197,6 +197,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
     [InlineData("Backup:Keep=0", "OrleansRaft:Backup:Keep is '0'; it must be a number of backups")]
     [InlineData("Backup:To=s3://user:secret@bucket", "OrleansRaft:Backup:To: the destination of backups must be")]
     [InlineData("Backup:KeyFile=missing", "OrleansRaft:Backup:KeyFile: the key file 'missing' cannot be read")]
+    [InlineData("RestoreAt=10m ago", "OrleansRaft:RestoreAt is '10m ago'; it must be a fixed time")]
     [InlineData("RestoreAt=2026-03-01 14:30", "OrleansRaft:RestoreAt is '2026-03-01T14:30:00Z'; it must be left out")]
     public void A_bad_setting_is_refused(string setting, string message)
     {
