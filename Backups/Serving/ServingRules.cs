@@ -54,7 +54,7 @@ internal static class ServingRules
         ServingWork.Drain => state.Phase == Demoting,
         ServingWork.Ship => state is { IsConfirmed: true, Phase: >= Starting },
         _ when state.IsStopping => false,
-        ServingWork.Survey => !state.HasLeaders || state.Phase <= Deciding,
+        ServingWork.Survey => !state.HasLeaders || state.Phase <= Deciding || state.HoldsClients,
         // A store is filled only once its groups have leaders.
         ServingWork.Decide => state is { IsConfirmed: false, Phase: not (Joining or Standby) }
             && (state.Source == StoreSource.None || state.HasLeaders || state.IsProven),
@@ -80,6 +80,9 @@ internal static class ServingRules
     /// <summary>A promoted standby continues as any silo that starts.</summary>
     private static ServingState Note(ServingState state, StandbyRead read) => (read switch
     {
+        // The time as a standby does not count towards the longest hold.
+        { Record.IsPromoted: true } when state.Phase == Standby =>
+            Note(state with { Phase = Deciding, HasSilosSince = null, IsOutage = false }, read),
         { Record.IsPromoted: true } =>
             state with { Phase = Deciding, IsProven = true, HasTried = false, Why = "the promoted cluster starts" },
         { IsCurrent: true } =>

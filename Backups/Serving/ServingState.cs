@@ -67,7 +67,8 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
     public string? WhyNoClients => WasStandby && Phase is < ServingPhase.Starting or ServingPhase.Refused ? Why : null;
 
     /// <summary>Whether all calls of clients wait, until an ordinary start would open the gateway. An outage needs the operator's.</summary>
-    public bool HoldsClients => WasStandby && !IsOutage && Phase is ServingPhase.Deciding or ServingPhase.CheckingProviders;
+    public bool HoldsClients =>
+        WasStandby && !IsOutage && !IsStopping && Phase is ServingPhase.Deciding or ServingPhase.CheckingProviders;
 
     public string? WhyNotReady => Phase > ServingPhase.Serving ? Why : WhyHeldBack;
 

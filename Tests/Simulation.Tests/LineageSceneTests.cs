@@ -173,6 +173,23 @@ public sealed class LineageSceneTests
         Assert.Equal("wrong id", ServingRules.Step(state, new Observation.Failed(new IOException("wrong id")), default, default).WhyHeldBack);
     }
 
+    [Fact]
+    public void A_standby_of_any_age_holds_its_clients_after_the_promotion_but_not_for_ever()
+    {
+        ServingState state = ServingRules.Begin(StoreSource.Follow);
+        var survey = new Observation.Surveyed(IsMember: true, HasLeaders: true, NeedsAbsentSilos: false);
+        var record = new StandbyRecord(Guid.Empty);
+        Step(0, survey, new Observation.StandbyRead(record, IsCurrent: true));
+        Step(60, new Observation.StandbyRead(record with { IsPromoted = true }, IsCurrent: true), survey, new Observation.Whole());
+        Assert.True(state.HoldsClients);
+        Assert.True(ServingRules.IsDue(state, ServingWork.Survey));
+        Step(62, survey);
+        Assert.False(state.HoldsClients);
+
+        void Step(int minute, params Observation[] observations) => state = observations.Aggregate(
+            state, (before, seen) => ServingRules.Step(before, seen, TimeSpan.FromMinutes(minute), default));
+    }
+
     private static string? Problem(Region region) => region.Silos[0].State.LineageProblem;
 
     private static string Demote(Region region) =>
