@@ -71,7 +71,7 @@ internal static class ServingRules
     private static ServingState Note(ServingState state, Surveyed survey, TimeSpan now) => state with
     {
         Phase = state.Phase == Joining && survey.IsMember ? Deciding : state.Phase,
-        HasLeaders = survey.HasLeaders,
+        HasLeaders = survey.HasLeaders || state is { HasLeaders: true, Phase: > Deciding },
         AwaitsStore = state.AwaitsStore && !survey.HasLeaders,
         HasSilosSince = survey.NeedsAbsentSilos || !survey.IsMember ? null : state.HasSilosSince ?? now,
         IsOutage = survey.NeedsAbsentSilos || now - state.HasSilosSince >= LongestHold,
