@@ -1,3 +1,4 @@
+using Orleans.Raft.Storage;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.TestingHost;
@@ -18,6 +19,6 @@ internal sealed class TestResources(ITestClusterPortAllocator ports) : ITestClus
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         ports.Dispose();
-        Directory.Delete(Root, recursive: true);
+        BusyFiles.OfThisSystem.Run(() => Directory.Delete(Root, recursive: true));
     }
 }

@@ -22,6 +22,9 @@ internal sealed class SiloProbe(TimeProvider time)
     /// <summary>Long enough for the operating system to send a lost packet again once.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>Windows repeats a refused attempt for about two seconds before it reports the refusal.</summary>
+    private static readonly TimeSpan RefusalTimeout = OperatingSystem.IsWindows() ? TimeSpan.FromSeconds(5) : ConnectTimeout;
+
     private readonly LocalMachine _machine = new();
 
     /// <summary>Tries to connect to a silo. On this machine, a refused connection proves that the silo's process has
@@ -29,7 +32,7 @@ internal sealed class SiloProbe(TimeProvider time)
     public async Task<ProbeResult> ConnectAsync(IPEndPoint silo, CancellationToken cancellationToken)
     {
         using var socket = new Socket(silo.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        using var timeout = new CancellationTokenSource(ConnectTimeout, time);
+        using var timeout = new CancellationTokenSource(_machine.Has(silo.Address) ? RefusalTimeout : ConnectTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {

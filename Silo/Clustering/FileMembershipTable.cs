@@ -10,19 +10,15 @@ namespace Orleans.Raft.Silo;
 /// </summary>
 internal sealed class FileMembershipTable(string path) : IMembershipTable
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(5);
 
     private readonly string _path = Path.GetFullPath(path);
 
-    public Task InitializeMembershipTable(bool tryInitTableVersion)
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
-        string directory = Path.GetDirectoryName(_path)!;
-        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(directory);
-        else Directory.CreateDirectory(directory, OwnerOnly | UnixFileMode.UserExecute);
-        return UnderLockAsync(file => (true, file.Changes == 0));
+        await using (var disk = new LocalDisk(Path.GetDirectoryName(_path)!)) await disk.CreateDirectoryAsync("");
+        await UnderLockAsync(file => (true, file.Changes == 0));
     }
 
     public Task DeleteMembershipTableEntries(string clusterId) => UnderLockAsync(file =>
@@ -86,12 +82,8 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
         }
     }
 
-    private static FileStream Open(string name, FileMode mode, FileShare share)
-    {
-        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerOnly;
-        return new FileStream(name, options);
-    }
+    private static FileStream Open(string name, FileMode mode, FileShare share) =>
+        OwnerOnly.Open(name, new() { Mode = mode, Access = FileAccess.ReadWrite, Share = share });
 
     /// <summary>Waits for the lock that every reader and writer holds. Disposing the result releases it.</summary>
     internal async Task<FileStream> LockAsync()

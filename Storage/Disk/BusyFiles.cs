@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Orleans.Raft.Storage;
 
 /// <summary>
@@ -17,6 +19,7 @@ internal sealed class BusyFiles(Predicate<Exception> isBusy, Action<TimeSpan> pa
     private const int DeletePending = unchecked((int)0x8007012F);
     private const int UserMappedFile = unchecked((int)0x800704C8);
 
+    private static readonly int[] Codes = [AccessDenied, SharingViolation, LockViolation, DeletePending, UserMappedFile];
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(250);
 
 #pragma warning disable RS0030 // These callers block on the file system anyway.
@@ -27,6 +30,10 @@ internal sealed class BusyFiles(Predicate<Exception> isBusy, Action<TimeSpan> pa
     /// <summary>For a file that several processes lock in turn.</summary>
     public static BusyFiles OfSharedFiles { get; } =
         new(failure => DiskErrors.From(failure, "open", "").Failure == DiskFailure.InUse, Thread.Sleep);
+
+    /// <summary>For a store's lock file. Another store lets nobody read it, and is reported at once.</summary>
+    public static BusyFiles OfLock(string path) =>
+        new(failure => OperatingSystem.IsWindows() && IsBusyOnWindows(failure) && IsReadable(path), Thread.Sleep);
 #pragma warning restore RS0030
 
     public void Run(Action operation) => Run(() =>
@@ -52,6 +59,28 @@ internal sealed class BusyFiles(Predicate<Exception> isBusy, Action<TimeSpan> pa
         }
     }
 
-    public static bool IsBusyOnWindows(Exception failure) => failure is UnauthorizedAccessException
-        or IOException { HResult: AccessDenied or SharingViolation or LockViolation or DeletePending or UserMappedFile };
+    public static bool IsBusyOnWindows(Exception failure) =>
+        failure is UnauthorizedAccessException || (failure is IOException && Codes.Contains(failure.HResult));
+
+    /// <summary>Whether a native library's message, read as UTF-8, quotes one of these errors.</summary>
+    public static bool IsNamedIn(string message) => OperatingSystem.IsWindows() && Codes
+        .Select(code => Encoding.UTF8.GetString(WindowsSystemCalls.TextOf(code & 0xFFFF)).TrimEnd())
+        .Any(text => text.Length > 0 && message.Contains($": {text}", StringComparison.Ordinal));
+
+    /// <summary>Marks a failure whose code is lost as one that may pass.</summary>
+    public static void Mark(IOException failure) => failure.HResult = SharingViolation;
+
+    private static bool IsReadable(string path)
+    {
+        try
+        {
+            File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete).Dispose();
+            return true;
+        }
+        // The caller reports its own failure.
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
 }

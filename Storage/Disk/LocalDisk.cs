@@ -6,7 +6,7 @@ namespace Orleans.Raft.Storage;
 /// <remarks>
 /// Three threads make the system calls: one for files opened as <c>*.log</c>, one for snapshot files, and one for
 /// everything else. As a result, preparing segments and flushing directories do not delay log writes, and a large
-/// snapshot does not delay the preparation of the next segment. On Unix, new files and directories are readable only by
+/// snapshot does not delay the preparation of the next segment. New files and directories are readable only by
 /// their owner.
 /// </remarks>
 public sealed class LocalDisk : IDisk
@@ -43,7 +43,8 @@ public sealed class LocalDisk : IDisk
     public ValueTask<IAsyncDisposable> LockAsync(string path) => Other("lock", path, IAsyncDisposable () =>
     {
         OwnerOnly.EnsureFile(Full(path));
-        SafeFileHandle handle = File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+        SafeFileHandle handle = BusyFiles.OfLock(Full(path)).Run(() =>
+            File.OpenHandle(Full(path), FileMode.Open, FileAccess.ReadWrite, FileShare.None));
         // On Unix, FileShare.None takes no lock if the runtime's file locking is disabled, so lock explicitly too.
         if (!OperatingSystem.IsWindows() && !UnixSystemCalls.TryLock(handle))
         {
@@ -62,6 +63,7 @@ public sealed class LocalDisk : IDisk
             missing.Push(at);
         foreach (string made in missing)
         {
+            RefuseSystemFolder(made);
             OwnerOnly.CreateDirectory(made);
             // The caller flushes the directories inside the root. The root and its ancestors are made durable here.
             if (_root.StartsWith(made, StringComparison.Ordinal) && Path.GetDirectoryName(made) is { } parent)
@@ -117,13 +119,7 @@ public sealed class LocalDisk : IDisk
     public ValueTask FlushDirectoryAsync(string path) =>
         new(_otherThread.RunAsync("flush the directory", Full(path), () => FlushDirectory(Full(path))));
 
-    public ValueTask<DiskSpace?> MeasureSpaceAsync() => Other("measure the free space of", "", DiskSpace? () =>
-    {
-        // DriveInfo does not accept Windows network paths, and some virtual file systems report a size of 0.
-        if (_root.StartsWith(@"\\", StringComparison.Ordinal)) return null;
-        var drive = new DriveInfo(_root);
-        return drive.TotalSize is > 0 and long total ? new DiskSpace(drive.AvailableFreeSpace, total) : null;
-    });
+    public ValueTask<DiskSpace?> MeasureSpaceAsync() => Other("measure the free space of", "", () => FreeSpace.Of(_root));
 
     public async ValueTask DisposeAsync()
     {
@@ -134,6 +130,14 @@ public sealed class LocalDisk : IDisk
 
     /// <summary>A file that this disk has used, and that something else has deleted or replaced since.</summary>
     internal ValueTask<string?> FindMissingAsync() => Other("check the files in", "", _expected.FindMissing);
+
+    /// <summary>A Windows service starts in System32, so a relative path leads there. A directory that exists stays in use.</summary>
+    private static void RefuseSystemFolder(string made)
+    {
+        if (OperatingSystem.IsWindows() && Environment.SystemDirectory.Equals(Path.GetDirectoryName(made), StringComparison.OrdinalIgnoreCase))
+            throw new DiskException(DiskFailure.PermissionDenied, made, $"{made} was not created, because it would lie among Windows' own "
+                + @"files. A service starts in that folder. Set the data directory to a full path, such as C:\ProgramData\my-app.");
+    }
 
     private ValueTask<T> Other<T>(string operation, string path, Func<T> call) =>
         new(_otherThread.RunAsync(operation, Full(path), call));

@@ -1,8 +1,12 @@
+using System.Runtime.Versioning;
+using System.Security.AccessControl;
+using System.Security.Principal;
+
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// Creates files and directories that only their owner can access on Unix. Existing files and directories keep their
-/// permissions.
+/// Creates files and directories that only their owner can access, and on Windows also the system and its administrators.
+/// Existing files and directories keep their permissions.
 /// </summary>
 internal static class OwnerOnly
 {
@@ -18,24 +22,48 @@ internal static class OwnerOnly
         if (!File.Exists(path)) Create(path, FileMode.OpenOrCreate);
     }
 
-    /// <summary>Makes a directory whose parent exists.</summary>
+    /// <summary>Makes a directory. On Windows, the files that RocksDB creates in it inherit its permissions.</summary>
     public static void CreateDirectory(string path)
     {
-        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
+        if (OperatingSystem.IsWindows()) new DirectoryInfo(path).Create(Restrict(new DirectorySecurity(), inheritance: "OICI"));
         else Directory.CreateDirectory(path, ReadWriteAndEnter);
     }
 
-    // Set the mode when creating the file. Otherwise other users could open the file until the mode is set.
-    private static void Create(string path, FileMode mode)
+    /// <summary>Opens a file for writing. A new file has its permissions from the start, so no other user can open it first.</summary>
+    public static FileStream Open(string path, FileStreamOptions options)
     {
-        var options = new FileStreamOptions
+        if (OperatingSystem.IsWindows())
         {
-            Mode = mode,
-            Access = FileAccess.ReadWrite,
-            Share = FileShare.ReadWrite | FileShare.Delete,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = ReadAndWrite;
-        new FileStream(path, options).Dispose();
+            return new FileInfo(path).Create(options.Mode, FileSystemRights.Read | FileSystemRights.Write, options.Share,
+                Math.Max(options.BufferSize, 1), options.Options, Restrict(new FileSecurity(), inheritance: ""));
+        }
+        options.UnixCreateMode = ReadAndWrite;
+        return new FileStream(path, options);
+    }
+
+    /// <summary>Gives a new file the permissions of the file that it will replace.</summary>
+    [SupportedOSPlatform("windows")]
+    public static void CopyPermissions(string from, string to)
+    {
+        var security = new FileSecurity();
+        security.SetSecurityDescriptorBinaryForm(
+            new FileSecurity(from, AccessControlSections.Access).GetSecurityDescriptorBinaryForm(), AccessControlSections.Access);
+        new FileInfo(to).SetAccessControl(security);
+    }
+
+    private static void Create(string path, FileMode mode) => Open(path,
+        new() { Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite | FileShare.Delete, BufferSize = 0 }).Dispose();
+
+    /// <summary>Replaces the inherited permissions with full access for four accounts.</summary>
+    [SupportedOSPlatform("windows")]
+    private static T Restrict<T>(T security, string inheritance) where T : FileSystemSecurity
+    {
+        // A file server knows a service under another account than its own machine does, but makes that account the owner.
+        const string Owner = "S-1-3-4", LocalSystem = "SY", Administrators = "BA";
+        using WindowsIdentity own = WindowsIdentity.GetCurrent();
+        string[] accounts = [own.User!.Value, Owner, LocalSystem, Administrators];
+        security.SetSecurityDescriptorSddlForm(
+            $"D:P{string.Concat(accounts.Select(account => $"(A;{inheritance};FA;;;{account})"))}", AccessControlSections.Access);
+        return security;
     }
 }

@@ -12,12 +12,13 @@ public sealed class DeletedFilesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
+    // Windows moves neither a locked file nor a folder with open files.
     [Theory]
-    [InlineData("")]
-    [InlineData("log")]
+    [UnixData("")]
+    [UnixData("log")]
     [InlineData("log/00000001.log")]
     [InlineData("store")]
-    [InlineData("lock")]
+    [UnixData("lock")]
     public async Task No_write_is_acknowledged_after_a_file_was_found_missing(string path)
     {
         await using var disk = new LocalDisk(Data);

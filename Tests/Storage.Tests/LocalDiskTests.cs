@@ -219,7 +219,7 @@ public sealed class LocalDiskTests : IDisposable
     {
         await using var disk = new LocalDisk(_directory);
         await disk.CreateDirectoryAsync("snapshots");
-        await using IDiskFile file = await disk.OpenAsync("snapshots/a.tmp", create: true);
+        IDiskFile file = await disk.OpenAsync("snapshots/a.tmp", create: true);
         Task[] writes = [.. Enumerable.Range(0, 100).Select(i => file.WriteAsync(i % 7, new[] { (byte)i }).AsTask())];
         byte[] read = new byte[20];
         int length = await file.ReadAsync(0, read);
@@ -232,6 +232,8 @@ public sealed class LocalDiskTests : IDisposable
         Assert.Equal(["b.snap"], await disk.ListAsync("snapshots"));
         Assert.Equal(7, await file.GetLengthAsync());
         await disk.DeleteAsync("snapshots/b.snap");
+        // Windows may list a deleted file until it is closed.
+        await file.DisposeAsync();
         Assert.Empty(await disk.ListAsync("snapshots"));
         Assert.Empty(await disk.ListAsync("nowhere"));
     }

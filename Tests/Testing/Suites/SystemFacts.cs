@@ -1,4 +1,6 @@
+using System.Reflection;
 using Xunit;
+using Xunit.Sdk;
 
 namespace Orleans.Raft.Testing;
 
@@ -30,6 +32,27 @@ public sealed class LinuxTheoryAttribute : TheoryAttribute
 public sealed class UnixFactAttribute : FactAttribute
 {
     public UnixFactAttribute() => Skip = OperatingSystem.IsWindows() ? "The test needs the files of Unix." : null;
+}
+
+/// <inheritdoc cref="UnixFactAttribute"/>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class UnixTheoryAttribute : TheoryAttribute
+{
+    public UnixTheoryAttribute() => Skip = new UnixFactAttribute().Skip;
+}
+
+/// <summary>A row of a theory that is left out on Windows.</summary>
+[AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
+public sealed class UnixDataAttribute(params object[] row) : DataAttribute
+{
+    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => OperatingSystem.IsWindows() ? [] : [row];
+}
+
+/// <summary>A test that runs only on Windows. <c>Tests/Platforms/run</c> runs it under Wine.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class WindowsFactAttribute : FactAttribute
+{
+    public WindowsFactAttribute() => Skip = OperatingSystem.IsWindows() ? null : "The test needs Windows.";
 }
 
 /// <summary>
