@@ -36,7 +36,7 @@ internal sealed class BatchWriter(Database database)
             {
                 if (RocksStatus.IsStall(status)) WaitOutStall(batch);
                 // The batch may be in RocksDB's log, and reopening would apply it. So it must not fail.
-                else if (RocksStatus.IsQuota(status) || RocksStatus.LacksFiles(status)) Reopen(status);
+                else if (RocksStatus.IsQuota(status) || RocksStatus.LacksFiles(status) || BusyFiles.IsNamedIn(status)) Reopen(status);
                 else throw RocksStatus.ToException(status, database.Directory);
             }
         }
@@ -51,7 +51,7 @@ internal sealed class BatchWriter(Database database)
         try
         {
             _activity = new("a write to its rows");
-            file.IngestInto(database);
+            BusyFiles.OfThisSystem.Run(() => file.IngestInto(database));
         }
         finally
         {
@@ -94,9 +94,9 @@ internal sealed class BatchWriter(Database database)
     /// <summary>A stall is no hang while RocksDB's files change, or while it waits for space.</summary>
     private void CheckProgress(bool isStopped)
     {
-        (long fileBytes, long freeBytes) = FileShortage.Run(() => (
+        (long fileBytes, long? freeBytes) = FileShortage.Run(() => (
             new DirectoryInfo(database.Directory).EnumerateFiles("*.sst").Sum(file => file.Exists ? file.Length : 0),
-            new DriveInfo(database.Directory).AvailableFreeSpace));
+            FreeSpace.Of(database.Directory)?.FreeBytes));
         if (!isStopped || _activity?.FileBytes != fileBytes)
             _activity = new("RocksDB to compact its files") { FileBytes = fileBytes };
         else if (freeBytes < CompactionRoomBytes)
@@ -111,7 +111,8 @@ internal sealed class BatchWriter(Database database)
     private void Reopen(string status)
     {
         bool isQuota = RocksStatus.IsQuota(status);
-        var shortage = new Activity(isQuota ? "room in its disk quota" : "file descriptors") { IsForSpace = isQuota };
+        var shortage = new Activity(isQuota ? "room in its disk quota"
+            : RocksStatus.LacksFiles(status) ? "file descriptors" : "another program to close its files") { IsForSpace = isQuota };
         for (int round = 0; ; round++)
         {
             Thread.Sleep(CheckPeriod / 4);

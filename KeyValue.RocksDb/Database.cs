@@ -40,7 +40,7 @@ internal sealed class Database : IDisposable
         var database = new Database(directory, Native.rocksdb_cache_create_lru(FirstCacheBytes), writeBufferBytes);
         try
         {
-            return FileShortage.Run(() => database.OpenHandle(creates));
+            return FileShortage.Run(() => BusyFiles.OfThisSystem.Run(() => database.OpenHandle(creates)));
         }
         catch
         {
@@ -166,7 +166,7 @@ internal sealed class Database : IDisposable
             CloseHandle();
             try
             {
-                OpenHandle(creates: false);
+                BusyFiles.OfThisSystem.Run(() => OpenHandle(creates: false));
                 return true;
             }
             catch (DiskException failure) when (failure.Failure == DiskFailure.Full || FileShortage.IsCause(failure))

@@ -26,11 +26,8 @@ public sealed class RocksDbEngine : DiskEngine
         {
             // RocksDB may create a database only here. In a damaged folder it would start afresh and delete the rest.
             await disk.CreateDirectoryAsync(TemporaryFolder);
-            await RunAsync(folder, () =>
-            {
-                Database.Open(temporary, writeBufferBytes, creates: true).Dispose();
-                Directory.Move(temporary, folder);
-            });
+            await Task.Run(() => Database.Open(temporary, writeBufferBytes, creates: true).Dispose());
+            await RunAsync(folder, () => Directory.Move(temporary, folder));
             await disk.FlushDirectoryAsync("");
         }
         await RunAsync(folder, () => RocksFile.DeleteAllIn(folder));
@@ -72,7 +69,7 @@ public sealed class RocksDbEngine : DiskEngine
     {
         try
         {
-            await Task.Run(work);
+            await Task.Run(() => BusyFiles.OfThisSystem.Run(work));
         }
         catch (UnauthorizedAccessException denied)
         {

@@ -16,7 +16,14 @@ internal static class RocksStatus
 
     public static IOException ToException(string status, string directory)
     {
-        string message = $"The rows in {directory} cannot be used: {status}.";
+        string message = $"The rows in {directory} cannot be used: {status.TrimEnd().TrimEnd('.')}.";
+        if (BusyFiles.IsNamedIn(status))
+        {
+            var busy = new DiskException(DiskFailure.Io, directory, $"{message} Another program has a file open, or this account "
+                + "may not change it. Exclude the folder from scanners, check its permissions, and start the node again.");
+            BusyFiles.Mark(busy);
+            return busy;
+        }
         if (LacksFiles(status))
         {
             var shortage = new DiskException(DiskFailure.Io, directory, $"{message} Raise the limit (ulimit -n).");

@@ -38,6 +38,8 @@ public sealed class RocksDbTests : IAsyncLifetime
         Assert.Equal((0, Rows), (Count(before), Count(_engine.Latest)));
         using IEngineFile interrupted = _engine.CreateFile();
         interrupted.Put(KeyOf(Rows), []);
+        // A crash would close the file too.
+        interrupted.Finish();
         Assert.Single(Directory.GetFiles(Folder, "*.unfinished"));
 
         await ReopenAsync();
@@ -178,6 +180,45 @@ public sealed class RocksDbTests : IAsyncLifetime
         await WaitAsync(database.TryReopen);
         await WriteAsync(batch => batch.Delete(KeyOf(0)));
         Assert.Equal(Rows, Count(_engine.Latest));
+    }
+
+    [Testing.WindowsFact]
+    public async Task Opening_waits_for_a_program_that_reads_a_file()
+    {
+        await FillAsync();
+        await _engine.DisposeAsync();
+        Task opening;
+        using (File.OpenRead(Path.Combine(Folder, "CURRENT")))
+        {
+            // Each attempt begins a new LOG.
+            string[] earlier = Directory.GetFiles(Folder, "LOG.old.*");
+            opening = InitializeAsync();
+            await WaitAsync(() => opening.IsCompleted || Directory.GetFiles(Folder, "LOG.old.*").Except(earlier).Count() > 1);
+            Assert.False(opening.IsCompletedSuccessfully);
+        }
+        await opening;
+        Assert.Equal(Rows, Count(_engine.Latest));
+    }
+
+    [Testing.WindowsFact]
+    public async Task Writes_continue_after_a_program_has_held_the_file_of_a_flush()
+    {
+        var writer = new BatchWriter(((RocksRowEngine)_engine).Database);
+        List<FileStream> held = [.. Enumerable.Range(1, 60).Select(number =>
+            File.Create(Path.Combine(Folder, $"{number:D6}.sst"), bufferSize: 0, FileOptions.DeleteOnClose))];
+        Task writing = Task.Run(() =>
+        {
+            for (int first = 0; first < 6 * Rows; first += Rows)
+            {
+                using var batch = (RocksBatch)_engine.CreateBatch();
+                for (int i = first; i < first + Rows; i++) batch.Put(KeyOf(i), ValueOf(i));
+                writer.Write(batch, flushes: true);
+            }
+        });
+        await WaitAsync(() => writing.IsCompleted || writer.Present?.What == "RocksDB to be opened again");
+        held.ForEach(file => file.Dispose());
+        await writing;
+        Assert.Equal(6 * Rows, Count(_engine.Latest));
     }
 
     [Theory]
