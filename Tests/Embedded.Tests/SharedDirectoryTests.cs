@@ -27,7 +27,7 @@ public sealed class SharedDirectoryTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true)]
+    [Testing.UnixData(true)]
     [InlineData(false)]
     public async Task The_data_of_silos_is_left_alone(bool areRunning)
     {

@@ -27,7 +27,7 @@ public sealed class ExportTargetTests : ShellTests
         Assert.Equal("a\t1\n", File.ReadAllText(PathOf("old")));
     }
 
-    [Theory]
+    [UnixTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_link_stays_and_its_target_is_written(bool exists)
@@ -44,7 +44,7 @@ public sealed class ExportTargetTests : ShellTests
         Assert.Single(Directory.GetFiles(PathOf("backups")));
     }
 
-    [Fact]
+    [UnixFact]
     public async Task Links_that_form_a_circle_are_refused_and_stay()
     {
         File.CreateSymbolicLink(PathOf("a"), "b");

@@ -8,8 +8,6 @@ namespace Orleans.Raft.Shell;
 /// </summary>
 internal sealed class ExportTarget : IAsyncDisposable
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private readonly string? _replaced;
     private string? _temporary;
 
@@ -47,7 +45,8 @@ internal sealed class ExportTarget : IAsyncDisposable
             UnixFile.Of(_replaced)?.GiveToOwner(_temporary);
             if (keepsMode) File.SetUnixFileMode(_temporary, File.GetUnixFileMode(_replaced));
         }
-        File.Move(_temporary, _replaced!, overwrite: true);
+        if (OperatingSystem.IsWindows() && keepsMode && File.Exists(_replaced)) OwnerOnly.CopyPermissions(_replaced, _temporary);
+        BusyFiles.OfThisSystem.Run(() => File.Move(_temporary, _replaced!, overwrite: true));
         _temporary = null;
         await disk.FlushDirectoryAsync("");
     }
@@ -84,8 +83,7 @@ internal sealed class ExportTarget : IAsyncDisposable
             Options = FileOptions.Asynchronous,
             BufferSize = 0,
         };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerOnly;
-        return new ExportTarget(new FileStream(temporary, options), temporary, target);
+        return new ExportTarget(OwnerOnly.Open(temporary, options), temporary, target);
     }
 
     /// <summary>The path itself, followed by the target of each link in its chain of symbolic links.</summary>
