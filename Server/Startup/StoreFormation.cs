@@ -50,7 +50,7 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
         IReadOnlyList<string> founders = named ?? seeds?.Founders ?? (others.Length == 0 ? [silo.Name] : []);
         store.Joins = folder.HasStore || epoch?.Number > 0 || !founders.Contains(silo.Name);
         if (store.Joins && others.Length == 0 && !(Directory.Exists(folder.StoreDirectory)
-            && Directory.EnumerateFiles(folder.StoreDirectory).Any()))
+            && Directory.EnumerateFiles(folder.StoreDirectory).Any(file => !Storage.SystemFiles.Contains(Path.GetFileName(file)))))
             throw new FormationException($"{folder.StoreDirectory} holds no store, and no other silo is known that has "
                 + "one. Put the folder back, or delete the whole data directory to begin with an empty store.");
         store.Nodes = [.. (store.Joins ? others : founders).Select(name => new NodeName(name))];
