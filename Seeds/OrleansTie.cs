@@ -1,4 +1,6 @@
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Seeds;
 
@@ -6,7 +8,8 @@ namespace Orleans.Raft.Seeds;
 /// <param name="Type">The type's full name and its assembly.</param>
 /// <param name="Signature">A member, as <c>Type name</c> or <c>Type name(Type, Type)</c>; null if only the type counts.
 /// </param>
-internal sealed record OrleansTie(string Type, string? Signature = null)
+/// <param name="WithoutIt">What changes if Orleans lacks the name; null if a host must not start then.</param>
+internal sealed partial record OrleansTie(string Type, string? Signature = null, string? WithoutIt = null)
 {
     public const string TestedVersions = "10.4.2";
 
@@ -20,8 +23,9 @@ internal sealed record OrleansTie(string Type, string? Signature = null)
         ? type
         : type?.GetMembers(All).FirstOrDefault(member => SignatureOf(member) == Signature);
 
-    /// <summary>A check for the host's start, which refuses an Orleans that lacks one of the ties.</summary>
-    public static IConfigurationValidator CheckOf(IEnumerable<OrleansTie> ties) => new Check(ties);
+    /// <summary>A check for the host's start, which refuses an Orleans that lacks a needed tie, and warns of other missing ones.</summary>
+    public static Func<IServiceProvider, IConfigurationValidator> CheckOf(IEnumerable<OrleansTie> ties) =>
+        services => new Check(ties, services.GetRequiredService<ILogger<OrleansTie>>());
 
     /// <summary>Calls the method. Its exceptions are not wrapped.</summary>
     public object? Call(object target, params object?[] arguments) =>
@@ -36,18 +40,24 @@ internal sealed record OrleansTie(string Type, string? Signature = null)
         _ => null,
     };
 
-    private sealed class Check(IEnumerable<OrleansTie> ties) : IConfigurationValidator
+    [LoggerMessage(661, LogLevel.Warning, "With Orleans {Loaded}, {Effect}. Use Orleans " + TestedVersions
+        + ", or a newer Orleans.Raft. These parts of Orleans have changed: {Parts}.")]
+    private static partial void LogMissing(ILogger logger, string? loaded, string effect, string parts);
+
+    internal sealed class Check(IEnumerable<OrleansTie> ties, ILogger logger) : IConfigurationValidator
     {
         public void ValidateConfiguration()
         {
-            string[] missing = [.. ties.Where(tie => tie.Member is null)
-                .Select(tie => tie.Signature is null ? tie.Type : $"{tie.Signature} in {tie.Type}")];
-            if (missing.Length == 0) return;
-            string? loaded =
-                typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
-            throw new OrleansConfigurationException("This version of Orleans.Raft does not work with Orleans "
-                + $"{loaded}. It was tested with Orleans {TestedVersions}; use that, or a newer Orleans.Raft. These "
-                + $"parts of Orleans have changed: {string.Join("; ", missing)}.");
+            foreach (IGrouping<string?, OrleansTie> missing in ties.Where(tie => tie.Member is null).GroupBy(tie => tie.WithoutIt))
+            {
+                string parts = string.Join("; ", missing.Select(tie => tie.Signature is null ? tie.Type : $"{tie.Signature} in {tie.Type}"));
+                string? loaded = typeof(IClusterClient).Assembly.GetCustomAttribute<AssemblyFileVersionAttribute>()?.Version;
+                if (missing.Key is not { } effect)
+                    throw new OrleansConfigurationException("This version of Orleans.Raft does not work with Orleans "
+                        + $"{loaded}. It was tested with Orleans {TestedVersions}; use that, or a newer Orleans.Raft. These "
+                        + $"parts of Orleans have changed: {parts}.");
+                LogMissing(logger, loaded, effect, parts);
+            }
         }
     }
 }

@@ -12,15 +12,17 @@ namespace Orleans.Raft.Server;
 internal static class StateBridges
 {
     private const string Bridge = "Orleans.Core.StateStorageBridge`1, Orleans.Runtime";
+    private const string Shared = "Orleans.Core.StateStorageBridgeShared`1, Orleans.Runtime";
+    private const string NoCommits = "every call of WriteStatesAsync fails";
     private const BindingFlags Fields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     private static readonly ConcurrentDictionary<(Type, string), FieldInfo?> s_fields = [];
 
     public static OrleansTie[] Ties { get; } =
     [
-        new(Bridge, "IGrainContext _grainContext"), new(Bridge, "GrainState`1 _grainState"), new(Bridge, "StateStorageBridgeShared`1 _shared"),
-        new("Orleans.Core.StateStorageBridgeShared`1, Orleans.Runtime", "IGrainStorage Store"),
-        new("Orleans.Core.StateStorageBridgeShared`1, Orleans.Runtime", "String Name"),
+        new(Bridge, "IGrainContext _grainContext", NoCommits), new(Bridge, "GrainState`1 _grainState", NoCommits),
+        new(Bridge, "StateStorageBridgeShared`1 _shared", NoCommits),
+        new(Shared, "IGrainStorage Store", NoCommits), new(Shared, "String Name", NoCommits),
     ];
 
     /// <summary>The object that Orleans passes to the grain storage for a state.</summary>
@@ -28,6 +30,8 @@ internal static class StateBridges
     public static object HolderOf(IStorage state, IGrainContext grain)
     {
         ArgumentNullException.ThrowIfNull(state);
+        if (Array.Exists(Ties, tie => tie.Member is null))
+            throw Refuse($"WriteStatesAsync needs Orleans {OrleansTie.TestedVersions}, or a newer Orleans.Raft.");
         if (Read(state, "_grainContext") != grain || Read(state, "_shared") is not { } shared)
             throw Refuse($"{state.GetType()} is not a state that Orleans has given to {grain.GrainId}.");
         string name = $"The state '{Read(shared, "Name")}' of {grain.GrainId}";

@@ -23,8 +23,7 @@ internal sealed class GatewayListener(Socket listening, SocketConnectionOptions 
     /// <summary>Leaves any other transport in place, such as the in-memory one of Orleans' test cluster.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        object? key = Type.GetType("Orleans.Runtime.Messaging.GatewayConnectionListener, Orleans.Runtime")
-            ?.GetField("ServicesKey", BindingFlags.Static | BindingFlags.NonPublic)?.GetValue(null);
+        if ((ServerTies.GatewayKey.Member as FieldInfo)?.GetValue(null) is not { } key) return;
         if (services.LastOrDefault(service => service.IsKeyedService && service.ServiceKey == key
             && service.ServiceType == typeof(IConnectionListenerFactory))?.KeyedImplementationFactory is not { } create)
             return;

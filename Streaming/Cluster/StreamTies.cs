@@ -9,10 +9,11 @@ internal static class StreamTies
     private const string PubSubGrain = "Orleans.Streams.IPubSubRendezvousGrain, Orleans.Streaming";
     private const string Subscriber = "Orleans.Streams.IStreamConsumerExtension, Orleans.Streaming";
     private const string Runtime = "Orleans.Streams.IStreamProviderRuntime, Orleans.Streaming";
+    private const string MoreWarnings = "streams log a warning for each delivery that they repeat";
 
     public static OrleansTie AgentPubSub { get; } = new(Agent, "IStreamPubSub pubSub");
 
-    public static OrleansTie AgentLogger { get; } = new(Agent, "ILogger logger");
+    public static OrleansTie AgentLogger { get; } = new(Agent, "ILogger logger", MoreWarnings);
 
     public static OrleansTie AddSubscriber { get; } =
         new(Agent, "Task AddSubscriber_Impl(GuidId, QualifiedStreamId, GrainId, String, StreamSequenceToken)");
@@ -31,7 +32,7 @@ internal static class StreamTies
     public static OrleansTie[] All { get; } =
     [
         AgentPubSub, AgentLogger, AddSubscriber, RemoveSubscriber, GetPubSub, GetPubSubGrain, GetConsumers,
-        new(Agent, "Void LogWarningFailedToDeliverMessage(GuidId, QualifiedStreamId, Exception)"),
+        new(Agent, "Void LogWarningFailedToDeliverMessage(GuidId, QualifiedStreamId, Exception)", MoreWarnings),
         new(PubSubGrain, "Task RegisterConsumer(GuidId, QualifiedStreamId, GrainId, String, CancellationToken)"),
         new(PubSubGrain, "Task UnregisterConsumer(GuidId, QualifiedStreamId, CancellationToken)"),
         new(PubSubGrain, "Task`1 GetAllSubscriptions(QualifiedStreamId, GrainId, CancellationToken)"),

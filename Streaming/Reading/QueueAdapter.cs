@@ -65,8 +65,8 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
         var receiver = new QueueReceiver(services, publisher, _queues!, (int)queueId.GetNumericId(), subscriptions);
         ((FieldInfo)StreamTies.AgentPubSub.Member!)
             .SetValue(Agent, new AgentPubSub(subscriptions.PubSub, receiver.Cache));
-        var logger = (FieldInfo)StreamTies.AgentLogger.Member!;
-        if (logger.GetValue(Agent) is ILogger own and not AgentLogger) logger.SetValue(Agent, new AgentLogger(own));
+        if (StreamTies.AgentLogger.Member is FieldInfo logger && logger.GetValue(Agent) is ILogger own and not AgentLogger)
+            logger.SetValue(Agent, new AgentLogger(own));
         Agent.SetComponent(receiver);
         Agent.SetComponent(receiver.Cache);
         return receiver.Cache;

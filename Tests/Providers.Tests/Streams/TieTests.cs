@@ -13,7 +13,7 @@ public sealed class TieTests(SharedCluster cluster)
     [Fact]
     public void Silos_and_clients_check_the_ties_when_they_start()
     {
-        Assert.All([.. StreamTies.All, .. ServerTies.All], (OrleansTie tie) => Assert.NotNull(tie.Member));
+        Assert.All([.. StreamTies.All, .. ServerTies.All, .. StateBridges.Ties], (OrleansTie tie) => Assert.NotNull(tie.Member));
         Assert.All([cluster.Silo, cluster.Client.ServiceProvider], host => Assert.Contains(
             host.GetServices<IConfigurationValidator>(), check => check.GetType().DeclaringType == typeof(OrleansTie)));
     }
@@ -25,9 +25,17 @@ public sealed class TieTests(SharedCluster cluster)
     public void An_Orleans_that_lacks_a_tie_is_refused_with_the_tested_versions(string type, string? signature)
     {
         var refusal = Assert.Throws<OrleansConfigurationException>(
-            OrleansTie.CheckOf([.. StreamTies.All, new(type, signature)]).ValidateConfiguration);
+            OrleansTie.CheckOf([.. StreamTies.All, new(type, signature)])(cluster.Silo).ValidateConfiguration);
         Assert.Contains($"tested with Orleans {OrleansTie.TestedVersions}", refusal.Message);
         Assert.EndsWith($": {(signature is null ? type : $"{signature} in {type}")}.", refusal.Message);
+    }
+
+    [Fact]
+    public void Missing_ties_that_only_a_feature_needs_cause_one_warning()
+    {
+        var log = new Testing.LogLines();
+        new OrleansTie.Check([.. ServerTies.All, new("Gone", WithoutIt: "it is off"), new("Lost", WithoutIt: "it is off")], log).ValidateConfiguration();
+        Assert.Matches(@"^Warning: With Orleans 10\S+, it is off\..*: Gone; Lost\.$", Assert.Single(log.Lines));
     }
 
     [Fact]
