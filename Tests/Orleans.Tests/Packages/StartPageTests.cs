@@ -38,6 +38,7 @@ public sealed partial class StartPageTests : IDisposable
         // The page leaves out what the SDK prints.
         foreach ((Step step, string printed) in steps.Zip(outputs).Where(pair => pair.First.Output != ""))
             Assert.Equal(step, step with { Output = printed });
+        Assert.Single(Directory.GetFiles(Path.Combine(_root, "empty", "app"), "*rocksdb*", SearchOption.AllDirectories));
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
@@ -50,6 +51,7 @@ public sealed partial class StartPageTests : IDisposable
         foreach (Match block in Block().Matches(page))
         {
             (string language, string text) = (block.Groups[1].Value, block.Groups[2].Value);
+            if (language == "powershell") continue;
             if (language == "csharp")
             {
                 string file = SourceFile().Matches(page[..block.Index])[^1].Groups[1].Value;
@@ -85,7 +87,7 @@ public sealed partial class StartPageTests : IDisposable
 
     private ProcessStartInfo ShellFor(Step[] steps)
     {
-        var script = new StringBuilder("trap 'kill -9 $(jobs -p) 2>/dev/null' EXIT\n");
+        var script = new StringBuilder("trap 'kill -9 $(jobs -p) 2>/dev/null; wait' EXIT\n");
         foreach (Step step in steps)
             script.Append($"printf '{StepMark}'\n{{ {step.Command}\n}} || exit\n");
         // At the deadline, timeout ends the shell and everything that it started, even if this process is gone.
@@ -97,7 +99,7 @@ public sealed partial class StartPageTests : IDisposable
                 ["REPO"] = ProgramFiles.Repository,
                 ["PATH"] = $"{Home}/.dotnet/tools:{Environment.GetEnvironmentVariable("PATH")}",
                 ["no_proxy"] = "*",
-                // The silo that runs alone would listen on 127.0.0.1.
+                // The silos would listen on 127.0.0.1.
                 ["OrleansRaft__Address"] = $"{_network}1",
                 ["DOTNET_CLI_HOME"] = Home,
                 ["NUGET_PACKAGES"] = $"{Home}/.nuget/packages",

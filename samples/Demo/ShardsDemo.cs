@@ -1,0 +1,56 @@
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Orleans.Raft.Processes;
+
+namespace Orleans.Raft.Demo;
+
+/// <summary>Three silos of the <c>Silo</c> program, alone or with the client in <c>samples/Shards</c>.</summary>
+internal static partial class ShardsDemo
+{
+    /// <summary>Uses the gateway ports at which <c>kv</c> looks by default.</summary>
+    public static async Task ServeAsync(Stage stage, string[] options)
+    {
+        string gateways = await StartSilosAsync(stage, [30000, 30001, 30002], options);
+        Console.WriteLine($"Three silos are up, with the gateways {gateways}. Ctrl+C ends them, and deletes their data.");
+        await Task.Delay(Timeout.Infinite, stage.Interruption);
+    }
+
+    public static async Task RunAsync(Stage stage)
+    {
+        string gateways = await StartSilosAsync(stage, [Ports.FreePort(), Ports.FreePort(), Ports.FreePort()], ["--groups", "1"]);
+        _ = stage.Start("the client", "Shards", gateways);
+        Console.WriteLine("Three silos are up, and a client writes. One group has all the load:");
+        Console.Write(await GroupsAsync(busySilos: 1));
+        Console.WriteLine("kv groups add 3");
+        Console.Write(await KvAsync(gateways, "groups", "add", "3") ?? throw new InvalidOperationException("kv has failed."));
+        Console.Write(await GroupsAsync(busySilos: 3));
+        // The client would have ended at its first failure.
+        Console.WriteLine("Every silo leads a part of the load, and no write has failed.");
+
+        Task<string> GroupsAsync(int busySilos) => stage.WaitForAsync($"the load to reach {busySilos} silos", async () =>
+            await KvAsync(gateways, "groups") is { } groups
+            && BusyLeader().Matches(groups).DistinctBy(group => group.Groups[1].Value).Count() == busySilos ? groups : null);
+    }
+
+    private static Task<string> StartSilosAsync(Stage stage, int[] ports, string[] options)
+    {
+        Task ready = Task.WhenAll(ports.Select((port, i) => stage.Start($"silo-{i + 1}", "Silo",
+            ["--name", $"silo-{i + 1}", "--silo-port", $"{Ports.FreePort()}", "--gateway-port", $"{port}", .. options])));
+        string gateways = string.Join(',', ports.Select(port => $"127.0.0.1:{port}"));
+        return stage.WaitForAsync("the silos", () => Task.FromResult(ready.IsCompleted ? gateways : null));
+    }
+
+    /// <returns>Null if the command has failed. It has then printed its error.</returns>
+    private static async Task<string?> KvAsync(string gateways, params string[] command)
+    {
+        ProcessStartInfo start = ProgramFiles.Command(ProgramFiles.Find("Client"), ["--gateways", gateways, .. command]);
+        start.RedirectStandardOutput = true;
+        using Process kv = Process.Start(start)!;
+        string output = await kv.StandardOutput.ReadToEndAsync();
+        await kv.WaitForExitAsync();
+        return kv.ExitCode == 0 ? output : null;
+    }
+
+    [GeneratedRegex(@"bytes=\d{5,} leader=(\S+).* ops_per_s=[1-9]")]
+    private static partial Regex BusyLeader();
+}
