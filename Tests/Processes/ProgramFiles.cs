@@ -48,7 +48,10 @@ public static class ProgramFiles
     public static ProcessStartInfo Command(string assembly, IEnumerable<string> arguments,
         IReadOnlyList<string>? entrance = null)
     {
-        string[] command = [.. entrance ?? [], "dotnet", assembly, .. arguments];
+        // Under Wine there is no dotnet.exe, only each program's own launcher.
+        string launcher = Path.ChangeExtension(assembly, ".exe");
+        string[] program = OperatingSystem.IsWindows() && File.Exists(launcher) ? [launcher] : ["dotnet", assembly];
+        string[] command = [.. entrance ?? [], .. program, .. arguments];
         return new ProcessStartInfo(command[0], command[1..]);
     }
 }
