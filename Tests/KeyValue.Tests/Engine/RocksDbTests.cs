@@ -203,7 +203,10 @@ public sealed class RocksDbTests : IAsyncLifetime
     [Testing.WindowsFact]
     public async Task Writes_continue_after_a_program_has_held_the_file_of_a_flush()
     {
-        var writer = new BatchWriter(((RocksRowEngine)_engine).Database);
+        await _engine.DisposeAsync();
+        Database database = Database.Open(Folder, 1 << 20, creates: false);
+        _engine = new RocksRowEngine(database, flushes: true);
+        var writer = new BatchWriter(database);
         List<FileStream> held = [.. Enumerable.Range(1, 60).Select(number =>
             File.Create(Path.Combine(Folder, $"{number:D6}.sst"), bufferSize: 0, FileOptions.DeleteOnClose))];
         Task writing = Task.Run(() =>
