@@ -52,7 +52,7 @@ public sealed class JsonTests
     [InlineData("get --json", "BadArgument")]
     [InlineData("get k --json --raw", "BadOption")]
     [InlineData("get k --json --json", "BadOption")]
-    [UnixData("export /dev/stdout --json", "BadOption")]
+    [Testing.UnixData("export /dev/stdout --json", "BadOption")]
     [InlineData("backup - --json", "BadOption")]
     public async Task An_error_is_a_document_too(string line, string code) => Assert.Equal(code,
         JsonElement.Parse(await RunAsync($"{line}\n", 1)).GetProperty("error").GetProperty("code").GetString());

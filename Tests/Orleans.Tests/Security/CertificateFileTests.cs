@@ -73,7 +73,7 @@ public sealed class CertificateFileTests : IDisposable
         RequireEnd(tls, 200);
     }
 
-    [Fact]
+    [Testing.UnixFact]
     public void Swapping_a_symbolic_link_loads_the_new_certificate_and_authority()
     {
         using var other = new TestAuthority();

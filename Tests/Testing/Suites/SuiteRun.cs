@@ -10,7 +10,7 @@ namespace Orleans.Raft.Testing;
 /// </summary>
 public static class SuiteRun
 {
-    /// <param name="arguments">The tiers, separated by commas, and optionally parts of the tests' names.</param>
+    /// <param name="arguments">The tiers, separated by commas, and optionally parts of the tests' names. A minus excludes a part.</param>
     /// <returns>Whether no test has failed.</returns>
     public static bool Run(Assembly suite, string[] arguments)
     {
@@ -26,7 +26,9 @@ public static class SuiteRun
         options.SetValue("xunit.discovery.PreEnumerateTheories", (bool?)(name == "Simulation.Tests"));
         var framework = new SuiteFramework(report);
         framework.GetDiscoverer(Xunit.Sdk.Reflector.Wrap(suite)).Find(includeSourceInformation: false, report, options);
-        ITestCase[] tests = [.. report.WaitForDiscovery().Where(test => names is [] || names.Any(test.DisplayName.Contains))];
+        string[] wanted = [.. names.Where(part => part is not ['-', ..])], unwanted = [.. names.Except(wanted).Select(part => part[1..])];
+        ITestCase[] tests = [.. report.WaitForDiscovery()
+            .Where(test => (wanted is [] || wanted.Any(test.DisplayName.Contains)) && !unwanted.Any(test.DisplayName.Contains))];
         ITestCase[] chosen = Tier.Select(tests, test => test.Traits.GetValueOrDefault(Tier.Name, []), tiers, Effort.Seed);
         if (tests is []) report.Fail("discovery", "No test was found.");
         framework.GetExecutor(suite.GetName()).RunTests(chosen, report, options);
