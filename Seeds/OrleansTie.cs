@@ -40,11 +40,7 @@ internal sealed partial record OrleansTie(string Type, string? Signature = null,
         _ => null,
     };
 
-    [LoggerMessage(661, LogLevel.Warning, "With Orleans {Loaded}, {Effect}. Use Orleans " + TestedVersions
-        + ", or a newer Orleans.Raft. These parts of Orleans have changed: {Parts}.")]
-    private static partial void LogMissing(ILogger logger, string? loaded, string effect, string parts);
-
-    internal sealed class Check(IEnumerable<OrleansTie> ties, ILogger logger) : IConfigurationValidator
+    internal sealed partial class Check(IEnumerable<OrleansTie> ties, ILogger logger) : IConfigurationValidator
     {
         public void ValidateConfiguration()
         {
@@ -59,5 +55,9 @@ internal sealed partial record OrleansTie(string Type, string? Signature = null,
                 LogMissing(logger, loaded, effect, parts);
             }
         }
+
+        [LoggerMessage(661, LogLevel.Warning, "With Orleans {Loaded}, {Effect}. Use Orleans " + TestedVersions
+            + ", or a newer Orleans.Raft. These parts of Orleans have changed: {Parts}.")]
+        private static partial void LogMissing(ILogger logger, string? loaded, string effect, string parts);
     }
 }
