@@ -40,7 +40,8 @@ public sealed class RocksDbTests : IAsyncLifetime
         interrupted.Put(KeyOf(Rows), []);
         // A crash would close the file too.
         interrupted.Finish();
-        Assert.Single(Directory.GetFiles(Folder, "*.unfinished"));
+        // Windows may list the ingested file's deleted name while RocksDB has the file open.
+        Assert.InRange(Directory.GetFiles(Folder, "*.unfinished").Length, 1, OperatingSystem.IsWindows() ? 2 : 1);
 
         await ReopenAsync();
         Assert.Equal(Rows, Count(_engine.Latest));
@@ -190,10 +191,14 @@ public sealed class RocksDbTests : IAsyncLifetime
         Task opening;
         using (File.OpenRead(Path.Combine(Folder, "CURRENT")))
         {
-            // Each attempt begins a new LOG.
-            string[] earlier = Directory.GetFiles(Folder, "LOG.old.*");
+            // Each attempt gives the former LOG a new name.
+            HashSet<string> logs = [];
             opening = InitializeAsync();
-            await WaitAsync(() => opening.IsCompleted || Directory.GetFiles(Folder, "LOG.old.*").Except(earlier).Count() > 1);
+            await WaitAsync(() =>
+            {
+                logs.UnionWith(Directory.GetFiles(Folder, "LOG.old.*"));
+                return opening.IsCompleted || logs.Count > 2;
+            });
             Assert.False(opening.IsCompletedSuccessfully);
         }
         await opening;
