@@ -120,7 +120,7 @@ internal sealed class BatchWriter(Database database)
             database.Enter().Dispose();
             // Looking for room takes room from the node's log, so it is done seldom.
             if (isQuota && round % 8 != 0) continue;
-            bool hasEnded = isQuota ? HasRoom() : HasFiles();
+            bool hasEnded = isQuota ? HasRoom() : !RocksStatus.LacksFiles(status) || HasFiles();
             // Each attempt counts as progress, because waiting for a backup or a transfer to end is no hang.
             _activity = hasEnded ? new Activity("RocksDB to be opened again") : shortage;
             if (hasEnded && TryReopen()) return;

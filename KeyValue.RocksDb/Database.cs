@@ -144,11 +144,25 @@ internal sealed class Database : IDisposable
     {
         if (!creates && !File.Exists(Path.Combine(Directory, "CURRENT")))
             throw EngineDamage.Found("the file CURRENT is missing");
+        if (!creates && OperatingSystem.IsWindows()) RequireFreeCurrent();
         nint options = DatabaseOptions.Create(Directory, Cache, WriteBufferBytes, creates), error = 0;
         Handle = Native.rocksdb_open(options, Directory, ref error);
         Native.rocksdb_options_destroy(options);
         Native.Check(error, Directory);
         return this;
+    }
+
+    /// <summary>RocksDB replaces this file only after it has recovered its log, so each failed attempt would leave new files behind.</summary>
+    private void RequireFreeCurrent()
+    {
+        try
+        {
+            File.OpenHandle(Path.Combine(Directory, "CURRENT"), share: FileShare.None).Dispose();
+        }
+        catch (Exception failure) when (BusyFiles.IsBusyOnWindows(failure))
+        {
+            throw RocksStatus.Busy(DiskFailure.Io, failure.Message, Directory);
+        }
     }
 
     private void CloseHandle()

@@ -79,10 +79,11 @@ internal sealed class RocksFile : IEngineFile
         }
     }
 
-    /// <summary>A lack of file descriptors only ends this copy, which begins again later.</summary>
+    /// <summary>A held file or a lack of file descriptors only ends this copy, which begins again later.</summary>
     private void Check(nint error)
     {
         if (Native.Take(error) is not { } status) return;
+        if (BusyFiles.IsNamedIn(status)) throw RocksStatus.Busy(DiskFailure.InUse, status, _directory);
         IOException failure = RocksStatus.ToException(status, _directory);
         throw RocksStatus.LacksFiles(status) ? new DiskException(DiskFailure.InUse, _directory, failure.Message) : failure;
     }

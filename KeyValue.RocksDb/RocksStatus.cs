@@ -16,14 +16,8 @@ internal static class RocksStatus
 
     public static IOException ToException(string status, string directory)
     {
-        string message = $"The rows in {directory} cannot be used: {status.TrimEnd().TrimEnd('.')}.";
-        if (BusyFiles.IsNamedIn(status))
-        {
-            var busy = new DiskException(DiskFailure.Io, directory, $"{message} Another program has a file open, or this account "
-                + "may not change it. Exclude the folder from scanners, check its permissions, and start the node again.");
-            BusyFiles.Mark(busy);
-            return busy;
-        }
+        if (BusyFiles.IsNamedIn(status)) return Busy(DiskFailure.Io, status, directory);
+        string message = $"The rows in {directory} cannot be used: {status}.";
         if (LacksFiles(status))
         {
             var shortage = new DiskException(DiskFailure.Io, directory, $"{message} Raise the limit (ulimit -n).");
@@ -38,6 +32,16 @@ internal static class RocksStatus
             Says("Permission denied") ? DiskFailure.PermissionDenied : DiskFailure.Io, directory, message);
 
         bool Says(string text) => status.Contains(text, StringComparison.Ordinal);
+    }
+
+    /// <summary>A failure after which <see cref="BusyFiles"/> tries again.</summary>
+    public static DiskException Busy(DiskFailure kind, string reason, string directory)
+    {
+        var busy = new DiskException(kind, directory, $"The rows in {directory} cannot be used: {reason.TrimEnd().TrimEnd('.')}. Another "
+            + "program has a file open, or this account may not change it. Exclude the folder from scanners, and check its permissions. "
+            + "If the node has stopped, start it again.");
+        BusyFiles.Mark(busy);
+        return busy;
     }
 
     /// <param name="errors">The texts of one error in glibc, musl and macOS.</param>

@@ -188,20 +188,13 @@ public sealed class RocksDbTests : IAsyncLifetime
     {
         await FillAsync();
         await _engine.DisposeAsync();
-        Task opening;
-        using (File.OpenRead(Path.Combine(Folder, "CURRENT")))
+        using FileStream reader = File.OpenRead(Path.Combine(Folder, "CURRENT"));
+        AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
-            // Each attempt gives the former LOG a new name.
-            HashSet<string> logs = [];
-            opening = InitializeAsync();
-            await WaitAsync(() =>
-            {
-                logs.UnionWith(Directory.GetFiles(Folder, "LOG.old.*"));
-                return opening.IsCompleted || logs.Count > 2;
-            });
-            Assert.False(opening.IsCompletedSuccessfully);
-        }
-        await opening;
+            if (thrown.Exception is DiskException refusal && refusal.Message.Contains(Folder, StringComparison.Ordinal)) reader.Dispose();
+        };
+        await InitializeAsync();
+        Assert.False(reader.CanRead);
         Assert.Equal(Rows, Count(_engine.Latest));
     }
 
