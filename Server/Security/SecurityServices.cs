@@ -24,6 +24,6 @@ internal static class SecurityServices
         ProtectionReport.AddTo(services);
         services.AddSingleton(new GatewayLoad(CallMemory.HeapBytes / 16, TimeProvider.System));
         GatewayListener.AddTo(services);
-        services.AddSingleton(OrleansTie.CheckOf(ServerTies.All));
+        services.AddSingleton(provider => OrleansTie.CheckOf(ServerTies.Of(provider.GetRequiredService<SiloSecurity>()))(provider));
     }
 }

@@ -19,7 +19,7 @@ internal sealed class SiloSecurity : IDisposable
                 Clients = options.TlsOptionalClientCert ? TlsPeer.Anybody : TlsPeer.Certified,
             };
         Rules = new AccessRules(options);
-        if (Tls is null && Rules.Everybody == Access.Administration) return;
+        if (IsOpen) return;
         _timer = new ReloadTimer(() =>
         {
             Tls?.Refresh(logger);
@@ -31,6 +31,8 @@ internal sealed class SiloSecurity : IDisposable
     public ClusterTls? Tls { get; }
 
     public AccessRules Rules { get; }
+
+    public bool IsOpen => Tls is null && Rules.Everybody == Access.Administration;
 
     public ILogger Logger { get; }
 

@@ -38,6 +38,15 @@ public sealed class TieTests(SharedCluster cluster)
         Assert.Matches(@"^Warning: With Orleans 10\S+, it is off\..*: Gone; Lost\.$", Assert.Single(log.Lines));
     }
 
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData("a-token-that-is-long-enough-for-any-silo", false)]
+    public void Only_a_silo_that_is_open_to_everybody_does_without_a_tie_of_the_gateway(string? token, bool doesWithout)
+    {
+        using var security = new SiloSecurity(new() { AdminToken = token }, new Testing.LogLines());
+        Assert.Equal(doesWithout, ServerTies.Of(security).Any(tie => tie.WithoutIt is not null));
+    }
+
     [Fact]
     public void The_tested_versions_name_the_Orleans_of_these_tests() =>
         Assert.Contains(System.Diagnostics.FileVersionInfo.GetVersionInfo(typeof(IClusterClient).Assembly.Location)
