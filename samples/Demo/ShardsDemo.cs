@@ -12,7 +12,8 @@ internal static partial class ShardsDemo
     {
         string gateways = await StartSilosAsync(stage, [30000, 30001, 30002], options);
         Console.WriteLine($"Three silos are up, with the gateways {gateways}. Ctrl+C ends them, and deletes their data.");
-        await Task.Delay(Timeout.Infinite, stage.Interruption);
+        await stage.WatchAsync();
+        throw new InvalidOperationException("No silo is left.");
     }
 
     public static async Task RunAsync(Stage stage)

@@ -61,9 +61,23 @@ internal sealed class Stage(CancellationToken interruption) : IDisposable
         throw new InvalidOperationException($"Waited {Deadline.TotalMinutes} minutes for {what}.");
     }
 
+    /// <summary>Waits until all processes have ended, and reports each.</summary>
+    public Task WatchAsync() => Task.WhenAll(_running.Select(async one =>
+    {
+        await one.Value.WaitForExitAsync(interruption);
+        Console.WriteLine($"{one.Key} has ended with {one.Value.ExitCode}.");
+    }));
+
     public void Dispose()
     {
         _running.Keys.ToList().ForEach(Kill);
-        Directory.Delete(_folder, recursive: true);
+        try
+        {
+            Directory.Delete(_folder, recursive: true);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            Console.Error.WriteLine($"{_folder} is left behind: {failure.Message}");
+        }
     }
 }
