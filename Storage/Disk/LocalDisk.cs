@@ -58,12 +58,12 @@ public sealed class LocalDisk : IDisk
     public ValueTask CreateDirectoryAsync(string path) =>
         new(_otherThread.RunAsync("create the directory", Full(path), () =>
     {
+        SystemFolder.RefuseNew(Full(path));
         var missing = new Stack<string>();
         for (string? at = Full(path); at is not null && !Directory.Exists(at); at = Path.GetDirectoryName(at))
             missing.Push(at);
         foreach (string made in missing)
         {
-            RefuseSystemFolder(made);
             OwnerOnly.CreateDirectory(made);
             // The caller flushes the directories inside the root. The root and its ancestors are made durable here.
             if (_root.StartsWith(made, StringComparison.Ordinal) && Path.GetDirectoryName(made) is { } parent)
@@ -130,14 +130,6 @@ public sealed class LocalDisk : IDisk
 
     /// <summary>A file that this disk has used, and that something else has deleted or replaced since.</summary>
     internal ValueTask<string?> FindMissingAsync() => Other("check the files in", "", _expected.FindMissing);
-
-    /// <summary>A Windows service starts in System32, so a relative path leads there. A directory that exists stays in use.</summary>
-    private static void RefuseSystemFolder(string made)
-    {
-        if (OperatingSystem.IsWindows() && Environment.SystemDirectory.Equals(Path.GetDirectoryName(made), StringComparison.OrdinalIgnoreCase))
-            throw new DiskException(DiskFailure.PermissionDenied, made, $"{made} was not created, because it would lie among Windows' own "
-                + @"files. A service starts in that folder. Set the data directory to a full path, such as C:\ProgramData\my-app.");
-    }
 
     private ValueTask<T> Other<T>(string operation, string path, Func<T> call) =>
         new(_otherThread.RunAsync(operation, Full(path), call));
