@@ -3,7 +3,7 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Backups;
 
-/// <summary>A folder of this machine, or one that is mounted here. Only its owner can read the files.</summary>
+/// <summary>A folder of this machine, or one that is mounted here. On Unix, only its owner can read the files.</summary>
 internal sealed class FolderPlace(string path) : IBackupPlace
 {
     private const string Unfinished = ".partial";
@@ -48,6 +48,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
 
     public async Task PrepareAsync(string folder, bool mayCreate, CancellationToken token)
     {
+        SystemFolder.RefuseNew(_root);
         await CallAsync(() =>
         {
             if (!mayCreate) RequireRoot();
@@ -179,11 +180,9 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         file.Write(bytes);
         if (!endsStep) return;
         file.Flush(flushToDisk: true);
-        // Windows has no drive for a share that is named by its server.
-        if (_root.StartsWith(@"\\", StringComparison.Ordinal)) return;
-        var drive = new DriveInfo(_root);
-        long spared = Math.Min(MostSparedBytes, drive.TotalSize / 3);
-        if (drive.AvailableFreeSpace < spared)
+        if (FreeSpace.Of(_root) is not { } space) return;
+        long spared = Math.Min(MostSparedBytes, space.TotalBytes / 3);
+        if (space.FreeBytes < spared)
             throw new IOException($"The disk of '{_root}' is full; backups leave {spared >> 20} MiB of it free.");
     }
 
