@@ -66,7 +66,7 @@ internal sealed class IndexKeeper(
             return new IndexCheck(states.Length, await ForEachAsync(states, state => CheckAsync(state, token), token),
                 states.Length == PageStates ? states[^1].RowKey : start);
         }
-        KeyValueEntry[] entries = await Store.ScanAsync(KeyRange.Prefix(start) with { Start = (byte[])[.. after!, 0] },
+        KeyValueEntry[] entries = await Store.ScanAsync(KeyRange.Prefix(start) with { Start = KeyRange.NextKey(after) },
             new ScanOptions(Limit: PageStates), token).ToArrayAsync(token);
         return new IndexCheck(entries.Length, await ForEachAsync(entries, entry => CheckAsync(entry, token), token),
             entries.Length == PageStates ? entries[^1].Key.ToArray() : null);

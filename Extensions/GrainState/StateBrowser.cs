@@ -83,7 +83,7 @@ internal sealed class StateBrowser(IKeyValueStore store)
             }
             else
             {
-                rest = rest with { Start = (byte[])[.. row.Key.Span, 0] };
+                rest = rest with { Start = KeyRange.NextKey(row.Key.Span) };
             }
         }
     }
@@ -95,7 +95,7 @@ internal sealed class StateBrowser(IKeyValueStore store)
         var range = KeyRange.Prefix(prefix);
         if (after.AsSpan().SequenceCompareTo(range.End.Span) >= 0) yield break;
         if (after.AsSpan().SequenceCompareTo(range.Start.Span) >= 0)
-            range = range with { Start = (byte[])[.. after!, 0] };
+            range = range with { Start = KeyRange.NextKey(after) };
         var options = new ScanOptions(Limit: PageRows) { KeysOnly = keysOnly, WithVersions = true };
         for (int count = PageRows; count == PageRows;)
         {
@@ -105,7 +105,7 @@ internal sealed class StateBrowser(IKeyValueStore store)
                 (count, last) = (count + 1, row.Key);
                 if (StateAddress.Parse(row.Key.Span) is { } address) yield return (address, row);
             }
-            range = range with { Start = (byte[])[.. last.Span, 0] };
+            range = range with { Start = KeyRange.NextKey(last.Span) };
         }
     }
 

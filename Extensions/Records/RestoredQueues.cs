@@ -35,7 +35,7 @@ internal static class RestoredQueues
                 {
                     long raised = Math.Max(backup.HighestVersion, row.Version);
                     await using var loader = new RowLoader(client, raised, token);
-                    await loader.RaiseVersionsAsync(new KeyRange(end, (byte[])[.. end, 0]));
+                    await loader.RaiseVersionsAsync(KeyRange.Of(end));
                     version = raised;
                 }
             }

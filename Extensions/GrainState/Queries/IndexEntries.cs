@@ -42,7 +42,7 @@ internal sealed class IndexEntries(StateRows rows, StoredIndex index, ValueRange
     public async Task<KeyValueEntry[]> ReadAsync(byte[]? after, int limit, CancellationToken token)
     {
         KeyRange range = Range;
-        if (after is not null && (byte[])[.. _prefix, .. after, 0] is var next
+        if (after is not null && KeyRange.NextKey([.. _prefix, .. after]) is var next
             && next.AsSpan().SequenceCompareTo(range.Start.Span) > 0) range = range with { Start = next };
         if (IsEmpty(range)) return [];
         if (!(values.FindsOne && index.Shape.IsUnique))

@@ -68,7 +68,7 @@ public sealed partial class KvClient
                 (byte[]? locked, deadline) = await CountAheadAsync(group.Group, delete, deadline, token);
                 if (locked is not null && new KeyRange(from, to).Contains(locked) && Now < deadline)
                 {
-                    stop = locked.AsSpan().SequenceEqual(from) ? [.. from, 0] : locked;
+                    stop = locked.AsSpan().SequenceEqual(from) ? KeyRange.NextKey(from) : locked;
                     continue;
                 }
             }
@@ -85,7 +85,7 @@ public sealed partial class KvClient
             if (isLocked && answer.Content.AsSpan().SequenceCompareTo(from) > 0) stop = answer.Content;
             else if (isLocked)
             {
-                if (answer.Content.AsSpan().SequenceEqual(from)) stop = [.. from, 0];
+                if (answer.Content.AsSpan().SequenceEqual(from)) stop = KeyRange.NextKey(from);
                 await WaitForLockAsync(lockWaits++, deadline);
             }
             if (Now >= deadline)

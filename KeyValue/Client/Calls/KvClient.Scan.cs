@@ -123,7 +123,7 @@ public sealed partial class KvClient
         /// </summary>
         private static byte[]? KeyAfter(byte[] key, int maxKeyBytes)
         {
-            if (key.Length < maxKeyBytes) return [.. key, 0];
+            if (key.Length < maxKeyBytes) return KeyRange.NextKey(key);
             int length = key.AsSpan().LastIndexOfAnyExcept((byte)0xff) + 1;
             if (length == 0) return null;
             byte[] next = key[..length];

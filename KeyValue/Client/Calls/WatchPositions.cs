@@ -71,7 +71,7 @@ internal sealed class WatchPositions
             {
                 Write(buffer, position.Start, partly.Version);
                 // The rest of the part starts at the smallest key after the reported one.
-                Write(buffer, [.. partly.Key, 0], position.Version!.Value);
+                Write(buffer, KeyRange.NextKey(partly.Key), position.Version!.Value);
             }
             else Write(buffer, position.Start, position.Version!.Value);
         }

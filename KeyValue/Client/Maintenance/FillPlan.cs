@@ -34,7 +34,7 @@ internal sealed class FillPlan(RangeMap groups, long partBytes)
     private void EndPart(bool endsGroup)
     {
         if (_last is not { } part) return;
-        (part.End, _last) = ([.. _lastKey.Span, 0], null);
+        (part.End, _last) = (KeyRange.NextKey(_lastKey.Span), null);
         if (endsGroup && part.Sum.Bytes < partBytes / 2 && _parts is [.., var before] && before.Group == part.Group)
             (before.End, before.Sum) = (part.End, before.Sum + part.Sum);
         else _parts.Add(part);

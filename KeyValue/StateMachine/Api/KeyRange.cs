@@ -28,12 +28,14 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     /// <summary>The range that holds only this key.</summary>
     public static KeyRange Of(ReadOnlyMemory<byte> key)
     {
-        byte[] end = new byte[key.Length + 1];
-        key.CopyTo(end);
+        byte[] end = NextKey(key.Span);
         return new KeyRange(end.AsMemory(0, key.Length), end);
     }
 
     /// <summary>Whether a key lies in this range.</summary>
     public bool Contains(ReadOnlySpan<byte> key) =>
         key.SequenceCompareTo(Start.Span) >= 0 && (End.IsEmpty || key.SequenceCompareTo(End.Span) < 0);
+
+    /// <summary>The smallest key that is greater than the given one. It may exceed the limit on a key's length.</summary>
+    internal static byte[] NextKey(ReadOnlySpan<byte> key) => [.. key, 0];
 }
