@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
@@ -50,7 +49,7 @@ internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, P
 #pragma warning restore CA1031
             {
                 if (token.IsCancellationRequested) return;
-                bool isOutage = failure is UnavailableException or OutcomeUnknownException;
+                bool isOutage = failure.IsStoreOutage();
                 board.NoteFailure(job, failure.Message, passes: isOutage || failure is JobWaitsException);
                 if (failure.Message == reported) continue;
                 reported = failure.Message;

@@ -36,8 +36,6 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
 
     public static string HolderOf(VersionedValue row) => row.Text.Split(' ', 2)[^1];
 
-    public static bool IsOutage(Exception failure) => failure is UnavailableException or OutcomeUnknownException;
-
     public StoreTransaction Require(StoreTransaction transaction) => transaction.RequireValue(key, _value);
 
     /// <summary>Takes the lock and returns the fencing token; null if another caller holds it.</summary>
@@ -63,7 +61,7 @@ internal sealed partial class LockClaim(LockContext context, byte[] key, string 
         {
             await Require(context.Store.Transaction()).Delete(key).CommitAsync();
         }
-        catch (Exception failure) when (IsOutage(failure) || failure is ObjectDisposedException)
+        catch (Exception failure) when (failure.IsStoreOutage() || failure is ObjectDisposedException)
         {
             ReportNotReleased(failure);
         }

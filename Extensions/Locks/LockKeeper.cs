@@ -110,7 +110,7 @@ internal sealed class LockKeeper
             {
                 return await _claim.RenewAsync(_stop.Token).WaitAsync(_stop.Token) is not null;
             }
-            catch (KeyValueException failure) when (LockClaim.IsOutage(failure))
+            catch (KeyValueException failure) when (failure.IsStoreOutage())
             {
                 // The store may come back before the lease ends.
             }

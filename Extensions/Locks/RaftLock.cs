@@ -72,7 +72,7 @@ public sealed class RaftLock : IDistributedLock
             return handle = new RaftLockHandle(claim, await TakeWhenFreeAsync(claim, waiting.Token));
         }
         catch (Exception failure) when (failure is OperationCanceledException
-            || (token.IsCancellationRequested && LockClaim.IsOutage(failure)))
+            || (token.IsCancellationRequested && failure.IsStoreOutage()))
         {
             token.ThrowIfCancellationRequested();
             return null;
@@ -107,7 +107,7 @@ public sealed class RaftLock : IDistributedLock
                 waiting.ThrowIfCancellationRequested();
                 await WaitUntilFreeAsync(waiting);
             }
-            catch (KeyValueException failure) when (LockClaim.IsOutage(failure) && !waiting.IsCancellationRequested)
+            catch (KeyValueException failure) when (failure.IsStoreOutage() && !waiting.IsCancellationRequested)
             {
                 await LockContext.Runtime.DelayAsync(LockClaim.RetryPause, CancellationToken.None);
             }

@@ -115,7 +115,7 @@ internal sealed class ChunkStore(IKeyValueStore store, ProviderRuntime? runtime 
             }
             await discard.CommitAsync(store, token);
         }
-        catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
+        catch (KeyValueException failure) when (failure.IsStoreOutage())
         {
             // If the chunks are still there, so is their marker, and the next sweep removes them.
         }

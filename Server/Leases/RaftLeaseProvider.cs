@@ -44,7 +44,7 @@ internal sealed class RaftLeaseProvider(Lazy<IKeyValueStore> store, string servi
                 ? new AcquireLeaseResult(new AcquiredLease(resource, duration, token, start), ResponseCode.OK, null)
                 : Refusal(resource, held);
         }
-        catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
+        catch (KeyValueException failure) when (failure.IsStoreOutage())
         {
             return new AcquireLeaseResult(new AcquiredLease(resource), ResponseCode.TransientFailure, failure);
         }

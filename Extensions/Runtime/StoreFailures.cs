@@ -1,0 +1,9 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+internal static class StoreFailures
+{
+    /// <summary>Whether the store was unavailable or full, or did not answer. A write may have been applied.</summary>
+    public static bool IsStoreOutage(this Exception failure) => failure is UnavailableException or OutcomeUnknownException;
+}
