@@ -13,16 +13,14 @@ internal sealed partial class ServingDriver(
     BackupSettings settings, KvClient client, RestoreAgreement agreement, IServingHost host, ILogger logger)
     : IAsyncDisposable
 {
-    private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(10);
-
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new(), _ending = new();
     private readonly Exception?[] _failures = new Exception?[Enum.GetValues<ServingWork>().Length];
     private readonly long _began = client.Time.GetTimestamp();
+    private readonly LogThrottle _notices = new(client.Time, TimeSpan.FromSeconds(10));
     private volatile ServingState _state = ServingRules.Begin(settings.Source);
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task[] _loops = [];
-    private TimeSpan _noticedAt;
     private bool _isDisposed;
 
     public ServingState State => _state;
@@ -63,9 +61,7 @@ internal sealed partial class ServingDriver(
             if (before.Retirement is null && after.Retirement is { IsReplaced: false } demoted)
                 host.Inform($"The demotion was requested by {demoted.Caller ?? "an unknown caller"}");
             if (after.LineageProblem is { } problem && problem != before.LineageProblem) LogLineage(logger, problem);
-            if (seen is not Waiting || after.WhyHeldBack is null || Now - _noticedAt < NoticePeriod) return;
-            _noticedAt = Now;
-            LogWaiting(logger, after.Why);
+            if (seen is Waiting && after.WhyHeldBack is not null && _notices.TryPass()) LogWaiting(logger, after.Why);
         }
     }
 

@@ -240,14 +240,14 @@ public sealed class SiloNode : IAsyncDisposable
             await _entrance.EnterAsync(store, _stopping.Token);
             recording = _entrance.RecordAsync(_stopping.Token);
             using var timer = new PeriodicTimer(Options.TickPeriod);
-            long noticed = TimeProvider.System.GetTimestamp();
+            var notices = new LogThrottle(TimeProvider.System, WaitingNoticePeriod);
             do
             {
                 await Peers.ActivateMissingAsync(store);
                 if (recording.IsFaulted) await recording;
                 if (!Serving.IsCompleted && Options.Slots is null && (store.Refusal ?? store.WhyReplaced) is { } why)
                     throw new FormationException(why);
-                if (IsNoticeDue(ref noticed) && Peers.Opening is { Count: > 0 } opening)
+                if (notices.TryPass() && Peers.Opening is { Count: > 0 } opening)
                     SiloNodeLog.Opening(_logger, Name, string.Join(", ", opening));
                 if (!Serving.IsCompleted && store.OwnGroups.All(group => store.Find(group)?.Leader is not null))
                     _serving.TrySetResult();
@@ -268,13 +268,6 @@ public sealed class SiloNode : IAsyncDisposable
             SiloNodeLog.CannotServe(_logger, failure, Name, failure.Message);
             _serving.TrySetException(failure);
         }
-    }
-
-    private static bool IsNoticeDue(ref long noticed)
-    {
-        if (TimeProvider.System.GetElapsedTime(noticed) < WaitingNoticePeriod) return false;
-        noticed = TimeProvider.System.GetTimestamp();
-        return true;
     }
 
     /// <summary>

@@ -96,7 +96,8 @@ internal sealed class SeedGroup : IAsyncDisposable
         Links.Start(_node is null ? null : _node.Introduce);
         await Task.WhenAny(Task.WhenAll(Links.Listed.Select(link => link.Tried)),
             Task.Delay(SurveyLimit, cancellationToken));
-        long started = TimeProvider.System.GetTimestamp(), noticed = started;
+        long started = TimeProvider.System.GetTimestamp();
+        var notices = new LogThrottle(TimeProvider.System, NoticePeriod);
         while (true)
         {
             bool hasHeardEnough = HasHeardEnough;
@@ -105,11 +106,7 @@ internal sealed class SeedGroup : IAsyncDisposable
                 await _node.OpenAsync(nodes);
             if (Failure is { } failure) throw new FormationException(failure);
             if (hasHeardEnough && Links.Members.Count > 0 && _node is not { IsOpen: true, Record: null }) return;
-            if (TimeProvider.System.GetElapsedTime(noticed) >= NoticePeriod)
-            {
-                LogWaiting();
-                noticed = TimeProvider.System.GetTimestamp();
-            }
+            if (notices.TryPass()) LogWaiting();
             await Task.Delay(CheckPeriod, cancellationToken);
         }
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
 
@@ -6,10 +7,8 @@ namespace Orleans.Raft.Seeds;
 /// handshake.</summary>
 internal sealed class ClusterTls
 {
-    private static readonly TimeSpan WarningPeriod = TimeSpan.FromHours(1);
-
     private readonly Reloaded<Loaded> _certificates;
-    private DateTimeOffset _nextWarning;
+    private readonly LogThrottle _warnings = new(TimeProvider.System, TimeSpan.FromHours(1), startsOpen: true);
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
     public ClusterTls(OrleansRaftTlsOptions options, bool isSilo)
@@ -51,8 +50,7 @@ internal sealed class ClusterTls
     {
         _certificates.Refresh(logger);
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        if (_certificates.Value.End is not { } chain || now < _nextWarning || now < chain.WarnsFrom) return;
-        _nextWarning = now + WarningPeriod;
+        if (_certificates.Value.End is not { } chain || now < chain.WarnsFrom || !_warnings.TryPass()) return;
         if (chain.Authority is { } authority) SecurityLog.AuthorityExpires(logger, chain.End.UtcDateTime, authority);
         else SecurityLog.Expires(logger, chain.End.UtcDateTime);
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
 
@@ -11,11 +12,9 @@ internal sealed partial class SecurityLog(ILogger logger)
 
     private const int MaxPerPeriod = 1000;
 
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
-
     private readonly Lock _lock = new();
     private readonly HashSet<string> _logged = [];
-    private long _periodStart;
+    private readonly LogThrottle _repeats = new(TimeProvider.System, TimeSpan.FromSeconds(10), startsOpen: true);
 
     public void RefusedConnection(EndPoint? caller, string port, string why)
     {
@@ -59,11 +58,7 @@ internal sealed partial class SecurityLog(ILogger logger)
     {
         lock (_lock)
         {
-            if (TimeProvider.System.GetElapsedTime(_periodStart) >= Period)
-            {
-                _logged.Clear();
-                _periodStart = TimeProvider.System.GetTimestamp();
-            }
+            if (_repeats.TryPass()) _logged.Clear();
             return _logged.Count < MaxPerPeriod && _logged.Add(refusal);
         }
     }

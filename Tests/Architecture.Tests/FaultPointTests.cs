@@ -24,6 +24,7 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
         "Orleans.Raft.Backups", // Its restore lets replicas read the backup. It cannot name one either.
         "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
+        "Orleans.Raft.Seeds", // It shares the throttle of log messages, and cannot name one either.
     ];
 
     [Theory]
@@ -50,7 +51,7 @@ public sealed partial class FaultPointTests
     public void No_host_sees_the_type_of_the_fault_points() => Assert.DoesNotContain(
         Assembly.Load("Orleans.Raft.Core").GetCustomAttributes<InternalsVisibleToAttribute>(),
         friend => friend.AssemblyName is "Orleans.Raft.Server" or "Orleans.Raft.Silo" or "Orleans.Raft.Embedded"
-            or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains");
+            or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds");
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()
