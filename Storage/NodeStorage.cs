@@ -153,11 +153,7 @@ public sealed class NodeStorage : INodeStorage
         }
     }
 
-    public StoredReplica FindReplica(GroupId group)
-    {
-        (ReplicaId replica, ReplicaId removed) = _journal.IdentityOf(group);
-        return new StoredReplica(group, replica, removed, replica.IsNone ? null : _snapshots.RecordedOf(group));
-    }
+    public StoredReplica FindReplica(GroupId group) => _journal.FindReplica(group);
 
     public async ValueTask<IReplicaStorage> OpenReplicaAsync(GroupId group, ReplicaId replica) =>
         await _journal.OpenReplicaAsync(group, replica);

@@ -1,4 +1,4 @@
-using System.Runtime.ExceptionServices;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
@@ -17,24 +17,7 @@ internal static class Together
     }
 
     /// <summary>Waits for all calls, and then throws the first failure.</summary>
-    public static async Task AllAsync(IEnumerable<Task> calls)
-    {
-        ExceptionDispatchInfo? first = null;
-        foreach (Task call in calls.ToArray())
-        {
-            try
-            {
-                await call;
-            }
-#pragma warning disable CA1031 // The exception is rethrown below.
-            catch (Exception failure)
-#pragma warning restore CA1031
-            {
-                first ??= ExceptionDispatchInfo.Capture(failure);
-            }
-        }
-        first?.Throw();
-    }
+    public static Task AllAsync(IEnumerable<Task> calls) => Tasks.AwaitAllAsync(calls);
 
     /// <summary>Makes a call for each item, so many at a time. It ends at the first failure.</summary>
     public static async Task ForEachAsync<T>(

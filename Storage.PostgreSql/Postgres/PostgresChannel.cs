@@ -86,9 +86,11 @@ internal sealed class PostgresChannel(PostgresOptions options, string descriptio
             : throw PostgresErrors.SharedSession(description);
     }
 
-    public NpgsqlCommand Command(string sql, params object[] values)
+    public NpgsqlCommand Command(string sql, params object[] values) => Command(_connection!, sql, values);
+
+    public static NpgsqlCommand Command(NpgsqlConnection connection, string sql, params object[] values)
     {
-        NpgsqlCommand command = _connection!.CreateCommand();
+        NpgsqlCommand command = connection.CreateCommand();
 #pragma warning disable CA2100 // The SQL comes from this program, and the schema's name was checked.
         command.CommandText = sql;
 #pragma warning restore CA2100

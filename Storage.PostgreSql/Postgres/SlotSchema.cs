@@ -103,26 +103,17 @@ public sealed class SlotSchema
     /// </summary>
     private async Task ExecuteAsync(NpgsqlConnection connection, string sql, params object[] values)
     {
-        await using NpgsqlCommand command = MakeCommand(connection, sql, values);
+        await using NpgsqlCommand command = PostgresChannel.Command(connection, sql, values);
         command.CommandTimeout = (int)_options.OpenTimeout.TotalSeconds;
         await command.ExecuteNonQueryAsync();
     }
 
-    private static NpgsqlCommand MakeCommand(NpgsqlConnection connection, string sql, params object[] values)
-    {
-        NpgsqlCommand command = connection.CreateCommand();
-#pragma warning disable CA2100 // The SQL comes from this program, and the schema's name was checked.
-        command.CommandText = sql;
-#pragma warning restore CA2100
-        foreach (object value in values) command.Parameters.Add(new NpgsqlParameter { Value = value });
-        return command;
-    }
-
     private async Task<int?> ReadFormatAsync(NpgsqlConnection connection)
     {
-        await using NpgsqlCommand exists = MakeCommand(connection, SlotSql.SchemaExists, SlotName.Parse(_options.Slot));
+        await using NpgsqlCommand exists =
+            PostgresChannel.Command(connection, SlotSql.SchemaExists, SlotName.Parse(_options.Slot));
         if ((long)(await exists.ExecuteScalarAsync())! == 0) return null;
-        await using NpgsqlCommand format = MakeCommand(connection, _sql.ReadFormat);
+        await using NpgsqlCommand format = PostgresChannel.Command(connection, _sql.ReadFormat);
         return await format.ExecuteScalarAsync() as int?
             ?? throw PostgresErrors.Schema(Description, "The table 'store' is empty");
     }

@@ -72,10 +72,12 @@ internal sealed partial class Journal
         }
     }
 
-    /// <summary>The id of the group's stored replica, and the highest id among its removed replicas.</summary>
-    public (ReplicaId Replica, ReplicaId Removed) IdentityOf(GroupId group)
+    /// <summary>The group's stored replica with its snapshot, and the highest id among its removed replicas.</summary>
+    public StoredReplica FindReplica(GroupId group)
     {
-        lock (_lock) return _replicas.IdentityOf(group);
+        ReplicaId replica, removed;
+        lock (_lock) (replica, removed) = _replicas.IdentityOf(group);
+        return new StoredReplica(group, replica, removed, replica.IsNone ? null : _snapshots.RecordedOf(group));
     }
 
     /// <summary>Fences the older handle, then queues the open request after all of that handle's writes.</summary>

@@ -6,14 +6,14 @@ internal static class Tasks
 {
     /// <summary>Waits for all tasks, and then throws the first failure. Unlike <c>Task.WhenAll</c>, it never leaves the
     /// caller's scheduler.</summary>
-    public static async Task AwaitAllAsync(IReadOnlyList<Task> tasks)
+    public static async Task AwaitAllAsync(IEnumerable<Task> tasks)
     {
         ExceptionDispatchInfo? first = null;
-        for (int i = 0; i < tasks.Count; i++)
+        foreach (Task task in tasks as Task[] ?? [.. tasks])
         {
             try
             {
-                await tasks[i];
+                await task;
             }
 #pragma warning disable CA1031 // The exception is rethrown below.
             catch (Exception failure)
