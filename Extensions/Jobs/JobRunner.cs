@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>Repeats all jobs from the host's start until it begins to stop. No job's failure stops the host.</summary>
+/// <summary>Repeats all jobs from the host's start until it begins to stop. A job that fails is retried.</summary>
 internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, ProviderRuntime runtime,
     IHostApplicationLifetime lifetime, ILogger<JobRunner> logger, JobGate? gate = null) : BackgroundService
 {

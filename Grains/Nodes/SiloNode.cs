@@ -71,7 +71,7 @@ public sealed class SiloNode : IAsyncDisposable
                 return $"{Name} is still opening its replicas of {string.Join(", ", opening)}";
             GroupId[] without = [.. store.OwnGroups.Where(group =>
                 store.Find(group) is not { StopReason: null, Leader: not null })];
-            return without.Length > 0 ? $"without a leader here: {string.Join(", ", without)}"
+            return without.Length > 0 ? $"{Name} knows no leader for {string.Join(", ", without)}"
                 : _serving.Task.IsCompletedSuccessfully ? store.WhyNotFilled : $"{Name} starts";
         }
     }

@@ -52,7 +52,7 @@ internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"
     {
         var stages = services.GetRequiredKeyedService<MoveStages>(name);
         if (await stages.ReadAsync(token) != MoveStage.Moving) return false;
-        // The silos are listed after the stage was read, because one that has left before the move began does no harm.
+        // Read the stage first, so that a silo that left before the migration began is not reported.
         if (Find(await stages.Rows.FindAsync(token)) is not [_, ..] silos
             || await stages.Rows.HasAsync(stages.Keys.Partial, token)) return false;
         await stages.Rows.NoteOutsidersAsync(string.Join(", ", silos), token);

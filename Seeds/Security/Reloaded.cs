@@ -39,8 +39,10 @@ internal sealed class Reloaded<T> where T : class
             if (!AreEqual(contents, _contents))
             {
                 _value = _parse(contents);
+                string[] changed = [.. _sources.Where((_, i) => !contents[i].AsSpan().SequenceEqual(_contents[i]))
+                    .Select(source => source.Key)];
                 _contents = contents;
-                SecurityLog.Reloaded(logger, _name);
+                SecurityLog.Reloaded(logger, changed, _name);
             }
             _problem = null;
         }

@@ -31,8 +31,8 @@ internal sealed partial class SecurityLog(ILogger logger)
         if (IsNew($"{silo} {why}")) LogNotConnected(logger, silo, why);
     }
 
-    [LoggerMessage(300, LogLevel.Information, "The files have changed, and the new {What} are in use.")]
-    public static partial void Reloaded(ILogger logger, string what);
+    [LoggerMessage(300, LogLevel.Information, "The files of {Settings} have changed, and the new {What} are in use.")]
+    public static partial void Reloaded(ILogger logger, string[] settings, string what);
 
     [LoggerMessage(301, LogLevel.Warning, "The previous {What} stay in use: {Why}")]
     public static partial void NotReloaded(ILogger logger, string what, string why);

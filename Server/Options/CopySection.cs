@@ -3,7 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The settings <c>OrleansRaft:Copy:STORAGE</c>. The package for moves reads them, and registers this to say so.
+/// <summary>
+/// Marks a section <c>OrleansRaft:Copy:STORAGE</c> as used. The migration package registers one for each storage.
 /// </summary>
 internal sealed record CopySection(string SectionPath)
 {

@@ -16,13 +16,12 @@ public sealed partial class FaultPointTests
     [
         "Orleans.Raft.Testing", "Orleans.Raft.Simulator", "Orleans.Raft.Mutations", "Orleans.Raft.Fuzz",
         "Orleans.Raft.Storage", "Orleans.Raft.Storage.PostgreSql", "Orleans.Raft.KeyValue",
-        "Orleans.Raft.Extensions", "Orleans.Raft.EventSourcing", "Orleans.Raft.Streaming",
+        "Orleans.Raft.Extensions", "Orleans.Raft.EventSourcing", "Orleans.Raft.Streaming", "Orleans.Raft.Backups",
         "Orleans.Raft.Embedded", // The program sees the internals of its library, which has no fault point.
         // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
         "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
-        "Orleans.Raft.Backups", // Its restore lets replicas read the backup. It cannot name one either.
         "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
         "Orleans.Raft.Seeds", // It shares the throttle of log messages, and cannot name one either.
     ];

@@ -25,8 +25,8 @@ internal readonly record struct ElsewhereRow(string Service, string Name)
 
     public byte[] Key => ProviderKeys.Encode($"{Prefix}{Service}/{Name}");
 
-    /// <summary>Finds the rows of all services whose data has no move. Data in a grain storage is found as that storage.
-    /// </summary>
+    /// <summary>Lists the other providers that have data and no migration, in all services.</summary>
+    /// <remarks>A provider that keeps its data in a grain storage is left out: that storage has its own row.</remarks>
     public static IAsyncEnumerable<ElsewhereRow> ListUnmovedAsync(IKeyValueStore store, CancellationToken token) => store
         .ScanAsync(KeyRange.Prefix(Prefix), default, token)
         .Select(row => ProviderKeys.Describe(row.Key).Split('/') is [_, _, var service, var name]

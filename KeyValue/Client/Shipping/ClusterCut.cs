@@ -55,8 +55,8 @@ internal sealed class ClusterCut : IAsyncDisposable
 }
 
 /// <summary>One group of a <see cref="ClusterCut"/>.</summary>
-/// <param name="Summary">Describes its mark in this cut, or in an earlier one if it is quiet.</param>
-/// <param name="Earlier">Null if none of its rows were shipped.</param>
+/// <param name="Summary">The group's latest mark. If the group is quiet, that mark is from an earlier cut.</param>
+/// <param name="Earlier">The mark that was shipped last; null if none of the group's rows were shipped.</param>
 internal sealed record CutGroup(MarkSummary Summary, GroupMark? Earlier, bool IsQuiet)
 {
     /// <summary>Whether its replicas track the changes since <see cref="Earlier"/>. A restart can end that.</summary>

@@ -28,12 +28,15 @@ public readonly record struct BackupRow(
     public static BackupRow Take(ref ReadOnlyMemory<byte> rows)
     {
         var reader = new ByteReader(rows.Span);
-        if (!EncodedRow.TryRead(ref reader, out EncodedRow row)) throw new InvalidDataException("a row is malformed");
+        if (!EncodedRow.TryRead(ref reader, out EncodedRow row)) throw Malformed(rows.Length);
         int end = rows.Length - reader.Rest.Length, value = end - row.Value.Length;
         var taken = new BackupRow(row.Family, rows[(value - row.Key.Length)..value], rows[value..end],
             row.Version, row.TimeToLiveMilliseconds);
         rows = rows[end..];
         return taken;
+
+        static InvalidDataException Malformed(int bytesLeft) =>
+            new($"a row of the backup is malformed, {bytesLeft} bytes before the end of its block");
     }
 
     /// <remarks>Invariant: this layout never changes, because logs and backup files hold it.</remarks>
