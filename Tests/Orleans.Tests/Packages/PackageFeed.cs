@@ -31,11 +31,11 @@ public sealed class PackageFeed : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await PackAsync();
-        await CreateAsync("WebSilo", "web", "Server", PackagePrograms.WebSilo);
-        await CreateAsync("WorkerSilo", "worker", "Server", PackagePrograms.WorkerSilo);
-        await CreateAsync("Caller", "worker", "Client", PackagePrograms.Caller);
-        await CreateAsync("Alone", "console", "Embedded", PackagePrograms.Alone);
-        await BuildAsync();
+        await BuildAsync(
+            new PackageUser("WebSilo", "web", ["Server"], PackagePrograms.WebSilo),
+            new PackageUser("WorkerSilo", "worker", ["Server"], PackagePrograms.WorkerSilo),
+            new PackageUser("Caller", "worker", ["Client"], PackagePrograms.Caller),
+            new PackageUser("Alone", "console", ["Embedded"], PackagePrograms.Alone));
         await RunAsync("dotnet", "tool", "install", "Orleans.Raft.Tool", "--version", Version, "--source", Packages,
             "--tool-path", Path.GetDirectoryName(Tool)!);
     }
@@ -82,22 +82,25 @@ public sealed class PackageFeed : IAsyncLifetime
         ]);
     }
 
-    private async Task CreateAsync(string name, string template, string package, string program)
+    private async Task CreateAsync(PackageUser application)
     {
+        (string name, string template, string[] packages, string program) = application;
         string folder = Path.Combine(Applications, name);
         await RunAsync("dotnet", "new", template, "-o", folder, "--no-restore", "--no-update-check");
         string project = Path.Combine(folder, $"{name}.csproj");
-        await File.WriteAllTextAsync(project, (await File.ReadAllTextAsync(project)).Replace("</Project>", $"""
-            <ItemGroup><PackageReference Include="Orleans.Raft.{package}" Version="{Version}" /></ItemGroup></Project>
-            """, StringComparison.Ordinal));
+        string references = string.Concat(packages.Select(package =>
+            $"<PackageReference Include=\"Orleans.Raft.{package}\" Version=\"{Version}\" />"));
+        await File.WriteAllTextAsync(project, (await File.ReadAllTextAsync(project))
+            .Replace("</Project>", $"<ItemGroup>{references}</ItemGroup></Project>", StringComparison.Ordinal));
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), program);
     }
 
-    private async Task BuildAsync()
+    /// <summary>Creates the applications, which must build without a warning.</summary>
+    internal async Task BuildAsync(params PackageUser[] applications)
     {
+        foreach (PackageUser application in applications) await CreateAsync(application);
         string solution = Path.Combine(Applications, "All.slnx");
-        IEnumerable<string> projects = Directory.GetFiles(Applications, "*.csproj", SearchOption.AllDirectories)
-            .Select(project => $"<Project Path=\"{Path.GetRelativePath(Applications, project)}\" />");
+        IEnumerable<string> projects = applications.Select(one => $"<Project Path=\"{one.Name}/{one.Name}.csproj\" />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // Third-party packages are read from the machine's cache, but nothing is written to it.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
@@ -106,3 +109,7 @@ public sealed class PackageFeed : IAsyncLifetime
             $"-p:RestorePackagesPath={Folder}/cache", $"-p:RestoreAdditionalProjectFallbackFolders={cache}");
     }
 }
+
+/// <summary>An application from a template of <c>dotnet new</c>.</summary>
+/// <param name="Packages">Their names without <c>Orleans.Raft.</c></param>
+internal sealed record PackageUser(string Name, string Template, string[] Packages, string Program);

@@ -56,6 +56,15 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
+    public async Task Every_example_of_the_readme_compiles_with_the_packages_that_the_readme_names()
+    {
+        PackageUser[] examples = ReadmeExamples.Read(Path.Combine(ProgramFiles.Repository!, "README.md"));
+        Assert.NotEmpty(examples);
+        await feed.BuildAsync(examples);
+        Assert.All(examples, example => Assert.True(File.Exists(feed.AssemblyOf(example.Name))));
+    }
+
+    [Fact]
     public async Task The_embedded_store_keeps_its_data_between_runs()
     {
         Assert.Equal("", await feed.RunAsync("dotnet", feed.AssemblyOf("Alone"), "first"));

@@ -1,0 +1,68 @@
+using System.Text.RegularExpressions;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Makes an application of each C# example of the README, with the template and packages that it names.</summary>
+/// <remarks>What an example takes for given is declared here, without a using that its reader would lack.</remarks>
+internal static partial class ReadmeExamples
+{
+    private const string GivenTypes = """
+        public interface ICounter : Orleans.IGrainWithStringKey { Task<int> Add(int amount); }
+        public sealed record Order(decimal Total);
+        public sealed record OrderPlaced(int Id);
+        """;
+
+    private const string GivenValues = """
+        Orleans.Hosting.ISiloBuilder silo, Orleans.Streams.IAsyncStream<OrderPlaced> placed, int id,
+        Orleans.Runtime.IPersistentState<Order> order, Orleans.Runtime.IPersistentState<List<string>> audit
+        """;
+
+    public static PackageUser[] Read(string path)
+    {
+        string readme = File.ReadAllText(path).ReplaceLineEndings("\n");
+        string template = Assert.Single(Find(Template()).Distinct());
+        return [.. Example().Matches(readme).Select(example =>
+        {
+            Group usings = example.Groups["usings"], body = example.Groups["body"];
+            // An example that creates no host consists of statements in a method.
+            string code = body.Value.Contains("var builder", StringComparison.Ordinal) ? Located(body)
+                : "return;\nabstract class Example : Orleans.Grain { "
+                    + $"public async Task RunAsync({GivenValues}) {{\n{Located(body)}}} }}\n";
+            return new PackageUser(
+                $"ReadmeLine{LineOf(example)}", template, PackagesOf(body.Value), Located(usings) + code + GivenTypes);
+        })];
+
+        string[] PackagesOf(string code) => code.Contains("UseOrleansClient", StringComparison.Ordinal)
+            ? Find(ClientPackage())
+            : [.. Find(AddedPackage()).Except(EventOrFeed().IsMatch(code) ? [] : Find(EventPackage()))];
+
+        string[] Find(Regex sentence)
+        {
+            Assert.True(sentence.IsMatch(readme), $"The README no longer says /{sentence}/.");
+            return [.. sentence.Matches(readme).Select(found => found.Groups[1].Value)];
+        }
+
+        // The compiler's errors then name the README's lines.
+        string Located(Group code) => $"#line {LineOf(code)} \"{path}\"\n{code.Value}#line default\n";
+
+        int LineOf(Group text) => readme.AsSpan(0, text.Index).Count('\n') + 1;
+    }
+
+    [GeneratedRegex(@"```(?:csharp|cs|[cC]#)\n(?<usings>(?:using [\w.]+;\n)*)(?<body>.*?)```", RegexOptions.Singleline)]
+    private static partial Regex Example();
+
+    [GeneratedRegex(@"dotnet new (\w+)")]
+    private static partial Regex Template();
+
+    [GeneratedRegex(@"dotnet add .*package Orleans\.Raft\.([\w.]+)")]
+    private static partial Regex AddedPackage();
+
+    [GeneratedRegex(@"client[^.]*needs\s+only\s+`Orleans\.Raft\.([\w.]+)`")]
+    private static partial Regex ClientPackage();
+
+    [GeneratedRegex(@"events\s+and\s+feeds\s+need\s+`Orleans\.Raft\.([\w.]+)`")]
+    private static partial Regex EventPackage();
+
+    [GeneratedRegex("Event|Feed|Stream")]
+    private static partial Regex EventOrFeed();
+}
