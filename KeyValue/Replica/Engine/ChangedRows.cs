@@ -29,9 +29,6 @@ internal sealed class ChangedRows(ColumnFamily family, RowTotals totals, long ea
 
     public RowTotals Totals { get; private set; } = totals;
 
-    /// <summary>The map that takes the next change; null if there is none yet.</summary>
-    public OrderedMap? Latest => _latest;
-
     public long UnsavedBytes => BytesOf(_latest) + BytesOf(_saving);
 
     public long MemoryBytes => UnsavedBytes + BytesOf(_deadlines);

@@ -25,8 +25,6 @@ public sealed partial class OrderedMap
     /// <summary>Grows with every change, so that a cursor over the live map notices that it is outdated.</summary>
     internal long Version { get; private set; }
 
-    internal MapNode Root => _root;
-
     public OrderedMap()
     {
         _root = new MapLeaf(_stamp);
