@@ -16,7 +16,7 @@ internal static class HighestEntries
         Comparer<ReadOnlyMemory<byte>>.Create((one, other) => one.Span.SequenceCompareTo(other.Span));
 
     /// <returns>The entries, some of which may be outdated, and whether the range has no lower one.</returns>
-    /// <exception cref="UnavailableException">The groups keep losing their changes.</exception>
+    /// <exception cref="UnavailableException">The index has changed too quickly during several scans.</exception>
     public static async Task<(KeyValueEntry[] Entries, bool AreLast)> ReadAsync(
         KvClient client, StoredIndex index, KeyRange range, int limit, FaultPoints faults, CancellationToken token)
     {

@@ -9,7 +9,7 @@ internal sealed class MatchCounter(StateRows rows, KvClient client, StoredIndex 
     private const int PageEntries = 4096;
     private const int MostScans = 5;
 
-    /// <exception cref="UnavailableException">The groups keep losing their changes.</exception>
+    /// <exception cref="UnavailableException">The index has changed too quickly during several scans.</exception>
     public async Task<long> CountAsync(CancellationToken token)
     {
         if (IndexEntries.IsEmpty(entries.Range)) return 0;

@@ -14,7 +14,7 @@ internal sealed class MissedStates(KvClient client, StoredIndex index, IndexEntr
     private const int MostRereads = 5;
 
     /// <returns>The keys of some states, and the cursor for the next step; null after the last.</returns>
-    /// <exception cref="UnavailableException">The groups keep losing their changes.</exception>
+    /// <exception cref="UnavailableException">The index has changed too quickly during several scans.</exception>
     public async Task<(byte[][] Rows, QueryCursor? Next)> FindAsync(QueryCursor cursor, CancellationToken token)
     {
         if (cursor.Fits(index))

@@ -83,7 +83,7 @@ public sealed partial class KvClient
     /// <summary>The version of the last write in the group that owns a key.</summary>
     internal async Task<long> ReadLastVersionAsync(byte[] key, CancellationToken token)
     {
-        var range = new KeyRange(key, (byte[])[.. key, 0]);
+        var range = KeyRange.Of(key);
         return new WatchPositions(range, await MarkAsync(range, token)).All[0].Version!.Value;
     }
 
