@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -155,7 +156,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         StateAddress[] addresses = Array.ConvertAll(keys, key =>
             StateAddress.Parse(key) is { OldHash: null } address && index.Kinds.Contains(address.Kind.Prefix)
                 ? address
-                : throw new ArgumentException($"The index '{shape.Name}' has no such state.", nameof(keys)));
+                : throw new ArgumentException($"The index '{shape.Name}' does not cover the state '{Encoding.UTF8.GetString(key)}'.", nameof(keys)));
         if (values.IsReversed && await ReadAtOwnPlacesAsync(index, addresses, token) is var (placed, count))
             return new([.. placed.Select(one => one.Hit)], Next: null) { Rows = keys[count..] };
         (QueryHit<FoundState<T>>[] hits, int done) =
