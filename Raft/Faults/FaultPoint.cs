@@ -785,6 +785,18 @@ internal enum FaultPoint
     /// </summary>
     HoleNotNoticed,
 
+    /// <summary>A listed file counts as readable. Breaks: a full backup that cannot be read is replaced.</summary>
+    UnreadableFileTrusted,
+
+    /// <summary>A shrunken span is not reported. Breaks: a lost moment degrades the health.</summary>
+    LostMomentsNotReported,
+
+    /// <summary>Only small uploads are probed. Breaks: no kind of upload overwrites a segment.</summary>
+    PartsNotProbed,
+
+    /// <summary>An unreadable store is skipped. Breaks: a restore skips only replaced stores.</summary>
+    UnreadableStoreIgnored,
+
     /// <summary>
     /// A standby is promoted while it loads its first backup. Breaks: a promoted standby equals one cut.
     /// </summary>
