@@ -17,18 +17,15 @@ internal sealed class AzurePlace(AzureAddress address) : IBackupPlace
 
     public string Describe(string name) => $"azure://{address.Bucket}/{address.KeyOf(name)}";
 
-    public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
-        CallAsync<IReadOnlyList<PlacedFile>>(async (container, limit) =>
-        {
-            IAsyncEnumerable<BlobItem> blobs = isDeep
-                ? container.GetBlobsAsync(new GetBlobsOptions { Prefix = address.KeyOf(folder) }, limit)
-                : container.GetBlobsByHierarchyAsync(new GetBlobsByHierarchyOptions { Prefix = address.KeyOf(folder), Delimiter = "/" }, limit)
-                    .Where(item => item.IsBlob).Select(item => item.Blob);
-            // An account with a hierarchical namespace lists its folders as empty blobs. No file of ours is empty.
-            return await blobs.Where(blob => blob.Properties.ContentLength > 0 || Path.HasExtension(blob.Name))
-                .Select(blob => new PlacedFile(blob.Name[address.KeyOf("").Length..], blob.Properties.ContentLength ?? 0, blob.Properties.LastModified))
-                .ToListAsync(limit);
-        }, token);
+    public async Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
+        [.. (await ListItemsAsync(folder, isDeep, token)).Where(item => item.IsBlob && IsFile(item.Blob)).Select(item =>
+            new PlacedFile(NameOf(item.Blob.Name), item.Blob.Properties.ContentLength ?? 0, item.Blob.Properties.LastModified)
+            {
+                IsArchived = item.Blob.Properties.AccessTier == AccessTier.Archive,
+            })];
+
+    public async Task<IReadOnlyList<string>> ListFoldersAsync(string folder, CancellationToken token) =>
+        [.. (await ListItemsAsync(folder, isDeep: false, token)).Where(item => item.IsPrefix).Select(item => NameOf(item.Prefix))];
 
     public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => CallAsync(async (container, limit) =>
     {
@@ -45,23 +42,38 @@ internal sealed class AzurePlace(AzureAddress address) : IBackupPlace
 
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(async (container, limit) =>
     {
-        using BlobDownloadStreamingResult part = await container.GetBlobClient(address.KeyOf(name))
-            .DownloadStreamingAsync(new BlobDownloadOptions { Range = new HttpRange(position, target.Length) }, limit);
-        await part.Content.ReadExactlyAsync(target, limit);
-        return true;
+        try
+        {
+            using BlobDownloadStreamingResult part = await container.GetBlobClient(address.KeyOf(name))
+                .DownloadStreamingAsync(new BlobDownloadOptions { Range = new HttpRange(position, target.Length) }, limit);
+            await part.Content.ReadExactlyAsync(target, limit);
+            return true;
+        }
+        catch (RequestFailedException archived)
+            when (archived.ErrorCode == BlobErrorCode.BlobArchived || archived.ErrorCode == BlobErrorCode.BlobBeingRehydrated)
+        {
+            throw BackupException.Archived(Describe(name), archived);
+        }
     }, token);
 
     /// <remarks>The service discards the blocks of an interrupted upload after a week. This only checks the container.</remarks>
     public Task PrepareAsync(string folder, bool mayCreate, CancellationToken token) => FindAsync($"{folder}any", token);
 
     public Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
-        UploadAsync(name, fillAsync, conditions: null, token);
+        UploadAsync(name, fillAsync, conditions: null, inParts: false, token);
 
-    public async Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    public Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
+        TryCreateAsync(name, fillAsync, inParts: false, token);
+
+    public Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
+        TryCreateAsync(name, write => write(content).AsTask(), inParts: true, token);
+
+    private async Task<bool> TryCreateAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, bool inParts, CancellationToken token)
     {
         try
         {
-            await UploadAsync(name, fillAsync, new BlobRequestConditions { IfNoneMatch = ETag.All }, token);
+            await UploadAsync(name, fillAsync, new BlobRequestConditions { IfNoneMatch = ETag.All }, inParts, token);
             return true;
         }
         // An immutable container, and a rival's commit that has discarded this upload's blocks, have codes of their own.
@@ -109,12 +121,35 @@ internal sealed class AzurePlace(AzureAddress address) : IBackupPlace
         }
     }
 
-    private async Task UploadAsync(
-        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, BlobRequestConditions? conditions, CancellationToken token)
+    /// <summary>An account with a hierarchical namespace lists its folders as empty blobs. A file of ours is empty only if it is damaged.</summary>
+    private static bool IsFile(BlobItem blob) =>
+        blob.Properties.ContentLength > 0 || (Path.HasExtension(blob.Name) && blob.Metadata?.ContainsKey("hdi_isfolder") != true);
+
+    private string NameOf(string key) => key[address.KeyOf("").Length..];
+
+    /// <summary>Each page has its own time limit.</summary>
+    private async Task<List<BlobHierarchyItem>> ListItemsAsync(string folder, bool isDeep, CancellationToken token)
+    {
+        var options = new GetBlobsByHierarchyOptions { Prefix = address.KeyOf(folder), Delimiter = isDeep ? null : "/", Traits = BlobTraits.Metadata };
+        List<BlobHierarchyItem> items = [];
+        string? next = null;
+        do
+        {
+            Page<BlobHierarchyItem> page = await CallAsync(
+                (container, limit) => container.GetBlobsByHierarchyAsync(options, limit).AsPages(next).FirstAsync(limit).AsTask(), token);
+            items.AddRange(page.Values);
+            next = page.ContinuationToken;
+        }
+        while (!string.IsNullOrEmpty(next));
+        return items;
+    }
+
+    private async Task UploadAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync,
+        BlobRequestConditions? conditions, bool inParts, CancellationToken token)
     {
         using var upload = new AzureUpload(this, container => container.GetBlockBlobClient(address.KeyOf(name)), token);
         await fillAsync(upload.AddAsync);
-        await upload.CompleteAsync(conditions);
+        await upload.CompleteAsync(conditions, inParts);
     }
 
     private BlobContainerClient Connect()
@@ -125,16 +160,17 @@ internal sealed class AzurePlace(AzureAddress address) : IBackupPlace
                 ? new BlobServiceClient(endpoint, new DefaultAzureCredential()).GetBlobContainerClient(address.Bucket)
                 : throw new IOException($"{address} cannot sign in without https; use {ConnectionVariable} for such an endpoint.");
         }
+        string variable = address.Connection ?? ConnectionVariable;
         try
         {
-            return Environment.GetEnvironmentVariable(ConnectionVariable) is { Length: > 0 } connection
+            return Environment.GetEnvironmentVariable(variable) is { Length: > 0 } connection
                 ? new BlobContainerClient(connection, address.Bucket)
-                : throw new IOException($"{address} names no account; add ?account=NAME, or set {ConnectionVariable}.");
+                : throw new IOException($"{address} names no account; add ?account=NAME, or set {variable}.");
         }
         catch (Exception malformed) when (malformed is FormatException or ArgumentException)
         {
             // The SDK's message is left out, because it may quote the secret.
-            throw new IOException($"{ConnectionVariable} is not a connection string of Azure Storage.");
+            throw new IOException($"{variable} is not a connection string of Azure Storage.");
         }
     }
 }

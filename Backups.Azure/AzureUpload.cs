@@ -21,9 +21,10 @@ internal sealed class AzureUpload(AzurePlace place, Func<BlobContainerClient, Bl
     }
 
     /// <param name="conditions">Null to overwrite a blob that exists.</param>
-    public async Task CompleteAsync(BlobRequestConditions? conditions)
+    public async Task CompleteAsync(BlobRequestConditions? conditions, bool inParts)
     {
-        if (_blocks.Count == 0 && await place.CallAsync((container, limit) => TrySendWholeAsync(blobOf(container), conditions, limit), token))
+        if (_blocks.Count == 0 && !inParts
+            && await place.CallAsync((container, limit) => TrySendWholeAsync(blobOf(container), conditions, limit), token))
             return;
         if (_block.Length > 0) await SendBlockAsync();
         await place.CallAsync((container, limit) =>

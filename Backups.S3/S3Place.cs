@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using Amazon;
@@ -13,34 +14,48 @@ namespace Orleans.Raft.Backups.S3;
 internal sealed class S3Place(S3Address address) : IBackupPlace
 {
     private const int MostReadAttempts = 5;
+    private const string Archived = "InvalidObjectState";
 
     private static readonly TimeSpan CallLimit = TimeSpan.FromMinutes(2);
 
+    /// <summary>A silo that stops waits for an abort.</summary>
+    private static readonly TimeSpan AbortLimit = TimeSpan.FromSeconds(3);
+
+    private readonly ConcurrentQueue<(string Key, string Upload)> _unfinished = new();
     private AmazonS3Client? _client;
+    private object? _connecting;
 
     /// <summary>The longest object that was listed or whose upload was tried.</summary>
     private long _longestBytes;
+
+    /// <summary>Amazon's directory buckets support neither <c>StartAfter</c> nor <c>Content-MD5</c>.</summary>
+    public bool IsDirectoryBucket => address.Bucket.EndsWith("--x-s3", StringComparison.Ordinal);
 
     public string Describe(string name) => $"s3://{address.Bucket}/{address.KeyOf(name)}";
 
     public async Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token)
     {
+        if (!isDeep) return (await ListLevelAsync(folder, after: null, token)).Files;
+        ListObjectsV2Response page = await CallAsync((s3, limit) =>
+            s3.ListObjectsV2Async(new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder) }, limit), token);
+        if (page.IsTruncated != true) return FilesIn(page);
+        // Pages come one after the other, but folders can be listed side by side.
         List<PlacedFile> files = [];
-        int rootLength = address.KeyOf("").Length;
-        var request = new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder) };
-        if (!isDeep) request.Delimiter = "/";
-        do
+        for (string[] folders = [folder]; folders is not [];)
         {
-            ListObjectsV2Response page = await CallAsync((s3, limit) => s3.ListObjectsV2Async(request, limit), token);
-            files.AddRange((page.S3Objects ?? []).Where(found => !found.Key.EndsWith('/'))
-                .Select(found => new PlacedFile(found.Key[rootLength..], found.Size ?? 0,
-                    found.LastModified?.ToUniversalTime())));
-            request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
+            List<(List<PlacedFile> Files, List<string> Folders)> level =
+                await Requests.SendAsync(folders, inner => ListLevelAsync(inner, after: null, token));
+            files.AddRange(level.SelectMany(inner => inner.Files));
+            folders = [.. level.SelectMany(inner => inner.Folders).Distinct()];
         }
-        while (request.ContinuationToken is not null);
-        _longestBytes = files.Select(file => file.Length).Append(_longestBytes).Max();
         return files;
     }
+
+    public async Task<IReadOnlyList<PlacedFile>> ListAfterAsync(string folder, string name, CancellationToken token) =>
+        (await ListLevelAsync(folder, IsDirectoryBucket ? null : address.KeyOf(name), token)).Files;
+
+    public async Task<IReadOnlyList<string>> ListFoldersAsync(string folder, CancellationToken token) =>
+        (await ListLevelAsync(folder, after: null, token)).Folders;
 
     public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => CallAsync(async (s3, limit) =>
     {
@@ -57,6 +72,11 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             return missing.ErrorCode == "NoSuchKey" ? null : new PlacedFile(name, 0);
         }
+        catch (AmazonS3Exception archived) when (archived.ErrorCode == Archived)
+        {
+            GetObjectMetadataResponse found = await s3.GetObjectMetadataAsync(address.Bucket, address.KeyOf(name), limit);
+            return new PlacedFile(name, found.ContentLength, found.LastModified?.ToUniversalTime()) { IsArchived = true };
+        }
     }, token);
 
     public async Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token)
@@ -71,6 +91,14 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
             catch (BrokenDownloadException) when (attempt < MostReadAttempts)
             {
                 // The SDK does not repeat a request whose answer breaks off.
+            }
+            catch (IOException failure) when (failure.InnerException is AmazonS3Exception { ErrorCode: Archived })
+            {
+                throw BackupException.Archived(Describe(name), failure);
+            }
+            catch (IOException failure) when (failure.InnerException is AmazonS3Exception { ErrorCode: "AccessDenied" })
+            {
+                throw new UnauthorizedAccessException($"{Describe(name)} must not be read: {failure.InnerException.Message}", failure);
             }
         }
     }
@@ -90,23 +118,31 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     }
 
     public Task WriteAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
-        UploadAsync(name, fillAsync, ifNoneMatch: null, token);
+        UploadAsync(name, fillAsync, ifNoneMatch: null, inParts: false, token);
 
-    public async Task<bool> TryCreateAsync(
-        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    public Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
+        TryCreateAsync(name, fillAsync, inParts: false, token);
+
+    public Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
+        TryCreateAsync(name, write => write(content).AsTask(), inParts: true, token);
+
+    private async Task<bool> TryCreateAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, bool inParts, CancellationToken token)
     {
         try
         {
-            await UploadAsync(name, fillAsync, ifNoneMatch: "*", token);
+            await UploadAsync(name, fillAsync, ifNoneMatch: "*", inParts, token);
             return true;
         }
         catch (IOException failure) when (failure.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed })
         {
             return false;
         }
+        // Amazon documents NotImplemented with 501, and Alibaba with 400. Other codes have many causes, so they must name the header.
         catch (IOException failure) when (failure.InnerException is AmazonS3Exception refusal
-            && (refusal.StatusCode == HttpStatusCode.NotImplemented
-                || refusal.ErrorCode is "NotImplemented" or "NotSupported" or "InvalidArgument" or "InvalidRequest"))
+            && (refusal is { StatusCode: HttpStatusCode.NotImplemented } or { ErrorCode: "NotImplemented" or "NotSupported" }
+                || (refusal.ErrorCode is "InvalidArgument" or "InvalidRequest"
+                    && $"{refusal.Message}{refusal.ResponseBody}".Contains("If-None-Match", StringComparison.OrdinalIgnoreCase))))
         {
             throw new IOException(failure.Message, new NotSupportedException(refusal.Message));
         }
@@ -126,6 +162,24 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         })
         {
             throw new UnauthorizedAccessException(failure.Message, failure);
+        }
+    }
+
+    /// <summary>Aborts an upload. If the server is away, each later upload tries again at its end.</summary>
+    /// <param name="upload">Null if the caller's upload has left nothing.</param>
+    public async Task AbortAsync(string key, string? upload)
+    {
+        if (upload is not null) _unfinished.Enqueue((key, upload));
+        if (!_unfinished.TryDequeue(out (string Key, string Upload) next)) return;
+        using var patience = new CancellationTokenSource(AbortLimit);
+        try
+        {
+            await CallAsync((s3, limit) => s3.AbortMultipartUploadAsync(address.Bucket, next.Key, next.Upload, limit), patience.Token);
+        }
+        catch (Exception failure) when (failure is IOException or OperationCanceledException)
+        {
+            // The upload's own outcome says more. After a refusal it is gone, or PrepareAsync reports the missing right.
+            if (failure.InnerException is not AmazonS3Exception { StatusCode: < HttpStatusCode.InternalServerError }) _unfinished.Enqueue(next);
         }
     }
 
@@ -163,7 +217,7 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         limit.CancelAfter(CallLimit);
         try
         {
-            return await call(_client ??= Connect(), limit.Token);
+            return await call(LazyInitializer.EnsureInitialized(ref _client, ref _connecting, Connect), limit.Token);
         }
         catch (OperationCanceledException late) when (!token.IsCancellationRequested)
         {
@@ -178,14 +232,42 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         }
     }
 
-    private async Task UploadAsync(
-        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, string? ifNoneMatch, CancellationToken token)
+    private async Task<(List<PlacedFile> Files, List<string> Folders)> ListLevelAsync(string folder, string? after, CancellationToken token)
     {
-        using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), new PartSizes(_longestBytes), token);
+        (List<PlacedFile> files, List<string> folders) = ([], []);
+        var request = new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder), Delimiter = "/", StartAfter = after };
+        do
+        {
+            ListObjectsV2Response page = await CallAsync((s3, limit) => s3.ListObjectsV2Async(request, limit), token);
+            files.AddRange(FilesIn(page));
+            folders.AddRange((page.CommonPrefixes ?? []).Select(NameOf).Where(inner => inner != folder));
+            (request.ContinuationToken, request.StartAfter) = (page.IsTruncated == true ? page.NextContinuationToken : null, null);
+        }
+        while (request.ContinuationToken is not null);
+        return (files, folders);
+    }
+
+    private PlacedFile[] FilesIn(ListObjectsV2Response page)
+    {
+        PlacedFile[] files = [.. (page.S3Objects ?? []).Where(found => !found.Key.EndsWith('/')).Select(found =>
+            new PlacedFile(NameOf(found.Key), found.Size ?? 0, found.LastModified?.ToUniversalTime())
+            {
+                IsArchived = found.StorageClass?.Value is "GLACIER" or "DEEP_ARCHIVE",
+            })];
+        foreach (PlacedFile file in files.Where(file => file.Length > _longestBytes)) _longestBytes = file.Length;
+        return files;
+    }
+
+    private string NameOf(string key) => key[address.KeyOf("").Length..];
+
+    private async Task UploadAsync(
+        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, string? ifNoneMatch, bool inParts, CancellationToken token)
+    {
+        await using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), new PartSizes(_longestBytes), token);
         await fillAsync(upload.AddAsync);
         // If the server refuses parts that have grown, the next attempt begins with larger ones.
         _longestBytes = Math.Max(_longestBytes, upload.Length);
-        await upload.CompleteAsync(ifNoneMatch);
+        await upload.CompleteAsync(ifNoneMatch, inParts);
     }
 
     private async Task<bool> GetAsync(AmazonS3Client s3, string name, long position, Memory<byte> target,

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Backups.S3;
 /// Uploads one object of unknown length, with one part in memory. A small one takes a single request.
 /// </summary>
 internal sealed class S3Upload(S3Place place, string bucket, string key, PartSizes sizes, CancellationToken token)
-    : IDisposable
+    : IAsyncDisposable
 {
     private readonly MemoryStream _part = new();
     private readonly List<PartETag> _parts = [];
@@ -28,9 +28,9 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
     }
 
     /// <param name="ifNoneMatch">A star if the object must not exist yet; otherwise null.</param>
-    public async Task CompleteAsync(string? ifNoneMatch)
+    public async Task CompleteAsync(string? ifNoneMatch, bool inParts)
     {
-        if (_upload is null)
+        if (_upload is null && !inParts)
         {
             _part.Position = 0;
             var whole = new PutObjectRequest
@@ -56,13 +56,19 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
             IfNoneMatch = ifNoneMatch,
         };
         await place.CallAsync((s3, limit) => s3.CompleteMultipartUploadAsync(all, limit), token);
+        _upload = null;
     }
 
-    public void Dispose() => _part.Dispose();
+    /// <summary>Aborts an unfinished upload, whose parts cost money.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _part.DisposeAsync();
+        await place.AbortAsync(key, _upload);
+    }
 
-    /// <summary>A bucket with Object Lock needs this checksum. Amazon's directory buckets do not support it.</summary>
+    /// <summary>A bucket with Object Lock needs this checksum.</summary>
 #pragma warning disable CA5351 // The protocol asks for MD5, and it only detects damage.
-    private string? Digest() => bucket.EndsWith("--x-s3", StringComparison.Ordinal)
+    private string? Digest() => place.IsDirectoryBucket
         ? null
         : Convert.ToBase64String(MD5.HashData(_part.GetBuffer().AsSpan(0, (int)_part.Length)));
 #pragma warning restore CA5351

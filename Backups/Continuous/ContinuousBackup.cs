@@ -18,6 +18,7 @@ internal sealed class ContinuousBackup(
 
     private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(500);
 
+    private readonly IdleClaim _idle = new(settings, client.Time);
     private ShippingTurn? _turn;
     private (DateTimeOffset? Attempted, long Since)? _seen;
     private bool _hasFailed;
@@ -36,6 +37,9 @@ internal sealed class ContinuousBackup(
 
     /// <summary>Whether a stop waits for the next cuts, which then do not wait for their time.</summary>
     public bool IsUrgent { get; set; }
+
+    /// <summary>A number that changes with every write to this silo's replicas.</summary>
+    public Func<long> CountActivity { get; init; } = () => 0;
 
     private TimeProvider Time => client.Time;
 
@@ -62,10 +66,11 @@ internal sealed class ContinuousBackup(
         try
         {
             // A promotion must be noticed soon, however rare the cuts are.
-            if (isEarly) await _turn!.Shipper.CatchUpAsync(token);
+            if (isEarly) await _turn!.Shipper.CatchUpAsync(() => default, token);
             if (isEarly && _turn!.Shipper is { IsReplaced: false, IsForeign: false }) return;
             outcome = await ShipAsync(_turn!, token);
             _hasFailed = false;
+            if (outcome is not null && _idle.TrySkipRenewal(Record!, outcome(Record!))) return;
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
         {
@@ -89,6 +94,7 @@ internal sealed class ContinuousBackup(
         if (Retirement is not { IsReplaced: true })
             Retirement = (await BackupRecords.Retirement.ReadAsync(client, consistency, token)).Record ?? Retirement;
         if (_turn is null) Record = (await BackupRecords.Schedule.ReadAsync(client, consistency, token)).Record;
+        else if (Record!.IsIdle && (await BackupRecords.Schedule.ReadAsync(client, consistency, token)).Record is not { IsIdle: true }) _idle.Wake();
     }
 
     private Task RetireAsync(CancellationToken token) =>
@@ -96,22 +102,32 @@ internal sealed class ContinuousBackup(
 
     private async Task<bool> TryTakeOverAsync(CancellationToken token)
     {
+        // A stop waits for the next cuts, so the shipper must record them.
+        if (IsUrgent && Record is { IsIdle: true })
+        {
+            Record = await BackupRecords.Schedule.ChangeAsync(client,
+                idle => idle is { IsIdle: true } ? Renewed(idle) with { Log = idle.Log! with { IsIdle = false } } : idle ?? Record, token);
+        }
         if (_seen is not { } seen || seen.Attempted != Record?.Attempted) _seen = seen = (Record?.Attempted, Time.GetTimestamp());
         // A silo that has just failed lets the others try first.
         TimeSpan patience = (IsUrgent ? settings.TakeOverAfter / 2 : settings.Every + settings.TakeOverAfter) * (_hasFailed ? 2 : 1)
             * (Record is { Log.AwaitsFull: true, Failure: null } ? PatienceForFull : 1);
         bool isFree = Record?.Log is null || Record.Writer == silo;
-        if (!isFree && (Time.GetElapsedTime(seen.Since) < patience || settings.Faults.Has(FaultPoint.ShipperNeverReplaced))) return false;
+        TimeSpan late = Time.GetElapsedTime(seen.Since);
+        if (Record is { IsIdle: true }) late = _idle.NoteEntries(CountActivity(), late);
+        if (!isFree && (late < patience || settings.Faults.Has(FaultPoint.ShipperNeverReplaced))) return false;
 
         (ScheduleRecord? record, ReadOnlyMemory<byte>? stored) = await BackupRecords.Schedule.ReadAsync(client, token);
         if (record?.Attempted != seen.Attempted) return false;
         record ??= new ScheduleRecord(BackupRecords.NewId(client));
         string folder = StoredBackup.FolderOf(record.Store);
-        record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = record.Log ?? new(), Chains = null };
+        LogStatus status = record.Log is { } known && record.Place == place.Describe(folder) ? known with { IsIdle = false } : new();
+        record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = status, Chains = null };
         if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
         var log = new SegmentLog(place, folder, readKey);
         (Record, _turn) = (record, new ShippingTurn(record.Store, log,
             new SegmentShipper(client, log, record.Store, Folder, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
+        _idle.Wake();
         events.Inform($"This silo ships the store's changes to {log}");
         return true;
     }
@@ -120,12 +136,14 @@ internal sealed class ContinuousBackup(
     private async Task<Func<ScheduleRecord, ScheduleRecord>?> ShipAsync(ShippingTurn turn, CancellationToken token)
     {
         long began = _renewedAt = Time.GetTimestamp();
+        // Reading is progress only at first. A silo that can read but not write must lose its turn.
+        Func<ValueTask> onRead = turn.BeganAt is null ? () => RenewIfDueAsync(token) : () => default;
         turn.BeganAt = began;
         // Once a backup is there, a missing place is a volume that is not mounted.
         if (!turn.IsPrepared && Record!.Good is null) await PrepareAsync(turn, mayCreate: true, token);
         bool isMissing = Retirement is not { IsReplaced: true } && await Folder.IsMissingAsync(turn.Store, token);
         if (isMissing != (turn.IsMissing ??= isMissing)) return null;
-        if (!turn.Shipper.IsReplaced) await turn.Shipper.CatchUpAsync(token);
+        if (!turn.Shipper.IsReplaced) await turn.Shipper.CatchUpAsync(onRead, token);
         if (turn.Shipper is { IsForeign: true, IsReplaced: false })
         {
             await Folder.BranchAsync(turn.Store, token);
@@ -145,10 +163,11 @@ internal sealed class ContinuousBackup(
         // Preparing would abort the upload of a silo that is only slow, so it waits until this silo has shown that it is faster.
         if (!turn.IsPrepared && !shipped.IsForFull && turn.Keeper.MayTakeFull) await PrepareAsync(turn, mayCreate: false, token);
         // A planned switch relies on the word that the log is complete.
-        if (turn.Shipper.IsComplete && !Record!.Log!.IsComplete) await turn.Keeper.CheckNowAsync(token);
+        if (turn.Shipper.IsComplete && !Record!.Log!.IsComplete) await turn.Keeper.CheckNowAsync(() => RenewIfDueAsync(token), token);
         turn.Keeper.Continue();
 
-        LogStatus status = turn.Keeper.Status;
+        if (IsUrgent || Retirement is not null) _idle.Wake();
+        LogStatus status = turn.Keeper.Status with { IsIdle = _idle.NoteCut(shipped) };
         return record => Renewed(record) with
         {
             Log = status with { IsComplete = turn.Shipper.IsComplete && !status.AwaitsFull && !isMissing },

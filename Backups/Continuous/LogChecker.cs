@@ -3,103 +3,165 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Backups;
 
 /// <summary>
-/// Reads each new segment back, and lists the log again from time to time. So a hole is found when it appears, and the
-/// shipper covers it with a full backup. Calls must not overlap.
+/// Finds the files that a restore could not use, and excludes them from the index. It reads each new segment back, lists the log, and
+/// probes older files in turn. Calls must not overlap.
 /// </summary>
-internal sealed class LogChecker(SegmentLog log, LogSettings settings, TimeProvider time)
+internal sealed class LogChecker
 {
-    private long _listedAt = time.GetTimestamp();
-    private long? _checkedUpTo;
+    private const int RoundsPerRecentListing = 6, SegmentsAtOnce = 4, MostCachedBytes = 8 << 20, MostRemembered = 8, SuspectsPerRound = 16;
+
+    private readonly SegmentLog _log;
+    private readonly LogSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly Action<string> _warn;
+
+    // Excluded files that are verified again once a probe succeeds.
+    private readonly HashSet<string> _mayReturn;
+    private long? _listedAt, _checkedUpTo;
     private BackupHead? _lastChecked;
-    private long _knownHole = -1;
+    private long _rounds;
+    private bool _hasFailed;
 
-    /// <summary>The last cut that was read back; null if there is none.</summary>
-    public LogStamp? Checked => _lastChecked?.Log;
-
-    /// <param name="lists">Whether the log is listed even if that is not due.</param>
-    /// <returns>What was found to be missing or damaged since the last call; null if nothing.</returns>
-    public async Task<string?> CheckAsync(bool lists, CancellationToken token)
+    /// <param name="excluded">The last silo's <see cref="Excluded"/>.</param>
+    public LogChecker(SegmentLog log, LogSettings settings, TimeProvider time, string? excluded, Action<string> warn)
     {
-        string? finding = null;
-        if ((lists || time.GetElapsedTime(_listedAt) >= log.ListingPause) && !settings.Faults.Has(FaultPoint.HoleNotNoticed))
+        (_log, _settings, _time, _warn) = (log, settings, time, warn);
+        _mayReturn = [.. excluded?.Split(' ').Select(name => log.Folder + name) ?? []];
+        foreach (LogFile file in _mayReturn.Select(name => LogFile.Of(new PlacedFile(name, 0))).OfType<LogFile>()) log.Index.Exclude(file);
+    }
+
+    /// <summary>The last cut that was read back; null if there is none, or the index still lacks the older files.</summary>
+    public LogStamp? Checked => _listedAt is null ? null : _lastChecked?.Log;
+
+    /// <inheritdoc cref="LogStatus.Excluded"/>
+    public string? Excluded => Index.Where(file => !Index.IsUsable(file) && !IsBeginning(file)) is [_, ..] files
+        ? string.Join(' ', files.TakeLast(MostRemembered).Select(file => file.File.Name[_log.Folder.Length..]))
+        : null;
+
+    private LogIndex Index => _log.Index;
+
+    /// <summary>One regular round.</summary>
+    public async Task CheckAsync(CancellationToken token)
+    {
+        bool looks = !_settings.Faults.Has(FaultPoint.HoleNotNoticed), isRecentDue = ++_rounds % RoundsPerRecentListing == 0 || _hasFailed;
+        _hasFailed = true;
+        if (_listedAt is not { } last || (looks && _time.GetElapsedTime(last) >= _log.ListingPause))
         {
-            _listedAt = time.GetTimestamp();
-            await log.ListAsync(token);
-            // This also notices a new key.
-            if (log.Index.FindWay(log.Index.Tip) is [var full, ..]) finding = await FindDamageAsync(full, isWhole: false, token);
+            await _log.ListAsync(token);
+            _listedAt = _time.GetTimestamp();
         }
+        else if (looks && isRecentDue)
+        {
+            await _log.ListRecentAsync(token);
+        }
+        await ReadBackAsync(() => default, token);
+        if (looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted)) await ProbeInTurnAsync(token);
+        foreach (LogFile file in Index.Suspects().OrderByDescending(file => (file.Kind, file.To)).Take(SuspectsPerRound))
+            await VerifyAsync(file, token);
+        // A restore begins with this record.
+        if (isRecentDue) await new LineageFiles(_log.Place, _log.Folder).ReadAsync(token);
+        _hasFailed = false;
+    }
+
+    /// <summary>Checks only the way to the last cut, with few requests.</summary>
+    public async Task CheckLatestAsync(Func<ValueTask> onProgress, CancellationToken token)
+    {
+        if (!_settings.Faults.Has(FaultPoint.HoleNotNoticed)) await _log.ListRecentAsync(token);
+        if (Index.FindWay(Index.Tip) is [var full, ..]) await ProbeAsync(full, isNeeded: true, token);
+        await ReadBackAsync(onProgress, token);
+    }
+
+    /// <summary>The segment beside a full backup may build on no cut. It is sound, and holds the marks for the next shipper.</summary>
+    private bool IsBeginning(LogFile file) => file.Kind == LogFileKind.Second
+        && (file.To == 0 || Index.FilesAt(file.To) is [.., { Kind: LogFileKind.Full }]);
+
+    private async Task ReadBackAsync(Func<ValueTask> onProgress, CancellationToken token)
+    {
         // The silo that shipped before may not have read its last segments back, unless it has merged them.
-        _checkedUpTo ??= Math.Max(log.Index.Tip - settings.Merged.Minute, 0) - 1;
-        for (long tip = log.Index.Tip; _checkedUpTo < tip; _checkedUpTo++)
+        _checkedUpTo ??= Math.Max(Index.Tip - _settings.Merged.Minute, Index.All(LogFileKind.Minute).LastOrDefault()?.To ?? 0) - 1;
+        foreach (LogFile[] some in Index.Where(file => file.Kind == LogFileKind.Second && file.To > _checkedUpTo).Where(Index.IsUsable).Chunk(SegmentsAtOnce))
         {
-            if (log.Index.EndingAt(_checkedUpTo.Value + 1) is [{ Kind: LogFileKind.Second } segment, ..])
-                finding = await FindDamageAsync(segment, isWhole: true, token) ?? finding;
+            foreach ((LogFile file, BackupHead? head) in some.Zip(await Requests.SendAsync(some, file => VerifyAsync(file, token))))
+            {
+                if (head is not null && head.Since != Guid.Empty && _lastChecked?.Log!.Position == file.From && head.Since != _lastChecked.Id)
+                    Exclude(file, $"'{_log.Place.Describe(file.File.Name)}' does not build on the segment before it");
+                (_lastChecked, _checkedUpTo) = (head ?? _lastChecked, file.To);
+            }
+            await onProgress();
         }
-        return FindHole() is { } hole ? finding ?? hole : finding;
     }
 
-    /// <summary>Adds to a status what can be restored.</summary>
-    public async Task<LogStatus> DescribeAsync(LogStatus status, CancellationToken token)
+    /// <summary>Lifecycle rules take the oldest files first, so the full backup that the last cut needs is probed in every round.</summary>
+    private async Task ProbeInTurnAsync(CancellationToken token)
     {
-        List<long> restorable = log.Index.FindRestorable();
-        int dense = Math.Max(0, restorable.Count - 1);
-        while (dense > 0 && restorable[dense - 1] == restorable[dense] - 1) dense--;
-        LogFile[] files = log.Index.All();
-        var timeline = new LogTimeline(log, token);
-        return status with
+        if (Index.Where(file => file.File.IsArchived && Index.IsUsable(file)) is [.., var latest] archived)
         {
-            First = await DateOfAsync(0),
-            EveryCutFrom = await DateOfAsync(dense),
-            Files = files.Length,
-            Bytes = files.Sum(file => file.File.Length),
-        };
+            Exclude(latest, BackupException.Archived(_log.Place.Describe(latest.File.Name)).Message);
+            Array.ForEach(archived, Index.Exclude);
+        }
+        List<LogFile> way = Index.FindWay(Index.Tip) ?? [];
+        LogFile[] segments = Index.Where(file => file.Kind == LogFileKind.Second && Index.IsUsable(file));
+        LogFile[] others = Index.Where(file => Index.IsUsable(file) ? file.Kind != LogFileKind.Second : _mayReturn.Contains(file.File.Name));
+        LogFile[] probed = [.. way.Take(1), .. InTurn(way), .. InTurn(Index.All(LogFileKind.Full)), .. InTurn(others), .. segments.Take(1)];
+        foreach (LogFile file in probed.Distinct()) await ProbeAsync(file, way.Contains(file), token);
 
-        async Task<DateTimeOffset?> DateOfAsync(int number) => number < restorable.Count && log.Index.EndingAt(restorable[number]) is [var file, ..]
-            ? await timeline.DateOfAsync(file)
-            : null;
+        IEnumerable<LogFile> InTurn(IReadOnlyList<LogFile> files) => files.Skip((int)(_rounds % Math.Max(1, files.Count))).Take(1);
     }
 
-    /// <summary>Describes the latest cut after the first full backup that has lost a file which it needs, once.</summary>
-    private string? FindHole()
+    private async Task ProbeAsync(LogFile file, bool isNeeded, CancellationToken token)
     {
-        LogFile[] segments = log.Index.All(LogFileKind.Second);
-        if (log.Index.FindRestorable() is not [var first, ..] restorable || segments is []) return null;
-        HashSet<long> reached = [.. restorable];
-        // Segments that are being removed build on nothing, but their hour is there.
-        long start = Math.Max(Math.Max(first, _knownHole), restorable.Find(position => position >= segments[0].To));
-        long hole = segments[^1].To;
-        while (hole > start && reached.Contains(hole)) hole--;
-        if (hole <= start) return null;
-        bool isNew = reached.Contains(_knownHole + 1) || _knownHole < 0;
-        _knownHole = hole;
-        return isNew ? $"'{log}' has lost a file that its position {hole} needs" : null;
+        bool isReadable = await TryReadAsync(file, async () =>
+        {
+            try
+            {
+                await _log.ProbeAsync(file, token);
+                if (!file.File.IsArchived && _mayReturn.Remove(file.File.Name)) Index.Suspect(file);
+            }
+            catch (BackupException earlier) when (earlier.Code == "BadKey" && !isNeeded)
+            {
+                // An earlier moment is restored with its own key.
+            }
+        }, token);
+        if (!isReadable && !Index.IsUsable(file)) _mayReturn.Add(file.File.Name);
     }
 
-    /// <param name="isWhole">Whether all of the file is read, or only its head.</param>
-    private async Task<string?> FindDamageAsync(LogFile file, bool isWhole, CancellationToken token)
+    /// <returns>Null if the file is damaged or gone.</returns>
+    private async Task<BackupHead?> VerifyAsync(LogFile file, CancellationToken token)
+    {
+        BackupFile? opened = null;
+        if (!await TryReadAsync(file, async () => await (opened = await _log.OpenAsync(file, MostCachedBytes, token)).VerifyAsync(token), token))
+            return null;
+        if (opened!.Head.Since == Guid.Empty) Index.Exclude(file);
+        else Index.Admit(file);
+        return opened.Head;
+    }
+
+    private async Task<bool> TryReadAsync(LogFile file, Func<Task> read, CancellationToken token)
     {
         try
         {
-            BackupFile opened = await log.OpenAsync(file, token);
-            if (!isWhole) return null;
-            await opened.VerifyAsync(token);
-            BackupHead? before = _lastChecked;
-            _lastChecked = opened.Head;
-            if (opened.Head.Since == Guid.Empty) log.Index.Exclude(file);
-            else if (before?.Log!.Position == file.From && opened.Head.Since != before.Id)
-                throw new BackupException("BadBackup", $"'{opened.Path}' does not build on the segment before it");
-            return null;
+            await read();
+            return true;
         }
-        catch (BackupException damage)
+        catch (Exception damage) when (damage is BackupException or UnauthorizedAccessException)
         {
-            log.Index.Exclude(file);
-            return damage.Message;
+            Exclude(file, damage.Message);
+            // These come from the destination, not from the content.
+            if (damage is UnauthorizedAccessException or { InnerException: not null })
+                lock (_mayReturn) _mayReturn.Add(file.File.Name);
         }
         catch (IOException)
         {
-            // The file may have gone or changed. The next call lists the log first.
-            _listedAt = time.GetTimestamp() - (long)(log.ListingPause.TotalSeconds * time.TimestampFrequency) - 1;
-            throw;
+            if (await _log.Place.FindAsync(file.File.Name, token) is not null) throw;
+            // It may have been outdated. If not, the span shows the loss.
+            Index.Remove(file);
         }
+        return false;
+    }
+
+    private void Exclude(LogFile file, string why)
+    {
+        if (Index.IsUsable(file)) _warn(why);
+        Index.Exclude(file);
     }
 }

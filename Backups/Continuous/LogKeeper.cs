@@ -10,16 +10,22 @@ internal sealed class LogKeeper : IAsyncDisposable
 {
     private const string FullWork = "backup";
 
+    /// <summary>After so many failed checks in a row, a restore would probably fail too.</summary>
+    private const int MostFailedChecks = 3;
+
     private readonly SegmentLog _log;
     private readonly LogSettings _settings;
     private readonly TimeProvider _time;
     private readonly ILogEvents _events;
     private readonly LogChecker _checker;
     private readonly LogMerger _merger;
+    private readonly SpanWatch _span;
     private readonly CancellationTokenSource _ending = new();
     private readonly Lock _lock = new();
     private Task _checking = Task.CompletedTask, _mergingChanges = Task.CompletedTask, _mergingFull = Task.CompletedTask;
     private Task _takingFull = Task.CompletedTask;
+    private CancellationTokenSource _checks = new();
+    private int _failedChecks;
     private long? _roundAt;
     private long _fullEndedAt;
     private LogStatus _status;
@@ -28,14 +34,16 @@ internal sealed class LogKeeper : IAsyncDisposable
     public LogKeeper(SegmentLog log, LogSettings settings, TimeProvider time, ILogEvents events, LogStatus status)
     {
         (_log, _settings, _time, _events, _status) = (log, settings, time, events, status);
-        (_checker, _merger) = (new LogChecker(log, settings, time), new LogMerger(log, settings, time));
+        _checker = new LogChecker(log, settings, time, status.Excluded, Warn);
+        (_merger, _span) = (new LogMerger(log, settings, time), new SpanWatch(log, settings));
     }
 
     public LogStatus Status
     {
         get
         {
-            lock (_lock) return _status with { AwaitsFull = !_log.Index.IsWhole };
+            bool isWhole = _log.Index.IsWhole;
+            lock (_lock) return _status with { AwaitsFull = !isWhole, Break = isWhole ? null : _status.Break };
         }
     }
 
@@ -55,18 +63,21 @@ internal sealed class LogKeeper : IAsyncDisposable
             // Only what was read back is merged.
             if (_checker.Checked is { } upTo)
             {
-                if (_mergingChanges.IsCompleted) _mergingChanges = TryAsync(token => _merger.MergeChangesAsync(upTo, token));
-                if (_mergingFull.IsCompleted) _mergingFull = TryAsync(token => _merger.MergeFullAsync(upTo, token));
+                if (_mergingChanges.IsCompleted) _mergingChanges = TryAsync(token => _merger.MergeChangesAsync(upTo, token), _ending.Token);
+                if (_mergingFull.IsCompleted) _mergingFull = TryAsync(token => _merger.MergeFullAsync(upTo, token), _ending.Token);
             }
-            _checking = TryAsync(token => CheckAsync(lists: false, token));
+            _checking = TryAsync(CheckAsync, _checks.Token);
         }
     }
 
-    /// <summary>Lists the log, and reads back what has not been read back yet.</summary>
-    public async Task CheckNowAsync(CancellationToken token)
+    /// <summary>Checks the way to the last cut. No cluster serves meanwhile, so it interrupts a regular check.</summary>
+    public async Task CheckNowAsync(Func<ValueTask> onProgress, CancellationToken token)
     {
+        _checks.Cancel();
         await _checking;
-        await CheckAsync(lists: true, token);
+        _checks.Dispose();
+        _checks = new();
+        await _checker.CheckLatestAsync(onProgress, token);
     }
 
     /// <summary>Begins to write all rows of a cut, which it then disposes.</summary>
@@ -75,15 +86,35 @@ internal sealed class LogKeeper : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _ending.Cancel();
+        _checks.Cancel();
         await Tasks.AwaitAllAsync([_checking, _mergingChanges, _mergingFull, _takingFull]);
         _ending.Dispose();
+        _checks.Dispose();
     }
 
-    private async Task CheckAsync(bool lists, CancellationToken token)
+    private async Task CheckAsync(CancellationToken token)
     {
-        if (await _checker.CheckAsync(lists, token) is { } finding) Warn(finding);
-        LogStatus described = await _checker.DescribeAsync(new LogStatus(), token);
-        lock (_lock) _status = described with { Warning = _status.Warning };
+        try
+        {
+            string? warning = _status.Warning;
+            await _checker.CheckAsync(token);
+            (LogStatus described, string? finding) = await _span.DescribeAsync(_status, _checker.Checked, token);
+            // The checker's own warning names the file.
+            if (finding is not null && _status.Warning == warning) Warn(finding);
+            else if (finding is not null) _events.Warn(finding);
+            described = described with { Excluded = _checker.Excluded };
+            lock (_lock)
+            {
+                // The first full backup may have ended meanwhile.
+                if (described is { First: null, Break: null }) described = described with { First = _status.First, EveryCutFrom = _status.EveryCutFrom };
+                (_status, _failedChecks) = (described with { Warning = _status.Warning }, 0);
+            }
+        }
+        catch (Exception failure) when (!token.IsCancellationRequested)
+        {
+            lock (_lock) _status = ++_failedChecks < MostFailedChecks ? _status : _status with { CheckFailure = failure.Message };
+            throw;
+        }
     }
 
     private async Task TakeFullAsync(ShippedCut shipped, CancellationToken token)
@@ -100,7 +131,10 @@ internal sealed class LogKeeper : IAsyncDisposable
                     return pace.RestIfDueAsync();
                 }, token);
             lock (_lock)
-                _status = _status with { First = _status.First ?? shipped.Head.Moment, EveryCutFrom = _status.EveryCutFrom ?? shipped.Head.Moment };
+            {
+                DateTimeOffset? everyCut = _status.Break is null ? _status.EveryCutFrom : null;
+                _status = _status with { First = _status.First ?? shipped.Head.Moment, EveryCutFrom = everyCut ?? shipped.Head.Moment };
+            }
             _events.Inform($"Wrote and verified a full backup in {_log}");
             FullFailure = null;
         }
@@ -117,17 +151,17 @@ internal sealed class LogKeeper : IAsyncDisposable
         }
     }
 
-    private async Task TryAsync(Func<CancellationToken, Task> work)
+    private async Task TryAsync(Func<CancellationToken, Task> work, CancellationToken token)
     {
         try
         {
-            await work(_ending.Token);
+            await work(token);
         }
 #pragma warning disable CA1031 // The next round does the work of one that has failed.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            if (!_ending.IsCancellationRequested) Warn($"checking, merging or removing files has failed: {failure.Message}");
+            if (!token.IsCancellationRequested) Warn($"checking, merging or removing files has failed: {failure.Message}");
         }
     }
 

@@ -9,8 +9,11 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     /// <summary>A restore keeps a few blocks of each file of its chain in memory.</summary>
     private const int MostHours = 100;
 
+    /// <summary>For how much of the log's time a verification counts. A locked bucket refuses the same removal in every round.</summary>
+    private static readonly TimeSpan VerifiedFor = TimeSpan.FromDays(1);
+
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, long> _ages = [];
+    private readonly Dictionary<string, long> _ages = [], _verifiedAt = [];
 
     // Spans with a file that is damaged or has an earlier key. They must not hold up the later ones.
     private readonly HashSet<(long From, long To)> _unreadable = [];
@@ -32,7 +35,7 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         foreach (LogFile hour in hours)
         {
             if (!await IsOlderAsync(hour, settings.KeepAll, upTo, token)) continue;
-            await RemoveAsync([.. small.Where(file => hour.From <= file.From && file.To <= hour.To)], replacement: hour, token);
+            await RemoveAsync([.. small.Where(file => hour.From <= file.From && file.To <= hour.To)], replacement: hour, upTo, token);
         }
     }
 
@@ -46,15 +49,15 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
             ? hour.To
             // Deleted rows must not stay in the destination for much longer than Keep.
             : upTo.Position > newest.To && await IsOlderAsync(newest, settings.Keep / 2, upTo, token) ? upTo.Position : null;
-        if (position is { } due && log.Index.FindWay(due) is [_, _, ..])
+        if (position is { } due && IsOpen(LogFileKind.Full, due, due) && log.Index.FindWay(due) is { } chain)
         {
-            BackupFile cut = await log.OpenCutAsync(due, token);
-            await log.AddVerifiedAsync(LogFileKind.Full, due, Merged(cut.Head), cut.ReadAsync(token), Pace(token), token);
+            await MergeAsync(chain, (due, due), files =>
+                log.AddVerifiedAsync(LogFileKind.Full, due, Merged(files[^1].Head), files[^1].ReadAsync(token), Pace(token), token), token);
         }
         foreach (LogFile first in full.Reverse())
         {
             if (!await IsOlderAsync(first, settings.Keep, upTo, token)) continue;
-            await RemoveAsync([.. log.Index.All().Where(file => file != first && file.To <= first.To && file.To < upTo.Position)], first, token);
+            await RemoveAsync([.. log.Index.All().Where(file => file.File.Name != first.File.Name && file.To <= first.To && file.To < upTo.Position)], first, upTo, token);
             await RemoveEarlierBackupsAsync(first, token);
             return;
         }
@@ -78,22 +81,39 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         }
     }
 
+    /// <summary>Whether a file still has to be merged.</summary>
+    private bool IsOpen(LogFileKind kind, long from, long to)
+    {
+        if (log.Index.FilesAt(to).Any(file => file.Kind == kind && file.From == from && (file.File.IsArchived || log.Index.IsUsable(file))))
+            return false;
+        lock (_lock) return !_unreadable.Contains((from, to));
+    }
+
     private async Task MergeAsync(LogFileKind kind, long from, long to, CancellationToken token)
     {
-        if (Array.Exists(log.Index.EndingAt(to), file => file.Kind == kind && file.From == from) || _unreadable.Contains((from, to))
-            || log.Index.FindWay(to, from) is not { } way)
-            return;
-        try
+        if (!IsOpen(kind, from, to) || log.Index.FindWay(to, from) is not { } way) return;
+        await MergeAsync(way, (from, to), files =>
         {
-            List<BackupFile> files = await log.OpenAsync(way, token);
-            BackupLink merged = BackupChain.Combine([.. files.Select(file => file.ReadAlone(token))]);
-            await log.AddVerifiedAsync(kind, from, Merged(files[^1].Head, files[0].Head.Since, merged.Sections),
+            BackupLink merged = BackupChain.Combine(BackupFile.ReadTogether(files, token));
+            return log.AddVerifiedAsync(kind, from, Merged(files[^1].Head, files[0].Head.Since, merged.Sections),
                 merged.Pages.SelectMany(page => page).Where(row => !(row.IsDeletion && settings.Faults.Has(FaultPoint.MergeDropsDeletions))),
                 Pace(token), token);
-        }
-        catch (BackupException)
+        }, token);
+    }
+
+    private async Task MergeAsync(List<LogFile> way, (long From, long To) span, Func<List<BackupFile>, Task> write, CancellationToken token)
+    {
+        try
         {
-            _unreadable.Add((from, to));
+            await write(await log.OpenAsync(way, token));
+        }
+        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
+        {
+            // A refused upload is tried again.
+            if (failure is BackupException || log.Index.FilesAt(span.To).Any(file => file.From == span.From && !log.Index.IsUsable(file)))
+                lock (_lock) _unreadable.Add(span);
+            // A restore would fail too. The checker finds out which file is damaged.
+            if (failure is BackupException { Code: not "BadKey" }) way.ForEach(log.Index.Suspect);
             throw;
         }
     }
@@ -110,7 +130,7 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
             {
                 written = (await log.OpenAsync(file, token)).Head.Log!.AgeMilliseconds;
             }
-            catch (BackupException)
+            catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
             {
                 written = long.MaxValue;
             }
@@ -120,14 +140,25 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     }
 
     /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
-    private async Task RemoveAsync(LogFile[] outdated, LogFile replacement, CancellationToken token)
+    private async Task RemoveAsync(LogFile[] outdated, LogFile replacement, LogStamp now, CancellationToken token)
     {
         if (outdated is []) return;
+        string name = replacement.File.Name;
+        bool isVerified = log.Index.IsUsable(replacement) && !log.Index.Suspects().Any(file => file.File.Name == name);
+        lock (_lock) isVerified &= _verifiedAt.TryGetValue(name, out long at) && now.AgeMilliseconds - at < VerifiedFor.TotalMilliseconds;
         try
         {
-            await (await log.OpenAsync(replacement, token)).VerifyAsync(token);
+            if (isVerified)
+            {
+                await log.ProbeAsync(replacement, token);
+            }
+            else
+            {
+                await (await log.OpenAsync(replacement, token)).VerifyAsync(token);
+                lock (_lock) _verifiedAt[name] = now.AgeMilliseconds;
+            }
         }
-        catch (BackupException)
+        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
         {
             log.Index.Exclude(replacement);
             throw;
@@ -137,6 +168,7 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
             await log.RemoveAsync(file, token);
             lock (_lock) _ages.Remove(file.File.Name);
         }
+        lock (_lock) _verifiedAt.Remove(name);
     }
 
     /// <summary>Removes the scheduled backups that the store took before its backups were continuous.</summary>

@@ -8,6 +8,12 @@ namespace Orleans.Raft.Backups;
 /// <param name="Keep">For how long some cuts can be restored.</param>
 internal sealed record LogSettings(TimeSpan Every, TimeSpan KeepAll, TimeSpan Keep)
 {
+    /// <summary>At least <see cref="KeepAll"/>, because every cut needs a full backup before it.</summary>
+    public TimeSpan Keep { get; } = Keep > KeepAll ? Keep : KeepAll;
+
+    /// <summary>After this long without a change, the shipper renews its claim only this often. Health allows for 30 s.</summary>
+    public TimeSpan IdlePeriod { get; init; } = TimeSpan.FromSeconds(20);
+
     /// <summary>How many segments are merged into one file, and how many into the next larger one.</summary>
     public (int Minute, int Hour) Merged { get; init; } = (60, 3600);
 

@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Backups;
@@ -23,7 +24,7 @@ internal sealed class SegmentShipper(
     // Its position. The index may already know of a later segment from another writer.
     private long _position;
     private Guid? _restoredFrom;
-    private bool _isSealed;
+    private bool _isSealed, _hasProbed;
 
     /// <summary>Whether a standby has taken the next position. Nothing is shipped then.</summary>
     public bool IsReplaced { get; private set; }
@@ -37,24 +38,34 @@ internal sealed class SegmentShipper(
     /// <summary>Whether a log ends with a promotion. The marker follows that segment, and is missing for a moment.</summary>
     public static async Task<bool> IsReplacedAsync(SegmentLog log, CancellationToken token)
     {
-        await log.ListAsync(token);
-        return log.HasMarker || await TryReadAsync(log, log.Index.Tip, token) is { Log.Successor: not null };
+        if (await log.FindMarkerAsync(token)) return true;
+        await log.ListRecentAsync(token);
+        return await TryReadAsync(log, log.Index.Tip, token) is { Log.Successor: not null };
     }
 
     /// <summary>Finds out whether another writer has extended the log. It also shows that the destination answers.</summary>
-    public async Task CatchUpAsync(CancellationToken token)
+    /// <param name="onProgress">Is called between the steps.</param>
+    public async Task CatchUpAsync(Func<ValueTask> onProgress, CancellationToken token)
     {
-        if (_cutter is not null && log.Index.Tip == _position && await log.FindSegmentAsync(_position + 1, token) is null
-            && !await log.FindMarkerAsync(token)) return;
+        // The marker comes first, because a standby that runs as another user writes a last segment that this silo cannot read.
+        IsReplaced |= await log.FindMarkerAsync(token);
+        if (_cutter is not null && (IsReplaced || (log.Index.Tip == _position && await log.FindSegmentAsync(_position + 1, token) is null)))
+            return;
         _cutter = null;
-        await log.ListAsync(token);
-        _position = log.Index.Tip;
-        _tip = await TryReadAsync(log, _position, token);
-        IsReplaced = log.HasMarker || _tip is { Log.Successor: not null };
         if (!IsReplaced)
         {
+            await onProgress();
+            await log.ListRecentAsync(token);
+            _position = log.Index.Tip;
+            _tip = await TryReadAsync(log, _position, token);
+            IsReplaced = _tip is { Log.Successor: not null };
+        }
+        if (!IsReplaced)
+        {
+            await onProgress();
             IsForeign |= _position >= 0 && await folder.IsForeignAsync(_tip, _position, token);
-            await log.RequireConditionalWritesAsync(token);
+            if (!_hasProbed) await log.RequireConditionalWritesAsync(inParts: !settings.Faults.Has(FaultPoint.PartsNotProbed), token);
+            _hasProbed = true;
             _restoredFrom = (await BackupRecords.Restore.ReadAsync(client, token)).Record?.Backup;
         }
         (_cutter, _tipSince) = (new ClusterCutter(client, _tip?.Log!.Marks ?? [], settings.Faults), client.Time.GetTimestamp());
@@ -161,6 +172,7 @@ internal sealed class SegmentShipper(
             return null;
         log.Index.Add(added.File);
         if (parent is null) log.Index.Exclude(added.File);
+        else log.Index.Admit(added.File);
         (_tip, _position, _tipSince) = (head, position, client.Time.GetTimestamp());
         _cutter!.Accept(cut, isWritten: true);
         await events.NoteShippedAsync(head, cut);

@@ -5,4 +5,7 @@ namespace Orleans.Raft.Backups;
 internal sealed class BackupException(string code, string message, Exception? cause = null) : Exception(message, cause)
 {
     public string Code => code;
+
+    public static BackupException Archived(string file, Exception? cause = null) => new("BadBackup",
+        $"'{file}' is in an archive class, where it cannot be read; bring it back, and exempt the backups from that lifecycle rule", cause);
 }

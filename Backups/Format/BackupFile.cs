@@ -32,8 +32,18 @@ internal sealed class BackupFile : IBackup
     public static async Task<BackupFile> OpenAsync(IBackupBytes stored, BackupKey? key, CancellationToken token)
     {
         IBackupBytes bytes = await DecryptedBytes.OpenAsync(stored, key, token);
-        using var reader = new BackupReader(bytes, token);
+        using var reader = new BackupReader(ReadAhead.None(bytes, token), token);
         return new BackupFile(bytes, await reader.ReadHeadAsync());
+    }
+
+    /// <summary>Shows with a request for a few bytes that a file begins like a backup, and that the key fits.</summary>
+    public static async Task ProbeAsync(IBackupBytes stored, BackupKey? key, CancellationToken token)
+    {
+        byte[] start = new byte[Math.Min(stored.Length, Encryption.HeaderBytes)];
+        await stored.ReadAsync(0, start, token);
+        if (!start.AsSpan().StartsWith(BackupFormat.Magic) && !start.AsSpan().StartsWith(Encryption.Magic))
+            throw new BackupException("BadBackup", $"'{stored.Name}' is not a backup");
+        await DecryptedBytes.OpenAsync(new CachedBytes(stored, start), key, token);
     }
 
     /// <summary>Reports how far reading has come, as the position in the chain's largest file, and its length. Null ends that.</summary>
@@ -49,25 +59,29 @@ internal sealed class BackupFile : IBackup
     public async Task<(long Rows, long Deletions)> VerifyAsync(CancellationToken token)
     {
         (long all, long deletions) = (0, 0);
-        await foreach (ArraySegment<BackupRow> page in ReadOwnPagesAsync(token))
+        await foreach (ArraySegment<BackupRow> page in ReadOwnPagesAsync(null, token))
             (all, deletions) = (all + page.Count, deletions + page.Count(row => row.IsDeletion));
         return (all - deletions, deletions);
     }
 
     public IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken)
     {
-        if (Head.Since is null) return ReadOwnPagesAsync(cancellationToken);
-        List<BackupLink> links = [];
-        for (BackupFile? file = this; file is not null; file = file.Head.Since is null ? null : file.Earlier!)
-            links.Insert(0, file.ReadAlone(cancellationToken));
-        return BackupChain.MergeAsync(links);
+        if (Head.Since is null) return ReadOwnPagesAsync(null, cancellationToken);
+        List<BackupFile> chain = [];
+        for (BackupFile? file = this; file is not null; file = file.Head.Since is null ? null : file.Earlier!) chain.Insert(0, file);
+        return BackupChain.MergeAsync(ReadTogether(chain, cancellationToken));
     }
+
+    /// <summary>Like <see cref="ReadAlone"/> for files that are merged. Each result can be read once.</summary>
+    public static BackupLink[] ReadTogether(List<BackupFile> files, CancellationToken token) =>
+        [.. files.Zip(ReadAhead.Start([.. files.Select(file => file._bytes)], token),
+            (file, started) => new BackupLink(file.ReadOwnPagesAsync(started, token), file.FindSections()))];
 
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) =>
         ReadPagesAsync(cancellationToken).SelectMany(page => page);
 
     /// <summary>The rows and deletions of this file, without those of the earlier ones.</summary>
-    public BackupLink ReadAlone(CancellationToken token) => new(ReadOwnPagesAsync(token), FindSections());
+    public BackupLink ReadAlone(CancellationToken token) => new(ReadOwnPagesAsync(null, token), FindSections());
 
     public bool Restores(ReadOnlySpan<byte> key) => ReservedKeyTable.IsRestored(key);
 
@@ -75,9 +89,9 @@ internal sealed class BackupFile : IBackup
         Head.Since is null ? null : Math.Max(0, (long)(Head.Moment - Earlier!.Head.Moment).TotalMilliseconds))];
 
     private async IAsyncEnumerable<ArraySegment<BackupRow>> ReadOwnPagesAsync(
-        [EnumeratorCancellation] CancellationToken token)
+        ReadAhead? started, [EnumeratorCancellation] CancellationToken token)
     {
-        using var reader = new BackupReader(_bytes, token);
+        using var reader = new BackupReader(started ?? ReadAhead.Start([_bytes], token)[0], token);
         if ((await reader.ReadHeadAsync()).Id != Head.Id) throw new IOException($"'{Path}' changed while it was open");
         while (await reader.ReadPageAsync(Head) is { Count: > 0 } page)
         {

@@ -8,40 +8,33 @@ using ZstdSharp;
 namespace Orleans.Raft.Backups;
 
 /// <summary>Reads a backup file once, from its start, and checks all that it reads.</summary>
-internal sealed class BackupReader(IBackupBytes file, CancellationToken token) : IDisposable
+internal sealed class BackupReader(ReadAhead source, CancellationToken token) : IDisposable
 {
-    private const int LeastAheadBytes = Encryption.SegmentBytes;
-
+    private readonly IBackupBytes _file = source.File;
     private readonly Decompressor _decompressor = new();
     private byte[] _buffer = [];
     private BackupRow[] _page = new BackupRow[256];
     private BackupRow _lastRow;
     private long _position;
     private uint _checksum;
-
-    // Each request to a remote place takes time, so ever more is read ahead, up to a limit.
-    private byte[] _ahead = [];
     private Memory<byte> _unread;
-    private int _mostAheadBytes = LeastAheadBytes;
 
     public long Position => _position;
 
     /// <exception cref="BackupException">The file is not a backup, is damaged, or has an unknown version.</exception>
     public async Task<BackupHead> ReadHeadAsync()
     {
-        if (file.Length < BackupFormat.Magic.Length
+        if (_file.Length < BackupFormat.Magic.Length
             || !(await ReadAsync(BackupFormat.Magic.Length)).Span.SequenceEqual(BackupFormat.Magic))
-            throw new BackupException("BadBackup", $"'{file.Name}' is not a backup; name a file that `backup` wrote");
+            throw new BackupException("BadBackup", $"'{_file.Name}' is not a backup; name a file that `backup` wrote");
         uint version = await ReadNumberAsync();
         if (version is < BackupFormat.FirstVersion or > BackupFormat.LogVersion)
             throw new BackupException(
-                "BadBackup", $"'{file.Name}' has format {version}, and this program reads formats "
+                "BadBackup", $"'{_file.Name}' has format {version}, and this program reads formats "
                 + $"up to {BackupFormat.LogVersion}; use the program that wrote it");
         try
         {
             BackupHead head = BackupHead.Decode((await ReadBlockAsync()).Span);
-            // A chain has one full backup, but many of changes.
-            _mostAheadBytes = head.Since is null ? 4 << 20 : 2 * LeastAheadBytes;
             return head.FormatVersion == version ? head : throw Damaged("its header does not fit its format");
         }
         catch (JsonException failure)
@@ -58,7 +51,7 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
     {
         token.ThrowIfCancellationRequested();
         if (await ReadBlockAsync() is { IsEmpty: false } block) return ReadRows(block, head);
-        return _position == file.Length ? ArraySegment<BackupRow>.Empty : throw Damaged("bytes follow its end");
+        return _position == _file.Length ? ArraySegment<BackupRow>.Empty : throw Damaged("bytes follow its end");
     }
 
     public void Dispose() => _decompressor.Dispose();
@@ -121,7 +114,7 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
     /// <summary>Reads bytes that the checksum covers. They are valid until the next call.</summary>
     private async ValueTask<Memory<byte>> ReadAsync(int count)
     {
-        if (count > file.Length - _position) throw Damaged("it is cut short");
+        if (count > _file.Length - _position) throw Damaged("it is cut short");
         if (_buffer.Length < count) _buffer = new byte[count];
         Memory<byte> bytes = _buffer.AsMemory(0, count);
         await FillAsync(bytes);
@@ -133,14 +126,7 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
     {
         while (!target.IsEmpty)
         {
-            if (_unread.IsEmpty)
-            {
-                int wanted =
-                    (int)Math.Min(file.Length - _position, Math.Clamp(_position, LeastAheadBytes, _mostAheadBytes));
-                if (wanted == 0) throw Damaged("it is cut short");
-                if (_ahead.Length < wanted) _ahead = new byte[wanted];
-                await file.ReadAsync(_position, _unread = _ahead.AsMemory(0, wanted), token);
-            }
+            if (_unread.IsEmpty && (_unread = await source.NextAsync(target.Length)).IsEmpty) throw Damaged("it is cut short");
             int count = Math.Min(target.Length, _unread.Length);
             _unread[..count].CopyTo(target);
             (target, _unread, _position) = (target[count..], _unread[count..], _position + count);
@@ -149,5 +135,5 @@ internal sealed class BackupReader(IBackupBytes file, CancellationToken token) :
 
     private BackupException Damaged(string why) => new(
         "BadBackup",
-            $"'{file.Name}' is damaged at or before byte {_position}: {why}; use another copy or another backup");
+            $"'{_file.Name}' is damaged at or before byte {_position}: {why}; use another copy or another backup");
 }

@@ -36,8 +36,8 @@ internal sealed class BackupCatalog
         }
     }
 
-    /// <summary>Whether all backups are there that this one needs.</summary>
-    public bool IsWhole(StoredBackup backup) => ChainOf(backup).Last().Since is null;
+    /// <summary>Whether all backups that this one needs are there, and in no archive class.</summary>
+    public bool IsWhole(StoredBackup backup) => ChainOf(backup).Last().Since is null && !ChainOf(backup).Any(link => link.File.IsArchived);
 
     /// <summary>
     /// The files of one store that can go, in an order that leaves every remaining chain whole after each removal.

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Backups;
 internal static class BackupPlace
 {
     public const string Rule = "a folder, s3://BUCKET/PREFIX with the optional parameters endpoint and region, or "
-        + "azure://CONTAINER/PREFIX with the optional parameter account or endpoint";
+        + "azure://CONTAINER/PREFIX with the optional parameter account, endpoint or connection";
 
     public static bool IsUrl(string text) => text.Contains("://", StringComparison.Ordinal);
 

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Backups;
 
@@ -55,27 +56,26 @@ internal sealed class BackupSource : IDisposable
     /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
     public async Task<BackupFile?> OpenLatestAsync(DateTimeOffset? latest, DateTimeOffset now, CancellationToken token)
     {
-        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", IsDeep, token);
         if (_file is not null)
         {
-            BackupFile named = await OpenAsync(files, _file, token);
+            BackupFile named = await OpenAsync(await ListAsync(token), _file, token);
             return !(named.Head.Moment > latest) ? named : throw new BackupException(
                 "FileNotFound", $"'{named.Path}' was taken after {latest.Value.UtcDateTime:s}Z");
         }
-        (string Folder, BackupFile Backup)? chosen = await ChooseAsync(files, latest, now, mayStandIn: true, token);
+        (string Folder, BackupFile Backup)? chosen = await ChooseAsync(latest, now, mayStandIn: true, token);
         IsNamed = chosen?.Folder == "";
         return chosen?.Backup;
     }
 
     /// <summary>The folder of the store with the latest backup, and that backup; null if the place is empty.</summary>
     /// <exception cref="BackupException">The place has files, but no backup that is clearly the one.</exception>
-    public async Task<(string Folder, BackupFile Backup)?> ChooseLatestAsync(DateTimeOffset now, CancellationToken token) =>
-        await ChooseAsync(await _place.ListAsync("", isDeep: true, token), latest: null, now, mayStandIn: false, token);
+    public Task<(string Folder, BackupFile Backup)?> ChooseLatestAsync(DateTimeOffset now, CancellationToken token) =>
+        ChooseAsync(latest: null, now, mayStandIn: false, token);
 
     /// <summary>Opens the backup with a given id, and its chain.</summary>
     public async Task<BackupFile> OpenAsync(Guid id, CancellationToken token)
     {
-        IReadOnlyList<PlacedFile> files = await _place.ListAsync("", IsDeep, token);
+        IReadOnlyList<PlacedFile> files = await ListAsync(token);
         if (_file is null && LogFile.PositionIn(id) is { } position)
         {
             foreach (SegmentLog log in SegmentLog.AllIn(_place, files, _key))
@@ -85,7 +85,7 @@ internal sealed class BackupSource : IDisposable
         return name is not null && await OpenAsync(files, name, token) is { } file && file.Head.Id == id
             ? file
             : throw new BackupException("FileNotFound", $"'{_place.Describe(_file ?? "")}' does not have the backup "
-                + $"id={id:N}, whose restore has begun; put it back, or begin with empty data directories");
+                + $"id={id:N}, whose restore has begun; put it back, make it readable, or begin with empty data directories");
     }
 
     public void Dispose()
@@ -100,11 +100,25 @@ internal sealed class BackupSource : IDisposable
         {
             return log.Index.EndingAt(position) is [var file, ..] && (await log.OpenAsync(file, token)).Head.Id == id;
         }
-        catch (BackupException other) when (other.Code == "BadKey")
+        catch (Exception other) when (other is BackupException or UnauthorizedAccessException)
         {
-            // The log of another store may have another key.
-            return false;
+            // The log of another store may have another key or owner, or be archived.
+            log.Index.Exclude(log.Index.EndingAt(position)[0]);
+            return await HasCutAsync(log, position, id, token);
         }
+    }
+
+    private async Task<IReadOnlyList<PlacedFile>> ListAsync(CancellationToken token) =>
+        _file is null ? (await PlaceListing.ReadAsync(_place, token)).Files : await _place.ListAsync("", IsDeep, token);
+
+    private async Task<(string Folder, BackupFile Backup)?> ChooseAsync(
+        DateTimeOffset? latest, DateTimeOffset now, bool mayStandIn, CancellationToken token)
+    {
+        PlaceListing listing = await PlaceListing.ReadAsync(_place, token);
+        await listing.CheckRecordsAsync(_place, token);
+        (string Folder, BackupFile Backup)? chosen = await ChooseAsync(listing.Files, latest, now, mayStandIn, token);
+        if (!Faults.Has(FaultPoint.UnreadableStoreIgnored)) await listing.RequireNoneNeededAsync(_place, chosen?.Folder, token);
+        return chosen;
     }
 
     /// <summary>Follows the records of the lineage. Dates decide only among the stores that have no origin there.</summary>
@@ -135,7 +149,8 @@ internal sealed class BackupSource : IDisposable
         }
         if (await FindByDateAsync(dated, latest, now, firstDates, token) is { } found) return found;
         // Hidden files come from file systems and tools.
-        if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.')) is not { } other) return null;
+        if (files.FirstOrDefault(file => !Path.GetFileName(file.Name).StartsWith('.') && !file.Name.Split('/').Any(SystemFiles.Contains)) is not { } other)
+            return null;
         throw new BackupException("FileNotFound", firstDates.Count > 0
             ? $"the first backup in '{_place.Describe("")}' was taken at {firstDates.Min().UtcDateTime:s}Z, after {latest!.Value.UtcDateTime:s}Z"
             : files.Any(file => LogFile.Of(file) is not null)
@@ -279,7 +294,7 @@ internal sealed class BackupSource : IDisposable
                 BackupFile found = await BackupFile.OpenAsync(file, _key, token);
                 if (found.Head.Id == id) return found;
             }
-            catch (Exception other) when (other is BackupException or FileNotFoundException && IdInName(file) is null)
+            catch (Exception other) when (other is BackupException or FileNotFoundException or UnauthorizedAccessException && IdInName(file) is null)
             {
                 // A folder may hold any other files too, and links to nothing.
             }

@@ -26,10 +26,12 @@ internal abstract record CloudAddress(string Bucket, string Prefix)
             address = (parameter.Split('=', 2), address) switch
             {
                 (["region", { Length: > 0 } region], S3Address { Region: null } s3) => s3 with { Region = region },
-                (["account", { Length: > 0 and <= 24 } account], AzureAddress { Endpoint: null })
+                (["account", { Length: > 0 and <= 24 } account], AzureAddress { Endpoint: null, Connection: null })
                     when account.All(char.IsAsciiLetterOrDigit) =>
                     address with { Endpoint = new Uri($"https://{account}.blob.core.windows.net") },
-                (["endpoint", var url], { Endpoint: null })
+                (["connection", { Length: > 0 } variable], AzureAddress { Endpoint: null, Connection: null } azure)
+                    when variable.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_') => azure with { Connection = variable },
+                (["endpoint", var url], { Endpoint: null } and not AzureAddress { Connection: not null })
                     when Uri.TryCreate(Uri.UnescapeDataString(url), UriKind.Absolute, out Uri? endpoint)
                     && endpoint is { Scheme: "http" or "https", UserInfo: "" } => address with { Endpoint = endpoint },
                 _ => null,
@@ -52,5 +54,8 @@ internal sealed record S3Address(string Bucket, string Prefix) : CloudAddress(Bu
 /// <summary>A place in a container of Azure Blob Storage. Without an endpoint, the environment has a connection string.</summary>
 internal sealed record AzureAddress(string Bucket, string Prefix) : CloudAddress(Bucket, Prefix)
 {
+    /// <summary>The environment variable with the connection string; null for the usual one.</summary>
+    public string? Connection { get; init; }
+
     public override string ToString() => $"azure://{Bucket}/{Prefix}";
 }

@@ -19,29 +19,30 @@ internal sealed class FolderPlace(string path) : IBackupPlace
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
+    private static BusyFiles Busy => BusyFiles.OfThisSystem;
+
     public string Describe(string name) => Path.Combine(_root, name);
 
     public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
         CallAsync<IReadOnlyList<PlacedFile>>(() =>
         {
-            RequireRoot();
-            var top = new DirectoryInfo(Describe(folder));
-            if (!top.Exists) return [];
-            return [.. from file in FilesIn(top, isDeep)
+            if (!TryRefresh(Describe(folder))) return [];
+            return [.. from file in FilesIn(new DirectoryInfo(Describe(folder)), isDeep)
                        where file.Extension != Unfinished
                        let name = Path.GetRelativePath(_root, file.FullName).Replace(Path.DirectorySeparatorChar, '/')
                        select Measure(name, file)];
         }, token);
 
+    public Task<IReadOnlyList<string>> ListFoldersAsync(string folder, CancellationToken token) => CallAsync<IReadOnlyList<string>>(() =>
+        TryRefresh(Describe(folder)) ? FoldersIn(new DirectoryInfo(Describe(folder))).Select(inner => $"{folder}{inner.Name}/").ToArray() : [], token);
+
     public Task<PlacedFile?> FindAsync(string name, CancellationToken token) => CallAsync(() =>
-    {
-        RequireRoot();
-        return new FileInfo(Describe(name)) is { Exists: true } file ? Measure(name, file) : null;
-    }, token);
+        TryRefresh(Path.GetDirectoryName(Describe(name))!) && new FileInfo(Describe(name)) is { Exists: true } file ? Measure(name, file) : null, token);
 
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
     {
-        using var file = new FileStream(Describe(name), FileMode.Open, FileAccess.Read, FileShare.Read, bufferSize: 0);
+        using FileStream file = Busy.Run(() =>
+            new FileStream(Describe(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0));
         file.Position = position;
         file.ReadExactly(target.Span);
     }, token);
@@ -52,8 +53,8 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         await CallAsync(() =>
         {
             if (!mayCreate) RequireRoot();
-            foreach (FileInfo file in Directory.CreateDirectory(Describe(folder)).GetFiles($"*{Unfinished}", SearchOption.AllDirectories))
-                file.Delete();
+            foreach (FileInfo file in FilesIn(Directory.CreateDirectory(Describe(folder)), isDeep: true))
+                if (file.Extension == Unfinished) Busy.Run(file.Delete);
         }, token);
         await FlushFolderAsync(_root, token);
     }
@@ -82,10 +83,11 @@ internal sealed class FolderPlace(string path) : IBackupPlace
     {
         try
         {
-            File.Delete(Describe(name));
+            Busy.Run(() => File.Delete(Describe(name)));
             // A log of segments has a folder for each hour.
             string folder = Path.GetDirectoryName(Describe(name))!;
-            if (name.Count(letter => letter == '/') > 1 && !Directory.EnumerateFileSystemEntries(folder).Any()) Directory.Delete(folder);
+            if (name.Count(letter => letter == '/') > 1 && !Directory.EnumerateFileSystemEntries(folder).Any())
+                Busy.Run(() => Directory.Delete(folder));
         }
         catch (DirectoryNotFoundException)
         {
@@ -126,7 +128,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
             {
                 file.Flush(flushToDisk: true);
                 file.Dispose();
-                return tryName(unfinished, complete);
+                return Busy.Run(() => tryName(unfinished, complete));
             }, token);
             await FlushFolderAsync(Path.GetDirectoryName(complete)!, token);
             return isNew;
@@ -137,15 +139,30 @@ internal sealed class FolderPlace(string path) : IBackupPlace
             await CallAsync(() =>
             {
                 file.Dispose();
-                File.Delete(unfinished);
+                Busy.Run(() => File.Delete(unfinished));
             }, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Leaves out the folders that file systems keep for themselves.</summary>
-    private static IEnumerable<FileInfo> FilesIn(DirectoryInfo folder, bool isDeep) => folder.EnumerateFiles().Concat(
-        (isDeep ? folder.EnumerateDirectories() : []).Where(inner => inner.Name is not ("lost+found" or ['.', ..]))
-            .SelectMany(inner => FilesIn(inner, isDeep: inner.LinkTarget is null)));
+    private static IEnumerable<FileInfo> FilesIn(DirectoryInfo folder, bool isDeep) => folder.EnumerateFiles().Where(file => !SystemFiles.Contains(file.Name))
+        .Concat((isDeep ? FoldersIn(folder) : []).SelectMany(inner => FilesIn(inner, isDeep: inner.LinkTarget is null)));
+
+    private static IEnumerable<DirectoryInfo> FoldersIn(DirectoryInfo folder) =>
+        folder.EnumerateDirectories().Where(inner => inner.Name[0] != '.' && !SystemFiles.Contains(inner.Name));
+
+    /// <summary>
+    /// NFS remembers a missing name until it sees that the folder has changed, which can take a minute. Opening the folder makes it
+    /// ask the server. That also tells a missing folder from one that must not be read.
+    /// </summary>
+    /// <returns>False if the folder is missing.</returns>
+    private bool TryRefresh(string folder)
+    {
+        folder = Path.TrimEndingDirectorySeparator(folder);
+        if (folder.Length <= _root.Length) RequireRoot();
+        else if (!Directory.Exists(folder) && !(TryRefresh(Path.GetDirectoryName(folder)!) && Directory.Exists(folder))) return false;
+        Directory.EnumerateFileSystemEntries(folder).GetEnumerator().Dispose();
+        return true;
+    }
 
     /// <summary>A symbolic link has a length and a time of its own, so its target is opened to get those.</summary>
     private static PlacedFile Measure(string name, FileInfo file)

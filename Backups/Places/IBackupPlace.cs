@@ -14,10 +14,20 @@ internal interface IBackupPlace : IDisposable
     /// <param name="isDeep">Whether the files of all folders below it count too.</param>
     Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token);
 
+    /// <summary>Lists the files directly in a folder. It may leave out those whose names sort up to a given one.</summary>
+    Task<IReadOnlyList<PlacedFile>> ListAfterAsync(string folder, string name, CancellationToken token) =>
+        ListAsync(folder, isDeep: false, token);
+
+    /// <summary>Lists the folders directly in a folder, each with its whole name and a slash. Some may be empty.</summary>
+    async Task<IReadOnlyList<string>> ListFoldersAsync(string folder, CancellationToken token) =>
+        [.. (await ListAsync(folder, isDeep: true, token))
+            .Select(file => file.Name[..(file.Name.IndexOf('/', folder.Length) + 1)]).Where(name => name != "").Distinct()];
+
     /// <summary>Looks for one complete file; null if it is missing. The place itself must exist.</summary>
     Task<PlacedFile?> FindAsync(string name, CancellationToken token);
 
     /// <inheritdoc cref="IBackupBytes.ReadAsync"/>
+    /// <exception cref="BackupException">The file is in an archive class.</exception>
     Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token);
 
     /// <summary>Makes a folder ready for writing, and removes what interrupted writes have left in and below it.</summary>
@@ -37,6 +47,10 @@ internal interface IBackupPlace : IDisposable
     /// <returns>False if the file exists. It may be this caller's own, if a request was repeated.</returns>
     Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token);
 
+    /// <summary>Like <see cref="TryCreateAsync"/>, with the requests that a large file would take.</summary>
+    Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
+        TryCreateAsync(name, write => write(content).AsTask(), token);
+
     /// <exception cref="UnauthorizedAccessException">The place works, but refuses to remove this file.</exception>
     Task DeleteAsync(string name, CancellationToken token);
 }
@@ -44,6 +58,9 @@ internal interface IBackupPlace : IDisposable
 /// <param name="Written">When the file was last written, by the clock of the place; null if that is unknown.</param>
 internal sealed record PlacedFile(string Name, long Length, DateTimeOffset? Written = null)
 {
+    /// <summary>Whether a listing shows it in a storage class that cannot be read. Not every such class shows there.</summary>
+    public bool IsArchived { get; init; }
+
     public IBackupBytes In(IBackupPlace place) => new Bytes(place, this);
 
     private sealed class Bytes(IBackupPlace place, PlacedFile file) : IBackupBytes

@@ -9,35 +9,63 @@ internal sealed class LogIndex
     // Files that no way may use: damaged ones, and segments that build on no cut.
     private readonly HashSet<string> _excluded = [];
 
-    // When each file was added, so that a listing which began earlier does not forget it.
-    private readonly Dictionary<string, long> _addedAt = [];
-    private long _additions;
+    // Files that may have changed since they were verified.
+    private readonly HashSet<string> _suspects = [];
+
+    // For each listing under way: the files that have come or gone since it began, about which it may be wrong.
+    private readonly List<HashSet<string>> _listings = [];
     private bool? _isWhole;
 
     /// <summary>The latest position that has a file; -1 if there is none.</summary>
     public long Tip { get; private set; } = -1;
 
-    /// <summary>Whether the latest position can be restored.</summary>
+    /// <summary>Whether the latest position can be restored. A restore takes the shortest way, and cannot go around damage inside a file.</summary>
     public bool IsWhole
     {
         get
         {
-            lock (_lock) return _isWhole ??= FindWay(Tip) is not null;
+            lock (_lock) return _isWhole ??= FindWay(Tip, null, FilesAt)?.TrueForAll(IsUsable) ?? false;
         }
     }
 
     /// <summary>Ordered by their ends.</summary>
-    public LogFile[] All(LogFileKind? kind = null)
+    public LogFile[] All(LogFileKind? kind = null) => Where(file => file.Kind == (kind ?? file.Kind));
+
+    /// <inheritdoc cref="All"/>
+    public LogFile[] Where(Func<LogFile, bool> holds)
     {
-        lock (_lock)
-            return [.. _byEnd.Values.SelectMany(files => files).Where(file => file.Kind == (kind ?? file.Kind)).OrderBy(file => file.To)];
+        lock (_lock) return [.. _byEnd.Values.SelectMany(files => files).Where(holds).OrderBy(file => file.To)];
     }
 
-    /// <summary>The usable files that lead to a position, the smallest kind first.</summary>
-    public LogFile[] EndingAt(long position)
+    /// <summary>The files that lead to a position, the smallest kind first.</summary>
+    public LogFile[] FilesAt(long position)
+    {
+        lock (_lock) return [.. _byEnd.GetValueOrDefault(position) ?? []];
+    }
+
+    /// <summary>The usable ones among <see cref="FilesAt"/>.</summary>
+    public LogFile[] EndingAt(long position) => Array.FindAll(FilesAt(position), IsUsable);
+
+    /// <summary>The files that must be verified, and then admitted or excluded.</summary>
+    public LogFile[] Suspects()
+    {
+        lock (_lock) return _suspects.Count == 0 ? [] : Where(file => _suspects.Contains(file.File.Name));
+    }
+
+    public LogIndex Copy()
     {
         lock (_lock)
-            return [.. (_byEnd.GetValueOrDefault(position) ?? []).Where(file => !_excluded.Contains(file.File.Name)).OrderBy(file => file.Kind)];
+        {
+            var copy = new LogIndex { Tip = Tip, _isWhole = IsWhole };
+            foreach ((long end, List<LogFile> files) in _byEnd) copy._byEnd[end] = [.. files];
+            copy._excluded.UnionWith(_excluded);
+            return copy;
+        }
+    }
+
+    public void Suspect(LogFile file)
+    {
+        lock (_lock) _suspects.Add(file.File.Name);
     }
 
     public bool IsUsable(LogFile file)
@@ -50,8 +78,7 @@ internal sealed class LogIndex
         lock (_lock)
         {
             // The next segment leads on from the last one.
-            if (file.Kind != LogFileKind.Second || file.From != Tip) _isWhole = null;
-            _addedAt[file.File.Name] = ++_additions;
+            if (file.Kind != LogFileKind.Second || file.From != Tip || !IsUsable(file)) _isWhole = null;
             Put(file);
         }
     }
@@ -60,11 +87,18 @@ internal sealed class LogIndex
     {
         lock (_lock)
         {
-            if (_byEnd.TryGetValue(file.To, out List<LogFile>? files) && files.RemoveAll(other => other.File.Name == file.File.Name) > 0
-                && files.Count == 0)
-                _byEnd.Remove(file.To);
-            _excluded.Remove(file.File.Name);
+            Forget(file);
+            Admit(file);
             _isWhole = null;
+        }
+    }
+
+    public void Admit(LogFile file)
+    {
+        lock (_lock)
+        {
+            _suspects.Remove(file.File.Name);
+            if (_excluded.Remove(file.File.Name)) _isWhole = null;
         }
     }
 
@@ -72,6 +106,7 @@ internal sealed class LogIndex
     {
         lock (_lock)
         {
+            _suspects.Remove(file.File.Name);
             _excluded.Add(file.File.Name);
             _isWhole = null;
         }
@@ -81,31 +116,37 @@ internal sealed class LogIndex
     /// <param name="isListed">Whether the listing would show a file.</param>
     public async Task RefreshAsync(Func<Task<IEnumerable<LogFile>>> list, Predicate<LogFile> isListed)
     {
-        long began;
-        lock (_lock) began = _additions;
-        LogFile[] listed = [.. await list()];
-        lock (_lock)
+        HashSet<string> changed = [];
+        lock (_lock) _listings.Add(changed);
+        try
         {
-            foreach ((string name, long _) in _addedAt.Where(added => added.Value <= began).ToArray()) _addedAt.Remove(name);
-            foreach ((long end, List<LogFile> files) in _byEnd.ToArray())
+            LogFile[] listed = [.. await list()];
+            HashSet<string> names = [.. listed.Select(file => file.File.Name)];
+            lock (_lock)
             {
-                files.RemoveAll(file => isListed(file) && !_addedAt.ContainsKey(file.File.Name));
-                if (files.Count == 0) _byEnd.Remove(end);
+                _listings.Remove(changed);
+                Array.ForEach(Where(file => isListed(file) && !names.Contains(file.File.Name) && !changed.Contains(file.File.Name)), Forget);
+                foreach (LogFile file in listed.Where(file => !changed.Contains(file.File.Name))) Put(file);
+                _isWhole = null;
             }
-            Array.ForEach(listed, Put);
-            _isWhole = null;
+        }
+        finally
+        {
+            lock (_lock) _listings.Remove(changed);
         }
     }
 
     /// <summary>The fewest files that lead to a position, oldest first; null if there is no way.</summary>
     /// <param name="from">Where the way begins; null for any full backup.</param>
-    public List<LogFile>? FindWay(long to, long? from = null)
+    public List<LogFile>? FindWay(long to, long? from = null) => FindWay(to, from, EndingAt);
+
+    private static List<LogFile>? FindWay(long to, long? from, Func<long, LogFile[]> filesAt)
     {
         // For each position that the search has reached backwards: the file that leads on from there.
         Dictionary<long, LogFile> onwards = [];
         for (Queue<long> open = new([to]); open.TryDequeue(out long position);)
         {
-            LogFile[] files = EndingAt(position);
+            LogFile[] files = filesAt(position);
             LogFile? full = from is null ? Array.Find(files, file => file.Kind == LogFileKind.Full) : null;
             if (full is not null || position == from)
             {
@@ -127,11 +168,24 @@ internal sealed class LogIndex
             .Select(file => file.To)];
     }
 
+    private void Forget(LogFile file)
+    {
+        if (_byEnd.TryGetValue(file.To, out List<LogFile>? files) && files.RemoveAll(other => other.File.Name == file.File.Name) > 0
+            && files.Count == 0)
+            _byEnd.Remove(file.To);
+        _listings.ForEach(changed => changed.Add(file.File.Name));
+    }
+
     private void Put(LogFile file)
     {
         List<LogFile> files = _byEnd.TryGetValue(file.To, out List<LogFile>? known) ? known : _byEnd[file.To] = [];
+        // Some requests give the time only in whole seconds.
+        if (files.Find(other => other.File.Name == file.File.Name)?.File is { } before && (before.Length != file.File.Length
+            || (before.IsArchived && !file.File.IsArchived) || file.File.Written - before.Written > TimeSpan.FromSeconds(1)))
+            _suspects.Add(file.File.Name);
         files.RemoveAll(other => other.File.Name == file.File.Name);
-        files.Add(file);
+        files.Insert(files.FindLastIndex(other => other.Kind <= file.Kind) + 1, file);
+        _listings.ForEach(changed => changed.Add(file.File.Name));
         Tip = Math.Max(Tip, file.To);
     }
 }

@@ -69,7 +69,7 @@ internal sealed class LogTimeline(SegmentLog log, CancellationToken token)
             BackupHead head = (await log.OpenAsync(file, token)).Head;
             return _dates[file.To] = (head.Log!.Era, head.Moment);
         }
-        catch (BackupException) when (file.File.Written is { } written)
+        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException && file.File.Written is { } written)
         {
             // If the restore needs this file, it reports the failure.
             return _dates[file.To] = (null, written);

@@ -7,8 +7,6 @@ namespace Orleans.Raft.Backups;
 /// <param name="readKey">Is called for each file, so that a new key needs no restart.</param>
 internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupKey?> readKey)
 {
-    private const int OpenedAtOnce = 16;
-
     /// <summary>A long log is listed less often, so that listing it costs about the same in each hour.</summary>
     private static readonly TimeSpan PausePerFile = TimeSpan.FromMilliseconds(5);
 
@@ -23,9 +21,6 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
 
     /// <summary>The least time between two full listings.</summary>
     public TimeSpan ListingPause { get; private set; }
-
-    /// <summary>Whether a listing has shown the marker that a promotion leaves. Nothing removes it.</summary>
-    public bool HasMarker => Others.Any(file => file.Name == MarkerName);
 
     private string MarkerName => $"{folder}log/promoted";
 
@@ -50,13 +45,21 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         return files[false].Select(file => file.Own!);
     }, _ => true);
 
+    /// <inheritdoc cref="RecentListing"/>
+    public Task ListRecentAsync(CancellationToken token)
+    {
+        var listing = new RecentListing(place, folder, token);
+        return Index.RefreshAsync(listing.ReadAsync, listing.Covers);
+    }
+
     /// <summary>Lists the segments from a position on. It lists all files if the segment at that position is gone.</summary>
     public async Task ListFromAsync(long position, CancellationToken token)
     {
         await Index.RefreshAsync(async () =>
         {
             List<PlacedFile> files = [];
-            for (long next = position; await place.ListAsync(LogFile.SegmentFolderOf(folder, next), isDeep: false, token) is [_, ..] some;
+            for (long next = position; LogFile.SegmentFolderOf(folder, next) is var inner
+                && await place.ListAfterAsync(inner, $"{inner}{position:D12}", token) is [_, ..] some;
                 next += LogFile.SegmentsInFolder)
                 files.AddRange(some);
             return files.Select(Own).OfType<LogFile>();
@@ -75,9 +78,15 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     }
 
     /// <exception cref="BackupException">The file is not what its name says, or the key does not fit.</exception>
-    public async Task<BackupFile> OpenAsync(LogFile file, CancellationToken token)
+    public Task<BackupFile> OpenAsync(LogFile file, CancellationToken token) => OpenAsync(file, cachedBytes: 0, token);
+
+    /// <inheritdoc cref="BackupFile.ProbeAsync"/>
+    public Task ProbeAsync(LogFile file, CancellationToken token) => BackupFile.ProbeAsync(file.File.In(place), readKey(), token);
+
+    /// <param name="cachedBytes">A file of up to this length is downloaded now, and only once.</param>
+    public async Task<BackupFile> OpenAsync(LogFile file, int cachedBytes, CancellationToken token)
     {
-        BackupFile opened = await BackupFile.OpenAsync(file.File.In(place), readKey(), token);
+        BackupFile opened = await BackupFile.OpenAsync(await CachedBytes.LoadAsync(file.File.In(place), cachedBytes, token), readKey(), token);
         return opened.Head.Log?.Position == file.To && (opened.Head.Since is null) == (file.Kind == LogFileKind.Full)
             && (opened.Head.Since is null || opened.Head.Sections is not null)
             ? opened
@@ -86,15 +95,11 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
 
     /// <summary>Opens the files of a way, and links each to the one before it.</summary>
     /// <exception cref="BackupException">A file does not build on the one before it.</exception>
-    public async Task<List<BackupFile>> OpenAsync(List<LogFile> way, CancellationToken token)
+    public async Task<List<BackupFile>> OpenAsync(List<LogFile> way, CancellationToken token) =>
+        Link(await Requests.SendAsync(way, file => OpenAsync(file, token)));
+
+    private static List<BackupFile> Link(List<BackupFile> files)
     {
-        List<BackupFile> files = [];
-        foreach (LogFile[] some in way.Chunk(OpenedAtOnce))
-        {
-            Task<BackupFile>[] opening = [.. some.Select(file => OpenAsync(file, token))];
-            await Tasks.AwaitAllAsync(opening);
-            foreach (Task<BackupFile> opened in opening) files.Add(await opened);
-        }
         foreach ((BackupFile earlier, BackupFile later) in files.Zip(files.Skip(1)))
         {
             later.Earlier = later.Head.Since == earlier.Head.Id ? earlier : throw new BackupException("BadBackup",
@@ -103,15 +108,35 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         return files;
     }
 
-    /// <summary>Opens a cut with its chain.</summary>
+    /// <summary>Opens a cut with its chain. It excludes the files that cannot be opened, and looks for a way around them.</summary>
     /// <exception cref="BackupException">A file on the way is missing or damaged.</exception>
     public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
     {
-        if (Index.FindWay(position) is { } way) return (await OpenAsync(way, token))[^1];
+        Exception? damage = null;
+        while (Index.FindWay(position) is { } way)
+        {
+            List<BackupFile> files = [.. (await Requests.SendAsync(way, TryOpenAsync)).OfType<BackupFile>()];
+            if (files.Count == way.Count) return Link(files)[^1];
+        }
+        if (damage is not null) throw damage;
         string advice = Index.FindRestorable().FindAll(earlier => earlier < position) is [.., var last]
             ? $"name '{place.Describe(Index.EndingAt(last)[0].File.Name)}' to restore the last moment before that"
             : "restore a later time";
         throw new BackupException("FileNotFound", $"'{this}' lacks a file on the way to its position {position}; put it back, or {advice}");
+
+        async Task<BackupFile?> TryOpenAsync(LogFile file)
+        {
+            try
+            {
+                return await OpenAsync(file, token);
+            }
+            catch (Exception failure) when (failure is BackupException { Code: "BadBackup" } or UnauthorizedAccessException)
+            {
+                damage ??= failure;
+                Index.Exclude(file);
+                return null;
+            }
+        }
     }
 
     /// <summary>Writes a file unless it exists. The file leads to the position in its head.</summary>
@@ -152,8 +177,10 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         }
         catch (BackupException)
         {
-            // A restore would prefer it to the files that it was made from.
-            await RemoveAsync(file, token);
+            // A restore would prefer it to the files that it was made from. If it cannot be removed, it stays excluded.
+            Index.Exclude(file);
+            Index.Add(file);
+            await RemoveAsync(file, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             throw;
         }
         Index.Remove(file);
@@ -166,6 +193,7 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         Index.Remove(file);
     }
 
+    /// <summary>Looks for the marker that a promotion leaves. Nothing removes it.</summary>
     public async Task<bool> FindMarkerAsync(CancellationToken token) => await place.FindAsync(MarkerName, token) is not null;
 
     /// <summary>Leaves the marker of a promotion.</summary>
@@ -173,17 +201,26 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         MarkerName, $"The standby {successor:N} was promoted. The store of this folder must never serve again.\n", token);
 
     /// <summary>Some servers ignore the condition of a write. Two silos could then both take one position.</summary>
-    /// <exception cref="BackupException">The place overwrites files that exist.</exception>
-    public async Task RequireConditionalWritesAsync(CancellationToken token)
+    /// <param name="inParts">Whether the caller also writes large files, for which a server checks the condition elsewhere.</param>
+    /// <exception cref="BackupException">The place overwrites files that exist, or refuses the condition.</exception>
+    public async Task RequireConditionalWritesAsync(bool inParts, CancellationToken token)
     {
         const string Text = "Shows that this destination refuses to overwrite a file.\n";
         string name = $"{folder}log/probe";
-        if (await place.FindAsync(name, token) is null) await TryAddTextAsync(name, Text, token);
-        if (await TryAddTextAsync(name, Text, token))
+        try
         {
-            throw new BackupException("Unsupported", $"'{place.Describe("")}' overwrites a file although it is told not to, so it "
-                + "cannot keep continuous backups; use a server that supports If-None-Match");
+            if (await TryAddTextAsync(name, Text, token) && await TryAddTextAsync(name, Text, token))
+                throw Unsupported("overwrites a file although it is told not to");
+            if (inParts && await place.TryCreateInPartsAsync(name, System.Text.Encoding.ASCII.GetBytes(Text), token))
+                throw Unsupported("lets an upload in parts overwrite a file although it is told not to");
         }
+        catch (IOException failure) when (failure.InnerException is NotSupportedException refusal)
+        {
+            throw Unsupported($"has no conditional writes ({refusal.Message.TrimEnd('.')})");
+        }
+
+        BackupException Unsupported(string why) => new("Unsupported",
+            $"'{place.Describe("")}' {why}, so it cannot keep continuous backups; use a server that supports If-None-Match");
     }
 
     private Task<bool> TryAddTextAsync(string name, string text, CancellationToken token) =>

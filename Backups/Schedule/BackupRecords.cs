@@ -37,9 +37,17 @@ internal sealed record ScheduleRecord(Guid Store)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public LogStatus? Log { get; init; }
 
+    /// <inheritdoc cref="LogStatus.IsIdle"/>
+    [JsonIgnore]
+    public bool IsIdle => Log is { IsIdle: true } && Failure is null;
+
+    /// <summary>The latest moment that can be restored.</summary>
+    [JsonIgnore]
+    public DateTimeOffset? LastMoment => Log?.Break is { } broken ? broken.Last : Good?.Moment;
+
     /// <summary>How many seconds of writes a loss of all disks would cost; null while it would cost all.</summary>
     public long? SecondsAtRisk(DateTimeOffset now) =>
-        Good is null ? null : Log is { IsComplete: true } ? 0 : Math.Max(0, (long)(now - Good.Moment).TotalSeconds);
+        LastMoment is not { } last ? null : Log is { IsComplete: true } ? 0 : Math.Max(0, (long)(now - last).TotalSeconds);
 }
 
 /// <summary>What can be restored from a continuous backup.</summary>
@@ -63,7 +71,39 @@ internal sealed record LogStatus
 
     /// <summary>The latest hole that was found, or why merging or removing files has failed.</summary>
     public string? Warning { get; init; }
+
+    /// <summary>Whether the shipper renews the record only rarely, until the next write.</summary>
+    public bool IsIdle { get; init; }
+
+    /// <summary>The latest files that cannot be used, separated by spaces, so that the next shipper does not trust them.</summary>
+    public string? Excluded { get; init; }
+
+    /// <summary>Null while the latest cut cannot be restored.</summary>
+    public LogReach? Reach { get; init; }
+
+    /// <summary>Set while the latest cut has lost a file that it needs.</summary>
+    public LogBreak? Break { get; init; }
+
+    /// <summary>Says that earlier moments were lost since the last full backup.</summary>
+    public string? Loss { get; init; }
+
+    /// <summary>Why the last few checks have failed.</summary>
+    public string? CheckFailure { get; init; }
+
+    /// <summary>Why a restore of some promised moment would fail.</summary>
+    [JsonIgnore]
+    public string? Problem => Break is not null ? $"the latest writes cannot be restored until a full backup is complete ({Warning})"
+        : CheckFailure is not null ? $"the backup cannot be read back: {CheckFailure}"
+        : Loss is not null ? $"{Loss}; find the cause, and then take a full backup"
+        : null;
 }
+
+/// <summary>The positions that can be restored, which the next check compares with its own.</summary>
+/// <param name="Holes">How many full backups no earlier cut leads to, apart from the first.</param>
+internal sealed record LogReach(long First, long EveryCutFrom, long LastFull, long LastFullBytes, int Holes);
+
+/// <param name="Last">The latest moment that can still be restored; null if there is none.</param>
+internal sealed record LogBreak(DateTimeOffset? Last);
 
 /// <summary>Says that the store has stopped serving for good.</summary>
 /// <param name="IsReplaced">Whether a standby was promoted. Otherwise the store was demoted.</param>

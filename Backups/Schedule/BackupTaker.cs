@@ -40,7 +40,7 @@ internal sealed class BackupTaker(
             await place.PrepareAsync(folder, mayCreate: record.Good is null, token);
             await CheckFolder(record.Store, token);
             if (failures > 0) await MakeRoomAsync(folder, record.Good, BackupPace.Waited(failures, every), token);
-            record = record with { Good = await TakeAsync(folder, record.Good, token) };
+            record = record with { Good = await TakeAsync(folder, record, token) };
             await CheckFolder(record.Store, token);
             (BackupCatalog rest, RefusedRemoval? refused) =
                 await RemoveOutdatedAsync(folder, record.Good, waited: TimeSpan.Zero, token);
@@ -51,6 +51,40 @@ internal sealed class BackupTaker(
             return record with { Failure = BackupFailure.Of(failure, failures + 1), Attempted = time.GetUtcNow() };
         }
     }
+
+    /// <summary>Looks whether the last good backup could still be restored.</summary>
+    /// <returns>The record with the failure; null if there is none.</returns>
+    public async Task<ScheduleRecord?> FindDamageAsync(ScheduleRecord record, CancellationToken token)
+    {
+        string folder = StoredBackup.FolderOf(record.Store);
+        if (record is not { Good: not null, Failure: null, Log: null } || record.Place != place.Describe(folder)) return null;
+        IReadOnlyList<ChainSummary>? left = record.Chains;
+        try
+        {
+            BackupCatalog catalog = await ListAsync(folder, token);
+            if (Find(catalog, record.Good) is not { } last)
+            {
+                left = Summarize(catalog);
+                throw new BackupException("FileNotFound", "a file of the last backup is missing, or in an archive class");
+            }
+            if (HasChanged(catalog, record)) throw new BackupException("BadBackup", "a file of the last backup has changed its length");
+            StoredBackup[] chain = [.. catalog.ChainOf(last)];
+            foreach (StoredBackup link in new[] { chain[^1], chain[client.NextRandom() % (ulong)chain.Length] }.Distinct())
+            {
+                left = Summarize(new BackupCatalog(catalog.All.Where(backup => backup != link).Select(backup => backup.File)));
+                await BackupFile.ProbeAsync(link.File.In(place), readKey(), token);
+            }
+            return null;
+        }
+        catch (Exception damage) when (damage is BackupException or UnauthorizedAccessException or IOException)
+        {
+            return record with { Failure = BackupFailure.Of(damage, 1), Chains = left };
+        }
+    }
+
+    /// <summary>Whether the last chain has the same files as when it was recorded, but another size.</summary>
+    private static bool HasChanged(BackupCatalog catalog, ScheduleRecord record) =>
+        record.Chains is [.., var recorded] && Summarize(catalog) is [.., var found] && found != recorded && found with { Bytes = recorded.Bytes } == recorded;
 
     private static ChainSummary[] Summarize(BackupCatalog catalog) =>
     [
@@ -94,11 +128,11 @@ internal sealed class BackupTaker(
         if (own.All.Count > 0 && own.NextPosition <= time.GetUtcNow().ToUnixTimeMilliseconds()) return own.NextPosition;
         try
         {
-            return new BackupCatalog(await place.ListAsync("", isDeep: true, token)).NextPosition;
+            return new BackupCatalog((await PlaceListing.ReadAsync(place, token)).Files).NextPosition;
         }
         catch (UnauthorizedAccessException)
         {
-            // Another user's folder is in the place. A restore cannot list it either, and must name a store's folder.
+            // The place itself must not be listed. A restore cannot do that either, and must name a store's folder.
             return own.NextPosition;
         }
     }
@@ -106,13 +140,13 @@ internal sealed class BackupTaker(
     private static StoredBackup? Find(BackupCatalog catalog, GoodBackup? good) =>
         catalog.All.FirstOrDefault(backup => backup.Id == good?.Id && catalog.IsWhole(backup));
 
-    private async Task<GoodBackup> TakeAsync(string folder, GoodBackup? last, CancellationToken token)
+    private async Task<GoodBackup> TakeAsync(string folder, ScheduleRecord record, CancellationToken token)
     {
         long start = time.GetTimestamp();
         BackupCatalog catalog = await ListAsync(folder, token);
         long position = await FindNextPositionAsync(catalog, token);
         BackupKey? key = readKey();
-        BackupFile? earlier = await OpenToExtendAsync(catalog, last, key, token);
+        BackupFile? earlier = HasChanged(catalog, record) ? null : await OpenToExtendAsync(catalog, record.Good, key, token);
         for (int attempt = 1; ; attempt++)
         {
             await using ClusterImage image = await ClusterImage.TakeAsync(client, token);
@@ -164,11 +198,12 @@ internal sealed class BackupTaker(
             return null;
         try
         {
+            await Requests.ForEachAsync(chain[1..], link => BackupFile.ProbeAsync(link.File.In(place), key, token));
             return await BackupFile.OpenAsync(last.File.In(place), key, token);
         }
-        catch (BackupException)
+        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
         {
-            // The key has changed, or the file is damaged. A new chain is the cure for both.
+            // The key has changed, or a file cannot be read. A new chain is the cure for both.
             return null;
         }
     }

@@ -5,6 +5,9 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
 {
     public const string HoleCode = "FileNotFound";
 
+    /// <summary>A file is verified before it is loaded. Up to this length it stays in memory meanwhile, and is downloaded once.</summary>
+    private const int MostCachedBytes = 32 << 20;
+
     /// <summary>Only a listing shows the segments behind a hole.</summary>
     private static readonly TimeSpan ListingPeriod = TimeSpan.FromSeconds(30);
 
@@ -67,6 +70,7 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
         if (IsDue(_listedAt, ListingPeriod))
         {
             await log.ListFromAsync(position, token);
+            Array.ForEach(log.Index.Where(file => file.To < position), log.Index.Remove);
             _listedAt = time.GetTimestamp();
         }
         if (await IsLastAsync(position, token)) return null;
@@ -89,13 +93,14 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
     /// <summary>A merged file also leads on from the cuts within it. A full backup is the last resort.</summary>
     private async Task<BackupFile?> TryOpenAsync(Guid cut, long position, CancellationToken token)
     {
-        IEnumerable<LogFile> files = log.Index.Tip == position + 1 ? log.Index.EndingAt(position + 1) : log.Index.All().Where(log.Index.IsUsable);
-        foreach (LogFile file in files.Where(file => file.To > position && (file.From <= position || file.Kind == LogFileKind.Full))
+        IEnumerable<LogFile> files = log.Index.Tip == position + 1 ? log.Index.EndingAt(position + 1)
+            : log.Index.Where(file => file.To > position).Where(log.Index.IsUsable);
+        foreach (LogFile file in files.Where(file => file.From <= position || file.Kind == LogFileKind.Full)
             .OrderBy(file => (file.Kind == LogFileKind.Full, file.From < position, -file.To)))
         {
             try
             {
-                BackupFile opened = await log.OpenAsync(file, token);
+                BackupFile opened = await log.OpenAsync(file, MostCachedBytes, token);
                 // A damaged file must be found before a part of it is loaded.
                 await opened.VerifyAsync(token);
                 if (file.From != position || opened.Head.Since == cut) return opened;

@@ -168,9 +168,17 @@ internal sealed class LogFollower(
         if (Time.GetElapsedTime(_advancedAt) >= OtherStorePeriod)
         {
             _advancedAt = Time.GetTimestamp();
-            _otherStore = await FindLatestAsync(token) is { } latest && (latest.Folder != _record.Folder || latest.Backup.Head.Log is null)
-                ? $"'{latest.Backup.Path}' is newer than the log that this standby follows; to follow it, begin with empty data directories"
-                : null;
+            try
+            {
+                _otherStore = await FindLatestAsync(token) is { } latest && (latest.Folder != _record.Folder || latest.Backup.Head.Log is null)
+                    ? $"'{latest.Backup.Path}' is newer than the log that this standby follows; to follow it, begin with empty data directories"
+                    : null;
+            }
+            catch (BackupException unreadable) when (unreadable.Code == "FileFailed")
+            {
+                // The folder of another store does not keep this standby from following its own.
+                events.Warn(unreadable.Message);
+            }
         }
         if (_record.CaughtUp is null || _record.Problem != _otherStore || Time.GetElapsedTime(_savedAt) >= CaughtUpPeriod)
             await SaveAsync(_record with { CaughtUp = Time.GetUtcNow(), Problem = _otherStore }, token);
@@ -241,7 +249,7 @@ internal sealed class LogFollower(
             throw new BackupException("Refused", StandbyControl.NotLoaded);
         _record = _record with { Moment = _record.Moment ?? Time.GetUtcNow() };
         if (wish is not { ChoosesHistory: true }) await RequireOneHistoryAsync(isFinal: true, token);
-        await Cursor.Log.RequireConditionalWritesAsync(token);
+        await Cursor.Log.RequireConditionalWritesAsync(inParts: false, token);
         for (int claims = 0; ; claims++)
         {
             Cursor.AllowListing();

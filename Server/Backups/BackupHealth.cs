@@ -19,6 +19,7 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     private readonly Meter _meter = new(StoreMetrics.Name);
     private readonly ObservedAge _good = new(TimeProvider.System);
     private readonly ObservedAge _caughtUp = new(TimeProvider.System);
+    private readonly DateTimeOffset _started = TimeProvider.System.GetUtcNow();
     private volatile ScheduleRecord? _record;
     private volatile ServingState? _state;
 
@@ -58,6 +59,8 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
         : _state?.Retirement is { } retired ? retired.Reason
         : _settings.To is null ? null
         : _state?.LineageProblem is { } lineage ? lineage
+        : _settings.Continuous is not null && _record is { Log.Problem: { } unrestorable } failing
+            ? unrestorable + (failing.Failure is { } last ? $"; the last attempt has failed: {last.Message}" : "")
         : _settings.Continuous is { } log ? AtRisk > MostBehind + (2 * log.Every) ? $"{Summary}{Cause}" : null
         : _record?.Failure is { } failure ? $"{Summary}, and the last attempt has failed: {failure.Message}"
         : Age > (2 * (_settings.Every + (_record?.Good?.Took ?? TimeSpan.Zero))) + Allowance
@@ -69,7 +72,9 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     /// </summary>
     private TimeSpan Age => _good.Age;
 
-    private TimeSpan AtRisk => IsStandby || _record is { Log.IsComplete: true } ? TimeSpan.Zero : Age;
+    private TimeSpan AtRisk => IsStandby || _record is { Log.IsComplete: true } ? TimeSpan.Zero
+        : _record?.Log?.Break is { } broken && TimeProvider.System.GetUtcNow() - (broken.Last ?? _started) is var lost && lost > Age ? lost
+        : Age;
 
     private string Cause => _record?.Failure is { } failure ? $": {failure.Message}"
         : _record is { Log.AwaitsFull: true } ? ", until a full backup is complete"

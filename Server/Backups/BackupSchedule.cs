@@ -20,7 +20,10 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
     /// <summary>How much longer a silo waits than the one that took the last backup.</summary>
     private static readonly TimeSpan Precedence = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan CheckPeriod = TimeSpan.FromMinutes(1);
+
     private readonly ObservedAge _attempt = new(runtime.Time);
+    private long _checkedAt = runtime.Time.GetTimestamp();
 
     public override bool IsNeeded => settings is { To: not null, Continuous: null };
 
@@ -34,6 +37,7 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
         if (wait > TimeSpan.Zero)
         {
             if (wait < LongestPause) Pause = wait;
+            else if (runtime.Time.GetElapsedTime(_checkedAt) >= CheckPeriod) await CheckLastAsync(place, token);
         }
         else if (await new JobTurns(store.Client, BackupSettings.LockInstance)
             .TryAloneAsync("backup", async holding => record = await AttemptAsync(place, holding), token))
@@ -41,6 +45,17 @@ internal sealed partial class BackupSchedule(BackupSettings settings, BackupHeal
             Pause = TimeSpan.Zero;
         }
         if (record?.Failure is { } failure) throw new IOException($"The last backup has failed: {failure.Message}");
+    }
+
+    /// <summary>A damaged backup counts as a failed one, so health shows it, and the next one comes soon.</summary>
+    private async Task CheckLastAsync(IBackupPlace place, CancellationToken token)
+    {
+        _checkedAt = runtime.Time.GetTimestamp();
+        var taker = new BackupTaker(store.Client, place, settings.ReadKey, settings.Keep, settings.Every, runtime.Time);
+        if (await BackupRecords.Schedule.ReadAsync(store.Client, token) is ({ } record, var stored)
+            && await taker.FindDamageAsync(record, token) is { } failed
+            && await BackupRecords.Schedule.TryWriteAsync(store.Client, stored, failed, token))
+            LogFailed(logger, failed.Place!, failed.Failure!.Message);
     }
 
     private async Task<Guid?> ReadWishAsync(CancellationToken token) =>

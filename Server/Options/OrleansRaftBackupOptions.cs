@@ -27,6 +27,6 @@ public sealed class OrleansRaftBackupOptions
     public TimeSpan ShipEvery { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>For how long every cut of a continuous backup can be restored. After that, one in 3,600 stays for
-    /// <see cref="Keep"/>. Default: 1 day.</summary>
+    /// <see cref="Keep"/>, if that is longer. Default: 1 day.</summary>
     public TimeSpan KeepAll { get; set; } = TimeSpan.FromDays(1);
 }

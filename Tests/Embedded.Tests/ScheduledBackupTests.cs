@@ -43,6 +43,20 @@ public sealed class ScheduledBackupTests : ShellTests
     }
 
     [Fact]
+    public async Task A_shortened_or_lost_full_backup_is_noticed_before_the_next_backup()
+    {
+        for (int i = 0; i < 2; i++) await BackUpAsync();
+        using var place = new FolderPlace(Place);
+        var taker = new BackupTaker((KvClient)_cluster.Cluster.Client, place, () => _key, _keep, TimeSpan.FromHours(1), TimeProvider.System);
+        Assert.Null(await taker.FindDamageAsync(_record, default));
+        await File.WriteAllBytesAsync(Files[0], (await File.ReadAllBytesAsync(Files[0]))[..^1]);
+        Assert.Equal("BadBackup", (await taker.FindDamageAsync(_record, default))?.Failure?.Code);
+        Assert.True((await BackUpAsync()).IsFull);
+        Array.ForEach(Files, File.Delete);
+        Assert.True(await taker.FindDamageAsync(_record, default) is { Failure.Code: "FileNotFound", Chains: [] });
+    }
+
+    [Fact]
     public async Task A_new_chain_begins_after_a_lost_file_or_a_new_key_and_old_chains_go_only_as_a_whole()
     {
         _keep = new Retention(Age: null, Count: 2);

@@ -18,6 +18,6 @@ public sealed record SiloSeat(IPAddress Address, int SiloPort, int GatewayPort, 
     ];
 
     /// <summary>Creates loopback addresses for the given number of silos, with ports that are currently free.</summary>
-    internal static SiloSeat[] OnLoopback(int count) => [.. Enumerable.Range(0, count)
+    public static SiloSeat[] OnLoopback(int count) => [.. Enumerable.Range(0, count)
         .Select(_ => new SiloSeat(IPAddress.Loopback, Ports.FreePort(), Ports.FreePort(), []))];
 }

@@ -81,7 +81,7 @@ public sealed class ShippingTests
         }
         Assert.Equal(before, replicas.Select(replica => replica.Core.LastEntry));
         Assert.Equal(files, scene.Files.Count);
-        Assert.InRange(scene.Backup.Record!.SecondsAtRisk(scene.Cluster.Time.GetUtcNow())!.Value, 0, 2);
+        Assert.InRange(scene.Backup.Record!.SecondsAtRisk(scene.Cluster.Time.GetUtcNow())!.Value, 0, 21);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class ShippingTests
     }
 
     /// <summary>A standby that has loaded the scene's log, and takes a step only when it is told to.</summary>
-    private sealed class Standby
+    internal sealed class Standby
     {
         private readonly StoreCluster _cluster;
         private readonly KvClient _client;
@@ -189,30 +189,40 @@ public sealed class ShippingTests
     }
 
     /// <summary>One silo that ships to a destination without faults.</summary>
-    private sealed class Scene : ILogEvents
+    internal sealed class Scene : ILogEvents
     {
-        public Scene(int groups = 2, FaultPoints faults = default)
+        public Scene(int groups = 2, FaultPoints faults = default, int keepAllSeconds = 86_400, int keepSeconds = 604_800)
         {
             Cluster = StoreCluster.Start(new() { Groups = groups });
             Client = Cluster.CreateClient();
-            var settings = new LogSettings(TimeSpan.Zero, TimeSpan.FromDays(1), TimeSpan.FromDays(7))
+            Settings = new LogSettings(TimeSpan.Zero, TimeSpan.FromSeconds(keepAllSeconds), TimeSpan.FromSeconds(keepSeconds))
             {
                 Merged = (3, 6),
                 KeeperPause = TimeSpan.FromSeconds(1),
                 Faults = faults,
             };
-            Backup = new ContinuousBackup(Cluster.CreateClient(), new SimulatedPlace(Files), () => Key, settings, "silo", this);
+            Place = new SimulatedPlace(Files);
+            Backup = NewSilo("silo");
         }
+
+        public LogSettings Settings { get; }
+
+        public SimulatedPlace Place { get; }
 
         public StoreCluster Cluster { get; }
 
         public KvClient Client { get; }
 
-        public ContinuousBackup Backup { get; }
+        public ContinuousBackup Backup { get; set; }
 
         public SortedDictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
 
         public BackupKey? Key { get; set; }
+
+        public ContinuousBackup NewSilo(string name) => new(Cluster.CreateClient(), Place, () => Key, Settings, name, this)
+        {
+            CountActivity = () => IdleClaim.CountEntries(Cluster.Nodes.Values.First().Replicas.Where(replica => replica.Group != GroupId.Meta)),
+        };
 
         public void Write(string key, string value, TimeSpan? timeToLive = null) =>
             Cluster.Run(() => new StoreTransaction(Client).Put(key, value, timeToLive).CommitAsync());
@@ -230,7 +240,7 @@ public sealed class ShippingTests
 
         public string Restore() => Cluster.Run(async () =>
         {
-            using var source = new BackupSource(new SimulatedPlace(Files), Key);
+            using var source = new BackupSource(Place, Key) { Faults = Settings.Faults };
             BackupFile latest = (await source.OpenLatestAsync(latest: null, Cluster.Time.GetUtcNow(), default))!;
             return string.Join(' ', await latest.ReadAsync(default)
                 .Select(row => $"{Encoding.UTF8.GetString(row.Key.Span)}={Encoding.UTF8.GetString(row.Value.Span)}").ToArrayAsync());

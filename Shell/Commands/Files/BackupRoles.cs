@@ -18,7 +18,7 @@ internal sealed record BackupRoles(
         if (Schedule is not null) yield return BackupsCommand.Describe(Schedule, now);
         if (Schedule?.Log is { } log)
         {
-            yield return $"continuous first={Time(log.First)} every_cut_from={Time(log.EveryCutFrom)} last={Time(Schedule.Good?.Moment)} "
+            yield return $"continuous first={Time(log.First)} every_cut_from={Time(log.EveryCutFrom)} last={Time(Schedule.LastMoment)} "
                 + $"at_risk_seconds={Schedule.SecondsAtRisk(now)} files={log.Files} bytes={log.Bytes}"
                 + (log.Warning is null ? "" : $" warning={Fields.Of(log.Warning)}");
         }
@@ -37,7 +37,7 @@ internal sealed record BackupRoles(
         BackupsCommand.Describe(json, Schedule, now);
         if (Schedule?.Log is { } log)
         {
-            json.BeginObject("continuous").Time("first", log.First).Time("everyCutFrom", log.EveryCutFrom).Time("last", Schedule.Good?.Moment)
+            json.BeginObject("continuous").Time("first", log.First).Time("everyCutFrom", log.EveryCutFrom).Time("last", Schedule.LastMoment)
                 .Number("atRiskSeconds", Schedule.SecondsAtRisk(now)).Number("files", log.Files).Number("bytes", log.Bytes)
                 .Text("warning", log.Warning).End();
         }

@@ -21,6 +21,7 @@ internal sealed class BackupsCommand : ShellCommand
         With PLACE, a folder or a bucket's URL, the kv tool needs no cluster, and prints a line for each file:
         file taken= kind=full|changes bytes= restorable=yes|no path=
         log first= last= files= bytes= restorable=yes|no path=      for all files of a continuous backup
+        unreadable path= problem=      for a folder that cannot be listed
         """;
 
     public override bool HasPathArguments => true;
@@ -84,10 +85,12 @@ internal sealed class BackupsCommand : ShellCommand
     {
         using IBackupPlace place = BackupPlace.Open(TransferFile.PathOf(word));
         BackupCatalog catalog;
+        List<(string Folder, string Reason)> unreadable;
         List<LogSpan> logs = [];
         try
         {
-            IReadOnlyList<PlacedFile> files = await place.ListAsync("", isDeep: true, cancellationToken);
+            (List<PlacedFile> files, unreadable) = await PlaceListing.ReadAsync(place, cancellationToken);
+            if (files is [] && unreadable is [var only, ..]) throw new UnauthorizedAccessException(only.Reason);
             catalog = new BackupCatalog(files);
             foreach (SegmentLog log in SegmentLog.AllIn(place, files, key: null)) logs.Add(await LogSpan.OfAsync(log, cancellationToken));
         }
@@ -105,6 +108,8 @@ internal sealed class BackupsCommand : ShellCommand
                 json.List("logs", logs, log => json.Time("first", log.First).Time("last", log.Last).Number("files", log.Files.Length)
                     .Number("bytes", log.Bytes).Flag("restorable", log.IsWhole).Text("path", log.Path));
             }
+            if (unreadable is not [])
+                json.List("unreadable", unreadable, one => json.Text("path", place.Describe(one.Folder)).Text("problem", one.Reason));
             return;
         }
         foreach (StoredBackup backup in catalog.All)
@@ -119,6 +124,8 @@ internal sealed class BackupsCommand : ShellCommand
             output.Line($"log first={Time(log.First)} last={Time(log.Last)} files={log.Files.Length} bytes={log.Bytes} "
                 + $"restorable={(log.IsWhole ? "yes" : "no")} path={Fields.Of(log.Path)}");
         }
+        foreach ((string folder, string reason) in unreadable)
+            output.Line($"unreadable path={Fields.Of(place.Describe(folder))} problem={Fields.Of(reason)}");
         output.Line($"({catalog.All.Count + logs.Count} backups)");
     }
 
@@ -133,9 +140,29 @@ internal sealed class BackupsCommand : ShellCommand
 
         public static async Task<LogSpan> OfAsync(SegmentLog log, CancellationToken token)
         {
-            var timeline = new LogTimeline(log, token);
-            return new(log.Place.Describe(log.Folder), timeline.First is { } first ? await timeline.DateOfAsync(first) : null,
-                timeline.Last is { } last ? await timeline.DateOfAsync(last) : null, log.Index.All(), log.Index.IsWhole);
+            Array.ForEach(log.Index.Where(file => file.File.IsArchived), log.Index.Exclude);
+            HashSet<LogFile> probed = [];
+            while (log.Index.All(LogFileKind.Full).Concat(log.Index.FindWay(log.Index.Tip) ?? []).Where(probed.Add).ToArray() is [_, ..] next)
+                await Requests.ForEachAsync(next, ProbeAsync);
+            List<long> restorable = log.Index.FindRestorable();
+            return new(log.Place.Describe(log.Folder), await DateOfAsync(0), await DateOfAsync(^1), log.Index.All(), restorable.Contains(log.Index.Tip));
+
+            async Task<DateTimeOffset?> DateOfAsync(Index number) =>
+                restorable is [] ? null : await new LogTimeline(log, token).DateOfAsync(log.Index.EndingAt(restorable[number])[^1]);
+
+            async Task ProbeAsync(LogFile file)
+            {
+                try
+                {
+                    await log.OpenAsync(file, token);
+                    log.Index.Admit(file);
+                }
+                catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
+                {
+                    // This command has no key.
+                    if (failure is not BackupException { Code: "BadKey" }) log.Index.Exclude(file);
+                }
+            }
         }
     }
 }

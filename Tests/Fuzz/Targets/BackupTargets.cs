@@ -97,7 +97,7 @@ internal sealed class BackupTextTarget : FuzzTarget
         {
             "s3://bucket/a/b?endpoint=http://127.0.0.1:9&region=r", "90", "12h", "1.00:05:00",
             "2026-03-01T14:30:00+02:00", Convert.ToBase64String(new byte[32]), new string('a', 64),
-            $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak", "azure://container/a?account=name",
+            $"a/20260301T143000.000Z-{Guid.Empty:N}-full.bak", "azure://container/a?account=name", "azure://c?connection=A_1",
             LogFile.NameOf("a/", LogFileKind.Second, 6, 7), LogFile.NameOf("", LogFileKind.Hour, 0, 3600),
             $"a/20260301T143000.000Z-019caa00000081{new string('0', 18)}-since-{Guid.Empty:N}.bak",
         }.Select(Encoding.UTF8.GetBytes),

@@ -29,7 +29,7 @@ internal sealed class AzuriteServer : IDisposable
 
     public static string? Program { get; } = InstalledProgram.Find("azurite-blob");
 
-    private string Connection => $"DefaultEndpointsProtocol=http;AccountName=test;AccountKey={s_key};BlobEndpoint=http://127.0.0.1:{_port}/test";
+    public string Connection => $"DefaultEndpointsProtocol=http;AccountName=test;AccountKey={s_key};BlobEndpoint=http://127.0.0.1:{_port}/test";
 
     /// <summary>Waits until the server answers, and makes the container.</summary>
     public Task ReadyAsync() => RaftTestCluster.WaitAsync("Azurite answers", async () =>

@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using Azure.Storage.Blobs;
+using Azure.Storage.Blobs.Models;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Backups.Azure;
@@ -33,12 +35,45 @@ public sealed class BackupPlaceTests
         await CheckAsync(name => server.PlaceOf(name), server.PlaceOf("app", "missing"));
     });
 
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    public Task A_far_bucket_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
+    {
+        await using StrictBucket bucket = await StrictBucket.StartAsync();
+        await CheckAsync(name => $"s3://bucket/{name}?endpoint={bucket.Endpoint}", $"s3://missing/app?endpoint={bucket.Endpoint}");
+        Assert.Empty(bucket.Uploads);
+    });
+
+    [Fact]
+    public async Task A_folder_with_only_the_files_of_a_system_is_empty()
+    {
+        await using var silos = new ApplicationSilos();
+        string root = silos.DirectoryOf("drive");
+        foreach (string name in new[] { "System Volume Information/a", "lost+found/1", "desktop.ini", "store/Thumbs.db", "store/log/.DS_Store" })
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(root, name))!);
+            await File.WriteAllTextAsync(Path.Combine(root, name), "1");
+        }
+        using IBackupPlace place = BackupPlace.Open(root);
+        Assert.Empty(await ListAsync(place, "", isDeep: true));
+    }
+
     [AzuriteFact, Trait(Tier.Name, Tier.All)]
     public Task Azure_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
     {
         using var server = new AzuriteServer();
         await server.ReadyAsync();
         await CheckAsync(name => $"azure://{AzuriteServer.Container}/{name}", "azure://missing/app");
+
+        Environment.SetEnvironmentVariable("OTHER_REGION", server.Connection);
+        Environment.SetEnvironmentVariable(AzurePlace.ConnectionVariable, null);
+        using IBackupPlace place = BackupPlace.Open($"azure://{AzuriteServer.Container}/tiers?connection=OTHER_REGION");
+        var container = new BlobContainerClient(server.Connection, AzuriteServer.Container);
+        await container.GetBlobClient("tiers/v1.0").UploadAsync(
+            BinaryData.Empty, new BlobUploadOptions { Metadata = new Dictionary<string, string> { ["hdi_isfolder"] = "true" } });
+        await place.WriteAsync("a.seg", Fill([1]), default);
+        await container.GetBlobClient("tiers/a.seg").SetAccessTierAsync(AccessTier.Archive);
+        Assert.True(Assert.Single(await place.ListAsync("", isDeep: true, default)).IsArchived);
+        Assert.Contains("archive class", (await Assert.ThrowsAsync<BackupException>(() => ReadAsync(place, "a.seg"))).Message);
     });
 
     /// <summary>This sends nothing.</summary>
@@ -83,6 +118,8 @@ public sealed class BackupPlaceTests
         Assert.Equal(["store/a.bak:5", "store/log/deep/b.seg:1"], await ListAsync(place, "store/", isDeep: true));
         Assert.Equal(["store/a.bak:5"], await ListAsync(place, "store/", isDeep: false));
         Assert.Empty(await ListAsync(place, "other/", isDeep: false));
+        Assert.Equal(["store/log/"], await place.ListFoldersAsync("store/", default));
+        Assert.Single(await place.ListAfterAsync("store/", "store/a", default));
         Assert.NotNull((await place.FindAsync("store/a.bak", default))!.Written);
         Assert.Null(await place.FindAsync("store/a", default));
         byte[] middle = new byte[3];
@@ -137,14 +174,14 @@ public sealed class BackupPlaceTests
         // The positions lie in two folders.
         const long First = LogFile.SegmentsInFolder - 2, Last = First + 3;
         SegmentLog writer = new(place, "store/", () => null), reader = new(place, "store/", () => null);
-        await writer.RequireConditionalWritesAsync(default);
+        await writer.RequireConditionalWritesAsync(inParts: true, default);
         await writer.AddVerifiedAsync(LogFileKind.Full, First, HeadAt(First), AsyncEnumerable.Empty<BackupRow>(), null, default);
         for (long position = First + 1; position <= Last; position++) Assert.True(await TryAddAsync(position));
         Assert.False(await TryAddAsync(Last));
         await writer.AddMarkerAsync(Guid.NewGuid(), default);
 
-        await reader.ListAsync(default);
-        Assert.True(reader.HasMarker);
+        await reader.ListRecentAsync(default);
+        Assert.True(await reader.FindMarkerAsync(default));
         Assert.Equal(HeadAt(Last).Id, (await reader.OpenCutAsync(Last, default)).Head.Id);
         Assert.Null(await reader.FindSegmentAsync(Last + 1, default));
         await writer.RemoveAsync((await writer.FindSegmentAsync(Last - 1, default))!, default);

@@ -79,7 +79,7 @@ public sealed class S3Tests
         Assert.Equal((0, "(0 backups)\n", ""), await ProgramProcess.RunAsync("Client", "backups", bucket.Place));
         Set(("AWS_PROFILE", null), ("AWS_ROLE_ARN", Role), ("AWS_WEB_IDENTITY_TOKEN_FILE", token));
         Assert.Equal((0, "(0 backups)\n", ""), await ProgramProcess.RunAsync("Client", "backups", bucket.Place));
-        Assert.Equal(2, bucket.Signatures.Count(text => text.Contains(StrictBucket.RoleKey, StringComparison.Ordinal)));
+        Assert.Equal(2, bucket.Requests.Count(request => request.Signature.Contains(StrictBucket.RoleKey, StringComparison.Ordinal)));
 
         File.Delete(token);
         Assert.StartsWith("ERR FileFailed", (await ProgramProcess.RunAsync("Client", "backups", bucket.Place)).Output);
@@ -127,7 +127,7 @@ public sealed class S3Tests
         string folder = $"app/{(await WaitAsync(record => record.Good is not null)).Store:N}";
         bucket.DeleteStatus = 403;
         string old = $"{folder}/20010101T000000.000Z-{Guid.NewGuid():N}-full.bak";
-        bucket.Objects[old] = [1];
+        bucket.TryPut(old, [1]);
 
         Assert.Equal(1, (await WaitAsync(record => record.NotRemoved is not null)).NotRemoved!.Files);
         await RestoreAtStartTests.WaitForBackupAsync(silo);
@@ -150,6 +150,37 @@ public sealed class S3Tests
                     is not null && condition(record));
             return record!;
         }
+    });
+
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    public Task A_long_log_is_listed_and_the_answers_of_a_bucket_are_told_apart() => OwnNetwork.RunAsync(static async () =>
+    {
+        await using StrictBucket bucket = await StrictBucket.StartAsync();
+        using IBackupPlace place = BackupPlace.Open(bucket.Place);
+        var log = new SegmentLog(place, "store/", () => null);
+        const int Last = 12_345;
+        bucket.TryPut(bucket.Archived = LogFile.NameOf("app/store/", LogFileKind.Full, 0, 0), [1, 2]);
+        foreach ((LogFileKind kind, int length) in new[] { (LogFileKind.Second, 1), (LogFileKind.Minute, 60), (LogFileKind.Hour, 3600) })
+            for (int to = length; to <= Last; to += length) bucket.TryPut(LogFile.NameOf("app/store/", kind, to - length, to), [1]);
+        await log.ListRecentAsync(default);
+        Assert.Equal((Last, true, 5), (log.Index.Tip, log.Index.IsWhole, bucket.Requests.Count));
+        await log.ListAsync(default);
+        Assert.Equal(bucket.Objects.Count, log.Index.All().Length);
+
+        LogFile full = Assert.Single(log.Index.All(), file => file.File.IsArchived);
+        Assert.Equal(2, (await place.FindAsync(full.File.Name, default))!.Length);
+        Assert.Contains("archive class", (await Assert.ThrowsAsync<BackupException>(() => log.OpenAsync(full, default))).Message);
+
+        await ProbeAsync();
+        Assert.Empty(bucket.Uploads);
+        bucket.IgnoresConditionOfParts = true;
+        Assert.Contains("upload in parts", (await Assert.ThrowsAsync<BackupException>(ProbeAsync)).Message);
+        bucket.PutError = "NotImplemented";
+        Assert.Contains("no conditional writes", (await Assert.ThrowsAsync<BackupException>(ProbeAsync)).Message);
+        bucket.PutError = "InvalidRequest";
+        await Assert.ThrowsAsync<IOException>(ProbeAsync);
+
+        Task ProbeAsync() => log.RequireConditionalWritesAsync(inParts: true, default);
     });
 
     [Theory]

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
@@ -13,29 +14,46 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// A model of S3 and of its token service on loopback, with the strictest documented rules of several providers. All
 /// parts but the last must have one size, as in Cloudflare R2. Uploads need a checksum, as with Object Lock.
+/// It is as far away as another region. <c>Bench</c> uses it too.
 /// </summary>
 internal sealed class StrictBucket : IAsyncDisposable
 {
     /// <summary>The access key that the token service hands out.</summary>
     public const string RoleKey = "key-of-the-role";
 
-    private readonly int _port = ReservedPorts.Next();
-    private readonly ConcurrentQueue<byte[]> _parts = new();
+    private const int PageKeys = 1000;
+
+    private readonly ConcurrentDictionary<string, byte[]> _objects = new();
+    private readonly Lock _lock = new();
+    private readonly DateTimeOffset _written = TimeProvider.System.GetUtcNow();
     private readonly WebApplication _server;
+    private ImmutableSortedSet<string> _keys = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
     private int _resets;
 
     private StrictBucket()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _port));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         _server = builder.Build();
         _server.Run(ServeAsync);
     }
 
-    public ConcurrentDictionary<string, byte[]> Objects { get; } = new();
+    public IReadOnlyDictionary<string, byte[]> Objects => _objects;
 
-    /// <summary>The authorization header of each request to the bucket.</summary>
-    public ConcurrentQueue<string> Signatures { get; } = new();
+    /// <summary>The parts of each unfinished upload.</summary>
+    public ConcurrentDictionary<string, List<byte[]>> Uploads { get; } = new();
+
+    public ConcurrentQueue<Request> Requests { get; } = new();
+
+    public TimeSpan Delay { get; set; } = TimeSpan.FromMilliseconds(75);
+
+    /// <summary>The key of an object in Glacier.</summary>
+    public string? Archived { get; set; }
+
+    public bool IgnoresConditionOfParts { get; set; }
+
+    /// <summary>The error code with which uploads fail; null if they succeed.</summary>
+    public string? PutError { get; set; }
 
     /// <summary>The status with which objects are not deleted; null if they are.</summary>
     public int? DeleteStatus { get; set; }
@@ -44,7 +62,7 @@ internal sealed class StrictBucket : IAsyncDisposable
     /// </summary>
     public int Resets { get => Volatile.Read(ref _resets); set => Volatile.Write(ref _resets, value); }
 
-    public string Endpoint => $"http://127.0.0.1:{_port}";
+    public string Endpoint => _server.Urls.Single();
 
     public string Place => $"s3://bucket/app?endpoint={Endpoint}";
 
@@ -53,6 +71,16 @@ internal sealed class StrictBucket : IAsyncDisposable
         var bucket = new StrictBucket();
         await bucket._server.StartAsync();
         return bucket;
+    }
+
+    public bool TryPut(string key, byte[] content, bool overwrites = false)
+    {
+        lock (_lock)
+        {
+            if (!overwrites && _objects.ContainsKey(key)) return false;
+            (_objects[key], _keys) = (content, _keys.Add(key));
+            return true;
+        }
     }
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
@@ -72,35 +100,67 @@ internal sealed class StrictBucket : IAsyncDisposable
             + $"</Credentials></{action}Result></{action}Response>");
     }
 
-    private Task ServeAsync(HttpContext http)
+    private async Task ServeAsync(HttpContext http)
     {
-        if (http.Request.Path == "/") return AssumeRoleAsync(http);
-        Signatures.Enqueue(http.Request.Headers.Authorization.ToString());
-        string key = http.Request.Path.Value!["/bucket".Length..].TrimStart('/');
+        await Task.Delay(Delay);
+        await (http.Request.Path == "/" ? AssumeRoleAsync(http)
+            : http.Request.Path.StartsWithSegments("/bucket", out PathString key) ? ServeAsync(http, key.Value!.TrimStart('/'))
+            : RefuseAsync(http.Response, StatusCodes.Status404NotFound, "NoSuchBucket"));
+    }
+
+    private Task ServeAsync(HttpContext http, string key)
+    {
+        RangeItemHeaderValue? range = new RequestHeaders(http.Request.Headers).Range?.Ranges.Single();
+        string method = key != "" ? http.Request.Method : http.Request.Query.ContainsKey("uploads") ? "UPLOADS" : "LIST";
+        Requests.Enqueue(new Request(http.Request.Headers.Authorization.ToString(), method, key,
+            range?.To + 1 - range?.From ?? http.Request.ContentLength ?? 0));
         return (http.Request.Method, http.Request.Query.ContainsKey("uploads")) switch
         {
             ("GET", true) => http.Response.WriteAsync("<ListMultipartUploadsResult/>"),
-            ("GET", _) when key.Length == 0 => ListAsync(http),
-            ("GET", _) when Objects.ContainsKey(key) => GetAsync(http, key),
+            ("GET", _) when key.Length == 0 => http.Response.WriteAsync(List(http.Request.Query)),
+            ("GET", _) when key == Archived => RefuseAsync(http.Response, StatusCodes.Status403Forbidden, "InvalidObjectState"),
+            ("GET", _) when _objects.TryGetValue(key, out byte[]? content) => GetAsync(http, content, range!),
             ("GET", _) => RefuseAsync(http.Response, StatusCodes.Status404NotFound, "NoSuchKey"),
-            ("PUT", _) => PutAsync(http, key),
-            ("POST", true) => http.Response.WriteAsync(
-                "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"),
-            ("POST", _) => CompleteAsync(http.Response, key),
-            _ => DeleteAsync(http.Response, key),
+            ("HEAD", _) => Task.FromResult(http.Response.ContentLength = _objects[key].Length),
+            ("PUT", _) => PutError is { } code ? RefuseAsync(http.Response, StatusCodes.Status400BadRequest, code) : PutAsync(http, key),
+            ("POST", true) => BeginAsync(http.Response),
+            ("POST", _) => CompleteAsync(http, key),
+            _ => DeleteAsync(http, key),
         };
     }
 
-    private Task ListAsync(HttpContext http) => http.Response.WriteAsync("<ListBucketResult>" + string.Concat(Objects
-        .Where(found => found.Key.StartsWith(http.Request.Query["prefix"].ToString(), StringComparison.Ordinal))
-        .Select(found => string.Create(CultureInfo.InvariantCulture,
-            $"<Contents><Key>{found.Key}</Key><Size>{found.Value.Length}</Size></Contents>"))) + "</ListBucketResult>");
-
-    private async Task GetAsync(HttpContext http, string key)
+    private string List(IQueryCollection query)
     {
-        RangeItemHeaderValue range = new RequestHeaders(http.Request.Headers).Range!.Ranges.Single();
-        Memory<byte> bytes = Objects[key].AsMemory()[(int)range.From!..((int)range.To! + 1)];
+        string prefix = query["prefix"].ToString(), after = (string?)query["continuation-token"] ?? query["start-after"].ToString();
+        List<string> rows = [];
+        lock (_lock)
+        {
+            for (int next = Math.Max(IndexFrom(prefix), IndexFrom(after + '\0'));
+                next < _keys.Count && _keys[next] is var key && key.StartsWith(prefix, StringComparison.Ordinal);)
+            {
+                if (rows.Count == PageKeys)
+                {
+                    rows.Add($"<IsTruncated>true</IsTruncated><NextContinuationToken>{_keys[next - 1]}</NextContinuationToken>");
+                    break;
+                }
+                int slash = query.ContainsKey("delimiter") ? key.IndexOf('/', prefix.Length) : -1;
+                rows.Add(slash >= 0 ? $"<CommonPrefixes><Prefix>{key[..slash]}/</Prefix></CommonPrefixes>"
+                    : $"<Contents><Key>{key}</Key><Size>{_objects[key].Length}</Size><LastModified>{_written:s}Z</LastModified>"
+                        + $"<StorageClass>{(key == Archived ? "GLACIER" : "STANDARD")}</StorageClass></Contents>");
+                next = slash >= 0 ? IndexFrom(key[..slash] + (char)('/' + 1)) : next + 1;
+            }
+        }
+        return $"<ListBucketResult>{string.Concat(rows)}</ListBucketResult>";
+
+        int IndexFrom(string name) => _keys.IndexOf(name) is var found && found < 0 ? ~found : found;
+    }
+
+    private async Task GetAsync(HttpContext http, byte[] content, RangeItemHeaderValue range)
+    {
+        Memory<byte> bytes = content.AsMemory()[(int)range.From!..Math.Min(content.Length, (int)range.To! + 1)];
         (http.Response.StatusCode, http.Response.ContentLength) = (StatusCodes.Status206PartialContent, bytes.Length);
+        http.Response.Headers.ContentRange = $"bytes {range.From}-{range.From + bytes.Length - 1}/{content.Length}";
+        http.Response.Headers.LastModified = _written.ToString("R", CultureInfo.InvariantCulture);
         bool isReset = Resets > 0 && Interlocked.Decrement(ref _resets) >= 0;
         await http.Response.Body.WriteAsync(isReset ? bytes[..^1] : bytes);
         if (isReset) http.Abort();
@@ -118,26 +178,41 @@ internal sealed class StrictBucket : IAsyncDisposable
             await RefuseAsync(http.Response, StatusCodes.Status400BadRequest, "BadDigest");
             return;
         }
-        if (http.Request.Query.ContainsKey("uploadId")) _parts.Enqueue(body);
-        else Objects[key] = body;
         http.Response.Headers.ETag = $"\"{Convert.ToHexStringLower(digest)}\"";
+        if ((string?)http.Request.Query["uploadId"] is { } upload) Uploads[upload].Add(body);
+        else if (!TryPut(key, body, overwrites: http.Request.Headers.IfNoneMatch != "*"))
+            await RefuseAsync(http.Response, StatusCodes.Status412PreconditionFailed, "PreconditionFailed");
     }
 
-    private Task CompleteAsync(HttpResponse response, string key)
+    private Task BeginAsync(HttpResponse response)
     {
-        byte[][] parts = [.. _parts];
-        _parts.Clear();
+        string upload = $"{Guid.NewGuid():N}";
+        Uploads[upload] = [];
+        return response.WriteAsync($"<InitiateMultipartUploadResult><UploadId>{upload}</UploadId></InitiateMultipartUploadResult>");
+    }
+
+    private Task CompleteAsync(HttpContext http, string key)
+    {
+        (HttpResponse response, string upload) = (http.Response, http.Request.Query["uploadId"].ToString());
+        List<byte[]> parts = Uploads[upload];
         if (parts[..^1].Any(part => part.Length != parts[0].Length) || parts[^1].Length > parts[0].Length)
             return RefuseAsync(response, StatusCodes.Status400BadRequest, "InvalidPart");
-        Objects[key] = [.. parts.SelectMany(part => part)];
+        if (!TryPut(key, parts.SelectMany(part => part).ToArray(), overwrites: IgnoresConditionOfParts || http.Request.Headers.IfNoneMatch != "*"))
+            return RefuseAsync(response, StatusCodes.Status412PreconditionFailed, "PreconditionFailed");
+        Uploads.TryRemove(upload, out _);
         return response.WriteAsync("<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>");
     }
 
-    private Task DeleteAsync(HttpResponse response, string key)
+    private Task DeleteAsync(HttpContext http, string key)
     {
-        if (DeleteStatus is { } status) return RefuseAsync(response, status, "ObjectLocked");
-        Objects.TryRemove(key, out _);
-        response.StatusCode = StatusCodes.Status204NoContent;
+        if ((string?)http.Request.Query["uploadId"] is { } upload) Uploads.TryRemove(upload, out _);
+        else if (DeleteStatus is { } status) return RefuseAsync(http.Response, status, "ObjectLocked");
+        else lock (_lock) _keys = _objects.TryRemove(key, out _) ? _keys.Remove(key) : _keys;
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;
     }
+
+    /// <param name="Signature">The authorization header, which has the access key.</param>
+    /// <param name="Bytes">How much of an object is sent or asked for.</param>
+    internal sealed record Request(string Signature, string Method, string Key, long Bytes);
 }

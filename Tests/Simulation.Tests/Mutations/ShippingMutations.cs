@@ -39,6 +39,22 @@ public sealed class ShippingMutations(ITestOutputHelper output)
     public void Detects_a_hole_that_stays_until_the_restore() => Mutation.IsFound(
         FaultPoint.HoleNotNoticed, output);
 
+    [Fact]
+    public void Detects_a_full_backup_that_stays_in_the_archive() => Mutation.IsFound(
+        FaultPoint.UnreadableFileTrusted, "no problem is reported", BucketTests.ArchiveFull);
+
+    [Fact]
+    public void Detects_lost_moments_that_health_hides() => Mutation.IsFound(
+        FaultPoint.LostMomentsNotReported, "no problem is reported", BucketTests.LoseOldSegment);
+
+    [Fact]
+    public void Detects_shipping_to_a_server_that_overwrites_large_files() => Mutation.IsFound(
+        FaultPoint.PartsNotProbed, "has shipped", BucketTests.ShipToCarelessServer);
+
+    [Fact]
+    public void Detects_a_restore_that_passes_over_an_unreadable_store() => Mutation.IsFound(
+        FaultPoint.UnreadableStoreIgnored, "has guessed", BucketTests.HideStore);
+
     [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_promotion_before_the_first_load_has_ended() => Mutation.IsFound(
         FaultPoint.PromotedBeforeLoad, output);

@@ -39,6 +39,7 @@ internal sealed class ShippingWorld
         {
             Merged = (2, 4),
             KeeperPause = TimeSpan.FromMilliseconds(random.Next(100, 1000)),
+            IdlePeriod = TimeSpan.FromSeconds(1),
             LeastChangeBytes = 2000,
             TakeOverAfter = TimeSpan.FromMilliseconds(200 << random.Next(3)),
             Faults = faults,

@@ -34,6 +34,17 @@ internal sealed class SimulatedPlace(
 {
     public bool IsCutOff { get; set; }
 
+    /// <summary>Whether an upload in parts succeeds although its file exists.</summary>
+    public bool IgnoresConditionOfParts { get; set; }
+
+    public bool RefusesDeletes { get; set; }
+
+    /// <summary>Files that are listed like all others, but cannot be read.</summary>
+    public HashSet<string> Archived { get; } = [];
+
+    /// <summary>The name and the length of each read.</summary>
+    public Action<string, int>? OnRead { get; set; }
+
     public string Describe(string name) => $"/backups/{name}";
 
     public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
@@ -43,13 +54,20 @@ internal sealed class SimulatedPlace(
                 .Select(file => new PlacedFile(file.Key, file.Value.Length, DateTimeOffset.UnixEpoch)),
         ], token);
 
+    public async Task<IReadOnlyList<PlacedFile>> ListAfterAsync(string folder, string name, CancellationToken token) =>
+        [.. (await ListAsync(folder, isDeep: false, token)).Where(file => string.CompareOrdinal(file.Name, name) > 0)];
+
     public Task<PlacedFile?> FindAsync(string name, CancellationToken token) =>
         CallAsync(() => files.TryGetValue(name, out byte[]? bytes) ? new PlacedFile(name, bytes.Length) : null, token);
 
     public Task ReadAsync(string name, long position, Memory<byte> target, CancellationToken token) => CallAsync(() =>
-        files.TryGetValue(name, out byte[]? bytes) && position + target.Length <= bytes.Length
+    {
+        OnRead?.Invoke(name, target.Length);
+        if (Archived.Contains(name)) throw BackupException.Archived(name);
+        return files.TryGetValue(name, out byte[]? bytes) && position + target.Length <= bytes.Length
             ? bytes.AsSpan((int)position, target.Length).TryCopyTo(target.Span)
-            : throw new FileNotFoundException($"'{name}' is missing or too short."), token);
+            : throw new FileNotFoundException($"'{name}' is missing or too short.");
+    }, token);
 
     public Task PrepareAsync(string folder, bool mayCreate, CancellationToken token) => CallAsync(() => true, token);
 
@@ -73,7 +91,11 @@ internal sealed class SimulatedPlace(
         }, token);
     }
 
-    public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() => files.Remove(name), token);
+    public async Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
+        await TryCreateAsync(name, write => write(content).AsTask(), token) || IgnoresConditionOfParts;
+
+    public Task DeleteAsync(string name, CancellationToken token) =>
+        CallAsync(() => RefusesDeletes ? throw new UnauthorizedAccessException("The file is locked.") : files.Remove(name), token);
 
     public void Dispose()
     {
