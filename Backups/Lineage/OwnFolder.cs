@@ -87,7 +87,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     public async Task<bool> TryBranchAsync(Guid store, bool readsLog, CancellationToken token)
     {
         var log = new SegmentLog(place, StoredBackup.FolderOf(store), readKey);
-        if (readsLog) await log.ListAsync(token);
+        if (readsLog) await log.ListRecentAsync(token);
         IReadOnlyList<StoredBackup> all = new BackupCatalog(await place.ListAsync(log.Folder, isDeep: false, token)).All;
         bool isForeign = (all is [.., var last] && await IsForeignAsync(await TryReadAsync(last.File, token),
                 own => own == last.Id || LogFile.PositionIn(own) is not null, token))

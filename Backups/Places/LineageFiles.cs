@@ -95,7 +95,7 @@ internal sealed partial class LineageFiles(IBackupPlace place, string folder)
     public async Task<FolderEnd> FindEndAsync(FolderEnd? known, CancellationToken token)
     {
         var log = new SegmentLog(place, folder, () => null);
-        await (known is { Log: >= 0 } ? log.ListFromAsync(known.Log, token) : log.ListAsync(token));
+        await (known is { Log: >= 0 } ? log.ListFromAsync(known.Log, token) : log.ListRecentAsync(token));
         return new(log.Index.Tip, new BackupCatalog(await place.ListAsync(folder, isDeep: false, token)).NextPosition);
     }
 

@@ -21,7 +21,7 @@ internal sealed class StoreFamily(IReadOnlyList<StoreFamily.Member> members)
         {
             if (!seen.Add(store)) continue;
             var files = new LineageFiles(place, store);
-            LineageRecord record = await files.ReadAsync(token);
+            if (await PlaceListing.ReadUnlessReplacedAsync(files, members.Select(member => member.Record), token) is not { } record) continue;
             if (record.Origin is null && !await HasBackupsAsync(place, files.Folder, token)) continue;
             members.Add(new Member(store, record,
                 IsReplacedByStandby: record.Successor is { IsPromotion: true }

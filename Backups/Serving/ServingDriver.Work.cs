@@ -33,7 +33,8 @@ internal sealed partial class ServingDriver
             lock (_lock)
             {
                 return _backup ??= new(client, settings.OpenPlace(settings.To!), settings.ReadKey,
-                    settings.Continuous ?? new(default, default, default), host.Name, host, host.Seeds);
+                    settings.Continuous ?? new(default, default, default), host.Name, host, host.Seeds)
+                { CountActivity = () => IdleClaim.CountEntries(host.Replicas) };
             }
         }
     }

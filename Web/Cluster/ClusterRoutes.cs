@@ -50,7 +50,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         (string level, string text) = ClusterVerdict.Of(cluster, backend.Backups?.Problem, now);
         return new ClusterRow(new Verdict(level, text), now, cluster.Status.Groups.Count,
             [.. cluster.Status.Nodes.Select(node => Describe(node, cluster))], backend.Faults is not null,
-            new BackupRow(backend.Backups?.IsScheduled ?? backups is not null, backups?.Good?.Moment,
+            new BackupRow(backend.Backups?.IsScheduled ?? backups is not null, backups?.LastMoment,
                 backups?.Good?.Bytes, backups?.Place, backups?.Failure?.Message,
                 backups?.Log is { } log ? new(log.First, log.EveryCutFrom, backups.SecondsAtRisk(now), log.Bytes, log.Warning) : null),
             cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes),
