@@ -18,6 +18,7 @@ internal static class BenchCommands
         GroupsCommand.Create(options),
         GroupsCommand.CreateStep(options),
         ScaleCommand.Create(options),
+        BucketCommand.Create(options),
         PostgreSqlCommand.Create(options),
         OrleansCommand.Create(options),
         GrainStateCommand.Create(options),
