@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using Orleans.Raft.Simulator;
 
 namespace Orleans.Raft.Simulation.Tests;
 
 [Trait(Tier.Name, Tier.All)]
-public sealed class LineageRunTests
+public sealed partial class LineageRunTests
 {
     [Fact]
     public void Clusters_around_one_destination_keep_the_rules_through_every_kind_of_event()
@@ -30,6 +31,10 @@ public sealed class LineageRunTests
         List<string> first = [], second = [];
         new LineageRun(seed, trace: first.Add).Run();
         new LineageRun(seed, trace: second.Add).Run();
-        Assert.Equal(first, second);
+        Assert.Equal(first.Select(line => BackupId().Replace(line, "")), second.Select(line => BackupId().Replace(line, "")));
     }
+
+    /// <summary>The ids of scheduled backups do not come from the seed.</summary>
+    [GeneratedRegex("[-=][0-9a-f]{32}")]
+    private static partial Regex BackupId();
 }

@@ -49,7 +49,8 @@ internal sealed class BackupProcess : ILogEvents
                 {
                     await step(life.Token);
                 }
-                catch (Exception failure) when (life.IsCancellationRequested || failure is UnavailableException or OutcomeUnknownException)
+                catch (Exception failure) when (life.IsCancellationRequested
+                    || failure is UnavailableException or OutcomeUnknownException or UpgradeNeededException)
                 {
                     Warn(failure.Message);
                 }
