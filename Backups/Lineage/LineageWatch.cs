@@ -19,6 +19,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
 
     private LineageFiles? _files;
     private (Guid Store, int Version, long At)? _surveyed;
+    private GoodBackup? _searchesAfter;
     private string[]? _reports;
     private long? _reportedAt, _searchedAt;
 
@@ -47,6 +48,11 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
         (bool writes, int version) = (schedule.Writer == silo, _files?.Version ?? 0);
         if (writes && schedule.Log is not null) await FindStandbyAsync(store, token);
         else (_reports, _reportedAt) = (null, null);
+        if (writes && _searchesAfter is { } earlier && schedule.Good != earlier)
+        {
+            _searchesAfter = null;
+            await SearchAsync(store, token);
+        }
         bool isRegular = writes && (_surveyed is not { At: var at } || client.Time.GetElapsedTime(at) >= SurveyPeriod);
         if (!isRegular && (_surveyed?.Store, _surveyed?.Version) == (store, version)
             && (await BackupRecords.Lineage.ReadAsync(client, Consistency.Stale, token)).Record?.Problem is null) return;
@@ -56,7 +62,10 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
         string? contest = await FindContestAsync(store, isRegular, token);
         await LineageStatus.ChangeAsync(client, status => status with { Contest = contest }, token);
         _surveyed = (store, version, client.Time.GetTimestamp());
-        if (isRegular && schedule.Good is not null) await SearchAsync(store, token);
+        if (!isRegular || schedule.Good is null) return;
+        // The listing must not compete with a new shipper's first cut.
+        if (schedule.Log is not null) _searchesAfter = schedule.Good;
+        else await SearchAsync(store, token);
     }
 
     /// <summary>A find changes the store's record, so the next survey judges it.</summary>
