@@ -33,7 +33,7 @@ internal sealed class AzureUpload(AzurePlace place, Func<BlobContainerClient, Bl
 
     public void Dispose() => _block.Dispose();
 
-    /// <returns>False if the server takes the blocks of an interrupted upload for a blob, as Azurite does. A commit replaces them.</returns>
+    /// <returns>False if the server reports an existing blob although it has only uncommitted blocks, as Azurite does.</returns>
     private async Task<bool> TrySendWholeAsync(BlockBlobClient blob, BlobRequestConditions? conditions, CancellationToken limit)
     {
         _block.Position = 0;

@@ -132,7 +132,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         {
             return (await BackupFile.OpenAsync(file.In(place), key, token)).Head;
         }
-        catch (BackupException)
+        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
         {
             return null;
         }

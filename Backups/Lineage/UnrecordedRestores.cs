@@ -15,17 +15,11 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
     /// <returns>The store's origin; null if it has none.</returns>
     public static async Task<StoreOrigin?> RecordAsync(OwnFolder own, Guid store, CancellationToken token)
     {
-        IReadOnlyList<PlacedFile> all;
-        try
-        {
-            all = await own.Place.ListAsync("", isDeep: true, token);
-        }
-        catch (UnauthorizedAccessException)
-        {
-            // A restore cannot list the destination either, and must name a store's folder.
-            return null;
-        }
-        var restores = new UnrecordedRestores(own, all.ToLookup(file => StoreFamily.StoreOf(file.Name)));
+        if ((await own.Place.ListFoldersAsync("", token)).All(folder => (StoreFamily.StoreOf(folder) ?? store) == store))
+            return (await new LineageFiles(own.Place, store).ReadAsync(token)).Origin;
+        PlaceListing listing = await PlaceListing.ReadAsync(own.Place, token);
+        await listing.CheckRecordsAsync(own.Place, token);
+        var restores = new UnrecordedRestores(own, listing.Files.ToLookup(file => StoreFamily.StoreOf(file.Name)));
         StoreOrigin? origin = (await restores.RecordLineAsync(store, token)).Origin;
         await restores.RecordCopiesAsync(store, origin, token);
         return origin;
@@ -37,7 +31,7 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
         if (record.Origin is not null || !_visited.Add(store) || await ReadSourceAsync(store, token) is not { } source) return record;
         foreach (Guid parent in Stores)
         {
-            if (await FindAsync(parent, source, token) is not { } isLast) continue;
+            if (await IsLastAsync(parent, source, token) is not { } isLast) continue;
             LineageRecord earlier = await RecordLineAsync(parent, token);
             // Among stores without records, the dates still decide.
             return earlier is { Origin: null, Relatives: [] } ? record : await SetOriginAsync(store, parent, earlier.Origin, isLast, token);
@@ -49,7 +43,7 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
     {
         foreach (Guid other in Stores.Where(other => other != store))
         {
-            if (await ReadSourceAsync(other, token) is not { } source || await FindAsync(store, source, token) is null) continue;
+            if (await ReadSourceAsync(other, token) is not { } source || await IsLastAsync(store, source, token) is null) continue;
             await SetOriginAsync(other, store, origin, replaces: false, token);
             await new LineageFiles(own.Place, store).ChangeAsync(record => record.With(other), token);
         }
@@ -68,7 +62,7 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
             : null;
 
     /// <returns>Whether a backup is the last one of a store; null if the store does not have it.</returns>
-    private async Task<bool?> FindAsync(Guid store, Guid backup, CancellationToken token)
+    private async Task<bool?> IsLastAsync(Guid store, Guid backup, CancellationToken token)
     {
         IReadOnlyList<StoredBackup> scheduled = new BackupCatalog(files[store]).All;
         LogFile[] log = [.. files[store].Select(LogFile.Of).OfType<LogFile>().OrderBy(file => file.To)];
