@@ -41,9 +41,9 @@ internal sealed record StoredKeptRow(byte[] Key, RecordVersion Version, KeptRow 
 /// runs.</remarks>
 internal sealed class KeptRows(IKeyValueStore store, RecordStore records, MoveKeys move)
 {
-    /// <summary>Ends the wait after an upgrade, because silos of 0.3.0 do not know kept rows.</summary>
+    /// <summary>Switches to the formats of 0.4.0, because silos of 0.3.0 do not know kept rows.</summary>
     public static Task UseFormatsAsync(KvClient client, string what, CancellationToken token) =>
-        client.UseNewestFormatsAsync(what, token);
+        client.UseFormatsAsync(FeatureLevel.FourthRelease, what, token);
 
     public byte[] KeyOf(SourceKey source) => move.Of($"kept/{source.Scheme}/{ProviderKeys.Part(source.Text)}");
 

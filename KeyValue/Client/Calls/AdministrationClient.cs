@@ -38,7 +38,10 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                 continue;
             }
             if (reply.Status == GroupReplyStatus.Malformed && request is UpgradeStatusRequest or FinishUpgradeRequest)
-                return new AdministrationAnswer(AdministrationStatus.Refused, "Some silos run a version before 0.4.0.");
+            {
+                var needed = FeatureLevel.Of((request as FinishUpgradeRequest)?.Level ?? FeatureLevel.FourthRelease);
+                return new AdministrationAnswer(AdministrationStatus.Refused, $"Some silos run a version before {needed.Program}.");
+            }
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
                     + $"This program has version {typeof(KvClient).Assembly.GetName().Version!.ToString(3)}. Use the "

@@ -21,17 +21,16 @@ public sealed partial class KvClient
     }
 
     /// <summary>
-    /// Ends the wait after an upgrade. A call or setting that is new in this version begins with this, if it needs the
-    /// newest formats. Calls of earlier versions must not: they keep to the formats that the cluster uses.
+    /// Ends the wait after an upgrade, up to a feature level. A call or setting that came with that level begins with
+    /// this. Calls of earlier versions must not: they keep to the formats that the cluster uses.
     /// </summary>
     /// <param name="what">The subject of the error's sentence.</param>
-    /// <exception cref="UpgradeNeededException">Some node does not support the newest formats.</exception>
-    internal async Task UseNewestFormatsAsync(string what, CancellationToken token)
+    /// <exception cref="UpgradeNeededException">Some node does not support the level.</exception>
+    internal async Task UseFormatsAsync(int level, string what, CancellationToken token)
     {
-        int level = FeatureLevel.Highest.Number;
         if (Routes?.Ranges.Level >= level) return;
         AdministrationAnswer answer = await new AdministrationClient(Connection, _time, Options.BoundedTimeout)
-            .AskAsync(new FinishUpgradeRequest(), token);
+            .AskAsync(new FinishUpgradeRequest { Level = level }, token);
         if (answer.Status == AdministrationStatus.Refused)
             throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, level)}. {answer.Text}");
         TimeSpan deadline = NextDeadline();

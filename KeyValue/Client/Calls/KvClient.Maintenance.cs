@@ -22,7 +22,7 @@ public sealed partial class KvClient
     internal async Task PrepareShippingAsync(CancellationToken token)
     {
         await PrepareMaintenanceAsync("A continuous backup", token);
-        if (Routes!.Ranges.Level < FeatureLevel.Shipping) await UseNewestFormatsAsync("A continuous backup", token);
+        await UseFormatsAsync(FeatureLevel.Shipping, "A continuous backup", token);
     }
 
     /// <exception cref="UpgradeNeededException">

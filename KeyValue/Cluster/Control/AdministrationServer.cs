@@ -31,12 +31,12 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         ReplaceNodeRequest replace => Replace(replace),
         SwitchBalanceRequest balance => Switch(balance),
         UpgradeStatusRequest => Done(registry.DescribeFormats(now)),
-        FinishUpgradeRequest => FinishUpgrade(),
+        FinishUpgradeRequest finish => FinishUpgrade(finish.Level),
         _ => throw new UnreachableException(),
     };
 
     /// <summary>The controller has already raised the level, if it could.</summary>
-    private AdministrationAnswer FinishUpgrade() => registry.WhyNotUpgraded(now) is { } why
+    private AdministrationAnswer FinishUpgrade(int level) => registry.WhyNotUpgraded(now, level) is { } why
         ? Refused($"The upgrade cannot be finished, because {why}. Nothing was changed.")
         : registry.IsLevelKnown(now) ? Done(registry.DescribeFormats(now))
         : UnderWay("the nodes are switching to the new formats");

@@ -105,7 +105,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             controller = registry.Controller;
             var administration = new AdministrationServer(
                 registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
-            if (request is FinishUpgradeRequest && registry.IsHeld(node.Now)) Levels.Raise(registry, endsHold: true);
+            if (request is FinishUpgradeRequest { Level: var level } && registry.IsHeld(node.Now, level)) Levels.Raise(registry, level);
             answer = administration.Serve(request);
             _runs.NoteNews();
         }

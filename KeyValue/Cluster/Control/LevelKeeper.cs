@@ -17,11 +17,11 @@ internal sealed class LevelKeeper(IControlNode node, ILogger logger)
     /// </summary>
     public Func<NodeName, bool> ReadsLevel { get; init; } = _ => false;
 
-    public void Raise(MetaRegistry registry, bool endsHold = false)
+    public void Raise(MetaRegistry registry, int wanted = FeatureLevel.LastImmediate)
     {
-        if (registry.RaiseLevel(node.Now, endsHold))
+        if (registry.RaiseLevel(node.Now, wanted))
             ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
-        if (_hasLoggedHold || !registry.IsHeld(node.Now)) return;
+        if (_hasLoggedHold || !registry.IsHeld(node.Now, FeatureLevel.Highest.Number)) return;
         _hasLoggedHold = true;
         string formats = registry.DescribeFormats(node.Now);
         ControlLog.FormatsHeld(logger, node.Name, FeatureLevel.Highest.Program, formats);

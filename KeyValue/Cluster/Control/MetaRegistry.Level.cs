@@ -19,16 +19,16 @@ internal sealed partial class MetaRegistry
     public FormatHold Hold { private get; init; } = new(TimeSpan.Zero, stored: null, () => DateTimeOffset.UnixEpoch);
 
     /// <summary>Raises the level to the highest that all nodes support; false if it is unchanged.</summary>
-    /// <param name="endsHold">Whether the newest formats are wanted now.</param>
-    public bool RaiseLevel(TimeSpan now, bool endsHold = false)
+    /// <param name="wanted">The highest level that does not wait for the hold.</param>
+    public bool RaiseLevel(TimeSpan now, int wanted = FeatureLevel.LastImmediate)
     {
         int highest = FeatureLevel.Highest.Number;
         if (Level == highest) return false;
         NodeEntry[] nodes = NeededNodes();
         int known = KnownByAll(nodes, now);
-        if (Hold.Count(now, known == highest, nodes.Any(node => IsOlder(node, now))) is { } row)
+        if (Hold.Count(now, known == highest, nodes.Any(node => IsOlder(node, now, highest))) is { } row)
             _unwritten.Add(MetaRows.Put(row));
-        if (Hold.Left > TimeSpan.Zero && !endsHold) known = Math.Min(known, FeatureLevel.LastImmediate);
+        if (Hold.Left > TimeSpan.Zero) known = Math.Min(known, wanted);
         if (known <= Level) return false;
         Level = known;
         _levelRevision = ++Revision;
@@ -44,33 +44,32 @@ internal sealed partial class MetaRegistry
     public bool IsLevelKnown(TimeSpan now) => _levelRevision == 0 || NeededNodes().All(node =>
         !Reports(node.Row.Name, now) || (node.Map.Controller == Controller && node.Map.Number >= _levelRevision));
 
-    /// <summary>Names the nodes that keep the cluster from using the newest formats; null if none does.</summary>
-    public string? WhyNotUpgraded(TimeSpan now)
+    /// <summary>Names the nodes that keep the cluster from reaching a level; null if none does.</summary>
+    public string? WhyNotUpgraded(TimeSpan now, int level)
     {
-        NodeEntry[] nodes = Level == FeatureLevel.Highest.Number ? [] : NeededNodes();
-        string older = string.Join(", ", nodes.Where(node => IsOlder(node, now)).Select(node => node.Row.Name));
+        NodeEntry[] nodes = Level >= level ? [] : NeededNodes();
+        string older = string.Join(", ", nodes.Where(node => IsOlder(node, now, level)).Select(node => node.Row.Name));
         string down = string.Join(", ", nodes.Select(node => node.Row.Name).Where(node => !Reports(node, now)));
         return older.Length > 0
-            ? $"a silo runs a version before {FeatureLevel.Highest.Program} or has KeepFormats (reported by {older})"
+            ? $"a silo runs a version before {FeatureLevel.Of(level).Program} or has KeepFormats (reported by {older})"
             : down.Length > 0 ? $"some nodes do not answer ({down})" : null;
     }
 
-    /// <summary>Whether only the hold keeps the cluster from using the newest formats.</summary>
-    public bool IsHeld(TimeSpan now) => Level < FeatureLevel.Highest.Number && WhyNotUpgraded(now) is null;
+    /// <summary>Whether only the hold keeps the cluster from reaching a level.</summary>
+    public bool IsHeld(TimeSpan now, int level) => Level < level && WhyNotUpgraded(now, level) is null;
 
     /// <summary>Says which formats the cluster uses, and for how long it can go back.</summary>
     public string DescribeFormats(TimeSpan now)
     {
         string formats = $"formats {FeatureLevel.Of(Level).Program}";
         if (Level == FeatureLevel.Highest.Number) return $"{formats}: older versions cannot read the cluster's data";
-        if (WhyNotUpgraded(now) is { } why) return $"{formats}: kept, because {why}";
+        if (WhyNotUpgraded(now, FeatureLevel.Highest.Number) is { } why) return $"{formats}: kept, because {why}";
         long minutes = (long)Math.Ceiling(Hold.Left.TotalMinutes);
         return string.Create(CultureInfo.InvariantCulture, $"{formats}: kept for {minutes / 60} h {minutes % 60} min more")
             + $", so that the cluster can go back; 'upgrade finish' switches to {FeatureLevel.Highest.Program} now";
     }
 
-    private bool IsOlder(NodeEntry node, TimeSpan now) =>
-        Reports(node.Row.Name, now) && node.Level < FeatureLevel.Highest.Number;
+    private bool IsOlder(NodeEntry node, TimeSpan now, int level) => Reports(node.Row.Name, now) && node.Level < level;
 
     /// <summary>All nodes except those that were removed and have no replica left.</summary>
     private NodeEntry[] NeededNodes()

@@ -179,8 +179,15 @@ public static class AdministrationCodec
                 if (recover.Group is { } group) buffer.Varint(group.Value);
                 if (recover.Consent is { } consent) buffer.Text(consent);
                 break;
+            case FinishUpgradeRequest { Level: > FeatureLevel.FourthRelease } finish: buffer.Byte((byte)finish.Level); break;
         }
     }
+
+    /// <summary>Version 0.4.0 names no level, and means its own.</summary>
+    private static FinishUpgradeRequest? ReadFinish(ref ByteReader reader) =>
+        !reader.TryByte(out byte level) ? new() { Level = FeatureLevel.FourthRelease }
+        : level > FeatureLevel.FourthRelease && level <= FeatureLevel.Highest.Number ? new() { Level = level }
+        : null;
 
     private static AdministrationRequest? ReadRequest(Kind kind, ref ByteReader reader)
     {
@@ -190,7 +197,7 @@ public static class AdministrationCodec
             case Kind.ListNodes: return new ListNodesRequest();
             case Kind.BalanceStatus: return new BalanceStatusRequest();
             case Kind.UpgradeStatus: return new UpgradeStatusRequest();
-            case Kind.FinishUpgrade: return new FinishUpgradeRequest();
+            case Kind.FinishUpgrade: return ReadFinish(ref reader);
             case Kind.Split:
                 return reader.TryBlock(out ReadOnlySpan<byte> key) ? new SplitRequest(key.ToArray()) : null;
             case Kind.MergeGroups:

@@ -86,7 +86,11 @@ public sealed record UpgradeStatusRequest : AdministrationRequest;
 /// Switches to the newest formats now. The cluster then cannot go back to the previous version. Refused while a node
 /// is down, runs an older version or is told to keep the formats.
 /// </summary>
-public sealed record FinishUpgradeRequest : AdministrationRequest;
+public sealed record FinishUpgradeRequest : AdministrationRequest
+{
+    /// <summary>The <see cref="FeatureLevel"/> that is wanted. Higher ones keep waiting.</summary>
+    internal int Level { get; init; } = FeatureLevel.Highest.Number;
+}
 
 /// <summary>
 /// Recovers a group that has permanently lost its majority, using the best surviving replica. Nodes that do not answer

@@ -34,6 +34,15 @@ internal sealed record FeatureLevel(int Number, string Program)
     public const int Shipping = 3;
 
     /// <summary>
+    /// The level that the calls and settings of 0.4.0 switch on. They must not go further, because that would end a
+    /// rollback to 0.4.0.
+    /// </summary>
+    public const int FourthRelease = 3;
+
+    /// <summary>Writes whose values the replicas build from rows that they have.</summary>
+    public const int Patches = 4;
+
+    /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.
     /// </summary>
@@ -43,9 +52,10 @@ internal sealed record FeatureLevel(int Number, string Program)
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
     /// <summary>The highest level that this program supports.</summary>
-    public static readonly FeatureLevel Highest = new(3, "0.4.0");
+    public static readonly FeatureLevel Highest = new(Patches, "0.5.0");
 
-    private static readonly FeatureLevel[] s_known = [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), Highest];
+    private static readonly FeatureLevel[] s_known =
+        [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(FourthRelease, "0.4.0"), Highest];
 
     /// <summary>
     /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise

@@ -17,7 +17,7 @@ namespace Orleans.Raft.Upgrade;
 internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gateways, ReleasedPrograms released)
     : IDisposable
 {
-    public const string NewestFormats = "0.4.0";
+    public const string NewestFormats = "0.5.0";
 
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(1);
 
@@ -74,12 +74,13 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
     }
 
-    /// <summary>Waits for the formats of 0.3.0. The cluster must keep them until the upgrade is finished.</summary>
+    /// <summary>Waits for the formats that the cluster must keep until the upgrade is finished.</summary>
     public async Task WaitForHeldFormatsAsync()
     {
-        await PostgresServer.WaitUntilAsync("the cluster keeps the formats of 0.3.0", async () =>
+        string held = released.HasRanges ? released.Version : "0.3.0";
+        await PostgresServer.WaitUntilAsync($"the cluster keeps the formats of {held}", async () =>
             (await Administration.AdministerAsync(new UpgradeStatusRequest())).Text
-                .StartsWith("formats 0.3.0: kept for 2", StringComparison.Ordinal));
+                .StartsWith($"formats {held}: kept for 2", StringComparison.Ordinal));
         await DeleteRangeAsync();
     }
 
