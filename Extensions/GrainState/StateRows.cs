@@ -6,7 +6,8 @@ namespace Orleans.Raft.Extensions;
 /// <summary>A change of a state that is ready to be committed, alone or with others.</summary>
 /// <param name="Ties">Null if the state has neither a guard nor a deadline.</param>
 /// <param name="IsRecorded">Whether the state has a history or a feed.</param>
-internal readonly record struct StatePlan(RecordPlan Record, TiesChange? Ties, bool IsRecorded);
+/// <param name="Written">The row to remember for the next patch; null if there is none.</param>
+internal readonly record struct StatePlan(RecordPlan Record, TiesChange? Ties, bool IsRecorded, WrittenRow? Written);
 
 /// <summary>Reads and writes the grain states of one service, with all rows that change together with them.</summary>
 internal sealed class StateRows
@@ -16,6 +17,7 @@ internal sealed class StateRows
     private readonly StatePlanner _planner;
     private readonly OldKeyRows _old;
     private readonly RecentWrites _recent = new();
+    private readonly WrittenRows _written = new(WrittenRows.DefaultLimitBytes);
 
     /// <param name="service">As a part of a key.</param>
     /// <param name="isUpgraded">Whether every silo knows the keys of 0.3.0.</param>
@@ -46,6 +48,9 @@ internal sealed class StateRows
 
     /// <summary>Whether no state is still to come from another provider; null if none ever is.</summary>
     public Func<CancellationToken, ValueTask<bool>>? HaveArrived { get; init; }
+
+    /// <summary>After a repeated commit, a refused patch would not show that no attempt can be applied any more.</summary>
+    private bool CanPatch => Records is { Client.CanPatch: true, AwaitsOutcomes: false };
 
     /// <summary>Reads a state; null if it has no row.</summary>
     public Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
@@ -134,9 +139,20 @@ internal sealed class StateRows
         else if (!Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard))
             record.Plan.RequireAbsent(address.GuardKeyIn(rowKey), Reason.Guard);
         ties?.AddTo(record.Plan);
-        if (recorded is not null) await recorded.AddToAsync(record, recent, token);
+        if (recorded is not null) await recorded.AddToAsync(record, recent, CanPatch && !write.MustBeWhole, token);
         record.Plan.Add(events).Add(change.Also);
-        return new StatePlan(record, ties, IsRecorded: recorded is not null);
+        WrittenRow? written = ReplaceWritten(rowKey, expected, change, stamp, out byte[]? patch);
+        if (patch is not null && !write.MustBeWhole) record.Plan.PatchRecord(patch);
+        return new StatePlan(record, ties, IsRecorded: recorded is not null, written);
+    }
+
+    /// <returns>Null unless the change writes one large row, and the cluster's formats have patches.</returns>
+    private WrittenRow? ReplaceWritten(byte[] key, RecordVersion expected, StateChange change, long stamp, out byte[]? patch)
+    {
+        patch = null;
+        return change.Value is { Length: >= WrittenRows.LeastBytes } value && Records.FitsOneRow(value) && CanPatch
+            ? _written.Replace(key, expected.Number, value.Span, stamp, out patch)
+            : null;
     }
 
     /// <summary>Whether the plan of a change would have only the row's version, the missing guard, and one put.</summary>
@@ -150,19 +166,23 @@ internal sealed class StateRows
     private async Task<RecordWrite> ChangePlainAsync(
         KvClient client, StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
     {
-        byte[] key = address.RowKey, head = RecordHead.Inline(change.Value!.Value.Span, change.Stamp ?? Runtime.NextRandom());
+        (byte[] key, long stamp) = (address.RowKey, change.Stamp ?? Runtime.NextRandom());
+        WrittenRow? written = ReplaceWritten(key, expected, change, stamp, out byte[]? patch);
+        ReadOnlyMemory<byte> head = written?.Bytes ?? RecordHead.Inline(change.Value!.Value.Span, stamp);
         OperationAnswer? answer = null;
         try
         {
-            if (client.TrySendGuardedPut(key, expected.Number, address.GuardKeyIn(key), head, token) is { } sent)
+            ReadOnlyMemory<byte> value = patch is null ? head : patch;
+            if (client.TrySendGuardedPut(key, expected.Number, address.GuardKeyIn(key), value, patch is not null, token) is { } sent)
                 answer = await sent;
         }
         catch (OutcomeUnknownException)
         {
-            if (await Records.TryFindOwnWritesAsync([new(key, head, Chunks: null, expected, new())], token) is not [var own])
+            if (await Records.TryFindOwnWritesAsync([new(key, head.ToArray(), Chunks: null, expected, new())], token) is not [var own])
                 throw;
             return own;
         }
+        if (written is not null && answer is { Status: AnswerStatus.Committed }) _written.Keep(written, answer.Value.Version.Version);
         return answer is { Status: AnswerStatus.Committed } or { Status: AnswerStatus.Conflict, Version.Condition: 0 }
             ? new RecordWrite(answer.Value.Status == AnswerStatus.Committed, new(answer.Value.Version.Version, HasChunks: false))
             : await PlanAndCommitAsync(address, expected, change, token);
@@ -197,6 +217,7 @@ internal sealed class StateRows
                     break;
                 case { Reason: Reason.Guard }: await Catalog.KeepUpAsync(token); break;
                 case { Reason: Reason.Event }: break;
+                case { Reason: Reason.Patch }: writes = Array.ConvertAll(writes, write => write with { MustBeWhole = true }); break;
                 case { Reason: Reason.Ties }: await Catalog.ReadAsync(token); break;
                 case { Reason: Reason.UniqueValue, Key: var entry }:
                     if (await IsSharedAsync(writes, plans, refused, entry, token))
@@ -223,8 +244,9 @@ internal sealed class StateRows
     {
         for (int i = 0; i < writes.Length; i++)
         {
-            if (plans[i].Ties is { } ties)
-                _recent.Remember(writes[i].Address, results[i].Version.Number, ties.Planned, plans[i].IsRecorded ? plans[i].Record.Head : null);
+            if (plans[i].Written is { } written) _written.Keep(written, results[i].Version.Number);
+            byte[]? head = plans[i] is { IsRecorded: true, Written: null } ? plans[i].Record.Head : null;
+            if (plans[i].Ties is { } ties) _recent.Remember(writes[i].Address, results[i].Version.Number, ties.Planned, head);
         }
         return results;
     }

@@ -45,6 +45,9 @@ internal enum Reason : byte
 
     /// <summary>A staged reminder, or its notice.</summary>
     Reminder,
+
+    /// <summary>Only in a refusal: the plans must be made again without patches.</summary>
+    Patch,
 }
 
 /// <summary>A condition that did not hold.</summary>
@@ -83,6 +86,10 @@ internal sealed class WritePlan
         {
             return ([], new Refusal(Plan: 0, Reason.Event, Key: default, Version: 0));
         }
+        catch (PatchRefusedException)
+        {
+            return ([], new Refusal(Plan: 0, Reason.Patch, Key: default, Version: 0));
+        }
         if (result.Conflict is not { } conflict) return (result.Versions, null);
         (int failed, int place) = (0, conflict.Condition);
         while (place >= plans[failed]._conditions.Count) place -= plans[failed++]._conditions.Count;
@@ -109,6 +116,13 @@ internal sealed class WritePlan
     public WritePlan Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, TimeSpan? timeToLive = null,
         ColumnFamily family = default) =>
         Write(new WriteOperation(key, value, family) { TimeToLive = timeToLive }, reason);
+
+    /// <summary>Puts the value of another row, whose version this plan requires. Ask <see cref="KvClient.CanPatch"/> first.</summary>
+    public void Copy(byte[] from, long version, byte[] key, Reason reason, TimeSpan timeToLive, ColumnFamily family) =>
+        Write(new WriteOperation(key, RowPatch.Copy(from, version), family) { TimeToLive = timeToLive, IsPatch = true }, reason);
+
+    /// <summary>Sends a patch in place of the value of the first write, which is a record's own.</summary>
+    public void PatchRecord(byte[] patch) => _writes[0] = (_writes[0].Write with { Value = patch, IsPatch = true }, Reason.Record);
 
     public WritePlan Delete(ReadOnlyMemory<byte> key, Reason reason, ColumnFamily family = default) =>
         Write(new WriteOperation(key, default(ReadOnlyMemory<byte>?), family), reason);

@@ -699,6 +699,15 @@ internal enum FaultPoint
     /// </summary>
     HistoryLosesChunks,
 
+    /// <summary>A patch is applied to any row of its version. Breaks: a patch builds the bytes that its sender meant.</summary>
+    PatchTrustsVersion,
+
+    /// <summary>A replica whose base differs refuses the patch. Breaks: a group has one verdict on a patch.</summary>
+    ReplicaJudgesPatch,
+
+    /// <summary>A leader checks a patch although a restore precedes it. Breaks: a patch stops no sound replica.</summary>
+    PatchPassesRestore,
+
     /// <summary>
     /// A new feed publishes a state that has changed since it was read. Breaks: a feed's last event has the present state.
     /// </summary>

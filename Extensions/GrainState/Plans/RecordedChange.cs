@@ -51,13 +51,22 @@ internal sealed class RecordedChange(RecordStore records, KvClient? client, Reco
 
     /// <param name="row">The plan of <see cref="ForRow"/>.</param>
     /// <param name="recent">The write of the expected version, if this silo remembers it.</param>
-    public async ValueTask AddToAsync(RecordPlan row, RecentWrite? recent, CancellationToken token)
+    /// <param name="mayPatch">Whether the replicas may be told to copy the replaced row.</param>
+    public async ValueTask AddToAsync(RecordPlan row, RecentWrite? recent, bool mayPatch, CancellationToken token)
     {
         (DateTimeOffset now, long stamp, long version) = (records.Runtime.Now, RecordHead.StampOf(row.Head), write.Expected.Number);
-        if (_keep is { } keep && await FindOldHeadAsync(row.Key, recent, token) is { } old)
+        if (_keep is { } keep)
         {
-            row.Plan.Put(new HistoryKey(version, now, stamp).Of(write.Address), old, Reason.History, keep, HistoryKey.Family);
-            if (RecordHead.HasChunks(old.Span)) ChunkStore.Keep(row.Plan, row.Key, RecordHead.Decode(row.Key, old).Chunks!, keep);
+            byte[] key = new HistoryKey(version, now, stamp).Of(write.Address);
+            if (mayPatch && write.Expected is { Number: > 0, HasChunks: false } && recent?.Head is not { Length: < WrittenRows.LeastBytes })
+            {
+                row.Plan.Copy(row.Key, version, key, Reason.History, keep, HistoryKey.Family);
+            }
+            else if (await FindOldHeadAsync(row.Key, recent, token) is { } old)
+            {
+                row.Plan.Put(key, old, Reason.History, keep, HistoryKey.Family);
+                if (RecordHead.HasChunks(old.Span)) ChunkStore.Keep(row.Plan, row.Key, RecordHead.Decode(row.Key, old).Chunks!, keep);
+            }
             if (write.Change.IsImport) HistoryKey.PutStart(row.Plan, write.Address, now, keep);
         }
         FeedCause cause = write.Change.Value is not null ? FeedCause.Written : write.Change.IsExpiry ? FeedCause.Expired : FeedCause.Cleared;

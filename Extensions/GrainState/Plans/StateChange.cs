@@ -56,6 +56,9 @@ internal sealed record StateChange(ReadOnlyMemory<byte>? Value, StateFacts Facts
 /// <summary>A change of one state, to be made if the state still has the expected version.</summary>
 internal sealed record StateWrite(StateAddress Address, RecordVersion Expected, StateChange Change)
 {
+    /// <summary>Whether the store has refused a patch of this write's commit.</summary>
+    public bool MustBeWhole { get; init; }
+
     public static CommitContent ContentOf(StateWrite[] commit) =>
         new(commit.Select(write => (write.Address.RowKey, write.Change.Value, write.Change.Facts.Claims)));
 }

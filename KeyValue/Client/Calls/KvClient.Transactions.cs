@@ -11,6 +11,9 @@ public sealed partial class KvClient
 
     internal TransactionCoordinator Coordinator { get; }
 
+    /// <summary>Whether a transaction may have a <see cref="RowPatch"/>. Asking does not end the wait after an upgrade.</summary>
+    internal bool CanPatch => Routes?.Ranges.Level >= FeatureLevel.Patches;
+
     /// <summary>
     /// Waits, for a second at most, until this client's answered transactions have unlocked their keys. A host calls it
     /// before it closes the connection; otherwise the keys stay locked until the groups notice that the client is gone.
@@ -76,9 +79,17 @@ public sealed partial class KvClient
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
         for (int i = 0; i < conditions.Count; i++) ArgumentChecks.Check(conditions[i], routes.Limits);
-        for (int i = 0; i < writes.Count; i++) ArgumentChecks.Check(writes[i], routes.Limits);
+        long builtBytes = 0;
+        for (int i = 0; i < writes.Count; i++)
+        {
+            WriteOperation write = writes[i];
+            ArgumentChecks.Check(write, routes.Limits);
+            if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length ?? routes.Limits.MaxValueBytes;
+        }
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
+        // Whether a transaction is too large must not depend on what its sender happens to remember.
+        if (builtBytes > 0 && encoded.Length + builtBytes > routes.Limits.MaxBatchBytes) throw new PatchRefusedException();
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The transaction has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
@@ -101,13 +112,13 @@ public sealed partial class KvClient
     /// </summary>
     /// <returns>Null if nothing was sent, because the transaction needs the checks and steps of any other.</returns>
     internal Task<OperationAnswer>? TrySendGuardedPut(
-        byte[] key, long version, ReadOnlyMemory<byte> guard, byte[] value, CancellationToken token)
+        byte[] key, long version, ReadOnlyMemory<byte> guard, ReadOnlyMemory<byte> value, bool isPatch, CancellationToken token)
     {
         if (Routes is not { Ranges: var ranges, Limits: var limits } || ranges.Level < FeatureLevel.Versions
             || key.Length > limits.MaxKeyBytes || value.Length > limits.MaxValueBytes) return null;
         GroupId owner = ranges.Find(key).Group;
         if (ranges.Find(guard.Span).Group != owner) return null;
-        byte[] encoded = Operation.GuardedPut(new(key, version), new(guard, Version: 0), new(key, value));
+        byte[] encoded = Operation.GuardedPut(new(key, version), new(guard, Version: 0), new(key, value) { IsPatch = isPatch });
         return encoded.Length <= limits.MaxBatchBytes ? SendWrite(owner, encoded, NextDeadline(), canMove: true, token) : null;
     }
 
@@ -149,6 +160,7 @@ public sealed partial class KvClient
             return new TransactionResult(
                 new TransactionConflict(place, conditions[place].Key, answer.Version.Version), []);
         }
+        if (answer.Status == AnswerStatus.Mismatch) throw new PatchRefusedException();
         Require(answer, AnswerStatus.Committed);
         long[] versions = new long[writes];
         Array.Fill(versions, answer.Version.Version);

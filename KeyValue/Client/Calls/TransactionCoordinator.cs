@@ -46,6 +46,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
                 return new TransactionResult(conflict, []);
             foreach (TransactionPart part in parts)
             {
+                if (part.Answer.Status == AnswerStatus.Mismatch) throw new PatchRefusedException();
                 if (part.Answer.Status
                     is not (0 or AnswerStatus.Committed or AnswerStatus.WrongRange or AnswerStatus.Aborted))
                     throw KvClient.Refused(part.Answer.Status);

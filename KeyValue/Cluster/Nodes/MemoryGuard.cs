@@ -45,6 +45,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     public long LogLimitBytes => Volatile.Read(ref _logLimitBytes);
 
+    public bool AreWritesAhead => _state == SpaceState.Shrinking;
+
     public bool IsStarting => !_starting.IsOver;
 
     /// <summary>Why the node cannot start with this little memory; null if it can.</summary>

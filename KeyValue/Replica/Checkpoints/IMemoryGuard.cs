@@ -8,6 +8,9 @@ internal interface IMemoryGuard
     /// <summary>The log bytes that the node's replicas may keep together.</summary>
     long LogLimitBytes { get; }
 
+    /// <summary>Whether the node's logs and unsaved changes are so large that writes wait for its snapshots.</summary>
+    bool AreWritesAhead { get; }
+
     /// <summary>Reports how large a replica's state has become while it is built from storage.</summary>
     /// <param name="share">How much of the replica's snapshot has been read, from 0 to 1.</param>
     /// <exception cref="IOException">The node is starting, and its data does not fit.</exception>

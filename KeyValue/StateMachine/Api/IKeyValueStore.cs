@@ -280,6 +280,9 @@ public readonly record struct WriteOperation(
 
     /// <summary>Whether a transaction adds the value to the queue whose <see cref="QueueKeys.Last"/> is the key.</summary>
     internal bool Enqueues { get; init; }
+
+    /// <summary>Whether the value is a patch, from which the replicas build the value of a transaction's put.</summary>
+    internal bool IsPatch { get; init; }
 }
 
 /// <summary>The result of a compare-and-set.</summary>

@@ -10,7 +10,7 @@ internal sealed class ByteBuffer(int capacity = 256)
 {
     /// <summary><see cref="Clear"/> releases a buffer that is larger than this.</summary>
     private const int KeptBytes = 8 << 20;
-    private const int ScratchBytes = 4096;
+    private const int ScratchBytes = 256 << 10;
 
     [ThreadStatic]
     private static ByteBuffer? t_scratch;
@@ -35,7 +35,7 @@ internal sealed class ByteBuffer(int capacity = 256)
     public static ByteBuffer Scratch(int expectedBytes)
     {
         if (expectedBytes > ScratchBytes) return new ByteBuffer(expectedBytes);
-        ByteBuffer buffer = t_scratch ??= new ByteBuffer(ScratchBytes);
+        ByteBuffer buffer = t_scratch ??= new ByteBuffer(4096);
         buffer.Clear();
         return buffer;
     }

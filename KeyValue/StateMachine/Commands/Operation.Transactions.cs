@@ -12,6 +12,9 @@ public static partial class Operation
     /// <summary>Marks a put with a time to live inside a transaction.</summary>
     internal const byte PutForTime = 0x80 | (byte)OperationKind.Put;
 
+    /// <summary>Is added to the mark of a put, with or without a time to live, whose value is a <see cref="RowPatch"/>.</summary>
+    internal const byte Patched = 0x40;
+
     /// <summary>
     /// Encodes a transaction. All conditions are checked first. If they hold, the writes are applied atomically and in
     /// order.
@@ -91,8 +94,7 @@ public static partial class Operation
         TimeSpan? timeToLive = write.Value is null ? null : write.TimeToLive;
         buffer.Byte(write.Value is null ? (byte)OperationKind.Delete
             : write.Enqueues ? (byte)OperationKind.Enqueue
-            : timeToLive is null ? (byte)OperationKind.Put
-            : PutForTime);
+            : (byte)((timeToLive is null ? (byte)OperationKind.Put : PutForTime) | (write.IsPatch ? Patched : 0)));
         buffer.Byte((byte)write.Family);
         buffer.Block(write.Key.Span);
         if (write.Value is { } value) buffer.Block(value.Span);

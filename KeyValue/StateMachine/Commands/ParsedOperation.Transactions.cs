@@ -24,13 +24,17 @@ internal ref partial struct ParsedOperation
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation write)
     {
         write.Number = 0;
-        if (reader.IsAtEnd || reader.Rest[0] is not (Operation.PutForTime or (byte)OperationKind.Enqueue))
-            return TryReadWrite(ref reader, limits, ref write);
-        reader.TryByte(out byte kind);
-        write.Kind = kind == Operation.PutForTime ? OperationKind.Put : OperationKind.Enqueue;
+        write.HasPatch = false;
+        if (reader.IsAtEnd || reader.Rest[0] < (byte)OperationKind.Enqueue) return TryReadWrite(ref reader, limits, ref write);
+        reader.TryByte(out byte mark);
+        write.Kind = mark == (byte)OperationKind.Enqueue ? OperationKind.Enqueue : OperationKind.Put;
         if (write.Kind == OperationKind.Enqueue) return ReadEnqueue(ref reader, limits, ref write);
+        int put = mark & ~Operation.Patched;
+        if (put is not ((byte)OperationKind.Put or Operation.PutForTime)) return AnswerStatus.Malformed;
+        write.HasPatch = put != mark;
         AnswerStatus status = ReadKeyAndValue(ref reader, limits, ref write);
-        if (status != AnswerStatus.Ok) return status;
+        if (status == AnswerStatus.Ok && write.HasPatch) status = CheckPatch(in write, limits);
+        if (status != AnswerStatus.Ok || put != Operation.PutForTime) return status;
         bool read =
             reader.TryPositive(out write.Number) && write.Number > 0 && write.Number <= FoundVersion.MaxMilliseconds;
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
@@ -39,7 +43,7 @@ internal ref partial struct ParsedOperation
     /// <summary>Whether a group needs a higher <see cref="FeatureLevel"/> for this operation.</summary>
     public readonly bool NeedsMoreThan(int level, StoreLimits limits)
     {
-        if (Operation.LevelOf(Kind) > level) return true;
+        if (Operation.LevelOf(Kind) > level || (HasPatch && level < FeatureLevel.Patches)) return true;
         if (level >= FeatureLevel.EnqueueInTransaction || !Operation.HasContent(Kind)) return false;
         var writes = new ByteReader(Writes);
         ParsedOperation write = default;
@@ -47,6 +51,12 @@ internal ref partial struct ParsedOperation
             isRead = TryReadTransactionWrite(ref writes, limits, ref write) == AnswerStatus.Ok;
         return write.Kind == OperationKind.Enqueue;
     }
+
+    private static AnswerStatus CheckPatch(in ParsedOperation write, StoreLimits limits) =>
+        !RowPatch.TryRead(write.Key, write.Value, out RowPatch patch) ? AnswerStatus.Malformed
+        : patch.BaseKey.Length > limits.MaxKeyBytes ? AnswerStatus.KeyTooLarge
+        : patch.Length > limits.MaxValueBytes ? AnswerStatus.ValueTooLarge
+        : AnswerStatus.Ok;
 
     private static AnswerStatus ReadTransaction(
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
@@ -66,6 +76,8 @@ internal ref partial struct ParsedOperation
         for (long i = 0; i < operation.Number; i++)
         {
             AnswerStatus status = TryReadTransactionWrite(ref reader, limits, ref part);
+            operation.HasPatch |= part.HasPatch;
+            operation.HasTimeToLive |= part.Number > 0;
             if (status != AnswerStatus.Ok) return status;
             // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
             if (part.Kind == OperationKind.Enqueue && operation.Kind == OperationKind.Prepare) return AnswerStatus.Malformed;

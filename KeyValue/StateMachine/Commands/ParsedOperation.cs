@@ -15,6 +15,12 @@ internal ref partial struct ParsedOperation
     /// <summary>Put and Append: the value. CompareAndSet: the replacement.</summary>
     public ReadOnlySpan<byte> Value;
     public bool HasValue;
+
+    /// <summary>Whether the value of this write, or of any write of this transaction, is a <see cref="RowPatch"/>.</summary>
+    public bool HasPatch;
+
+    /// <summary>Whether any write of this transaction has a time to live.</summary>
+    public bool HasTimeToLive;
     public ReadOnlySpan<byte> Expected;
     public bool HasExpected;
 

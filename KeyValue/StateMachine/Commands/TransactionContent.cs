@@ -34,6 +34,7 @@ internal sealed class TransactionContent
             {
                 TimeToLive = timeToLive,
                 Enqueues = item.Kind == OperationKind.Enqueue,
+                IsPatch = item.HasPatch,
             });
         }
         return content;

@@ -9,7 +9,7 @@ public sealed partial class GroupState
     /// <summary>
     /// The bytes written by restores since this counter was last reset. Not part of the replicated state.
     /// </summary>
-    internal long LoadedBytes { get; set; }
+    internal long LoadedBytes { get => _written.Loaded; set => _written.Loaded = value; }
 
     /// <summary>
     /// A new snapshot in which the prepared writes of the given transactions are applied; null if there are none.

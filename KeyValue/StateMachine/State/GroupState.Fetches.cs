@@ -53,6 +53,26 @@ public sealed partial class GroupState
         return fetch.Start();
     }
 
+    /// <summary>
+    /// Fetches the bases for a well-formed batch of writes; null if they are in memory. A grain's write has a condition on
+    /// each of its bases, so this reads the rows of the conditions.
+    /// </summary>
+    internal Task? FetchBases(ReadOnlySpan<byte> batch)
+    {
+        if (Rows.OnDisk?.BeginFetch() is not { } fetch) return null;
+        ParsedOperation condition = default;
+        for (var commands = new CommandBatchReader(batch); commands.MoveNext();)
+        {
+            ParsedOperation operation = ParsedOperation.Parse(commands.Operation, Limits, out _);
+            for (var conditions = new ByteReader(operation.Conditions); operation.HasPatch && !conditions.IsAtEnd;)
+            {
+                ParsedOperation.TryReadCondition(ref conditions, Limits, ref condition);
+                fetch.AddKey(condition.Family, condition.Key);
+            }
+        }
+        return fetch.Start();
+    }
+
     /// <summary>Finds out which rows an Expire operation removes; null if that is known.</summary>
     private Task? FetchDue(ReadOnlySpan<byte> bytes)
     {

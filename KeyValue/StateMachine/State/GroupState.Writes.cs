@@ -10,6 +10,7 @@ public sealed partial class GroupState
         ParsedOperation operation = Parse(bytes, out AnswerStatus status);
         if (status != AnswerStatus.Ok) return status;
         if (IsSealed && RefusesSealed(in operation)) return AnswerStatus.Frozen;
+        if (operation.HasPatch) return WritePatched(in operation, bytes);
         switch (operation.Kind)
         {
             case OperationKind.Batch:

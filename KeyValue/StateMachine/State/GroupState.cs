@@ -15,6 +15,9 @@ public sealed partial class GroupState : IDisposable
     private byte[] _encodedDescriptor;
     private GroupTime _time;
 
+    /// <summary>Bytes from restores and from patches, by which the replica times its snapshots. Not replicated.</summary>
+    private (long Loaded, long Built) _written;
+
     /// <summary>Collects the changes of the entry being applied; null if nobody watches.</summary>
     private RowChanges? _changes;
 

@@ -32,6 +32,22 @@ internal sealed class OpenTransactions
 
     public PreparedPart[] PartsOf(TransactionId id) => _parts.GetValueOrDefault(id, []);
 
+    /// <summary>The value that a key of the default family gets with a version, if a prepared part commits; else null.</summary>
+    public ReadOnlyMemory<byte>? FindPrepared(ReadOnlySpan<byte> key, ulong version)
+    {
+        ReadOnlyMemory<byte>? last = null;
+        foreach (PreparedPart[] parts in _parts.Values)
+        {
+            foreach (PreparedPart part in parts)
+            {
+                if (part.Version != version) continue;
+                foreach (WriteOperation write in part.Content.Writes)
+                    if (write.Family == ColumnFamily.Default && key.SequenceEqual(write.Key.Span)) last = write.Value;
+            }
+        }
+        return last;
+    }
+
     public void Add(OpenTransaction open)
     {
         if (open is PreparedPart part)

@@ -12,12 +12,15 @@ internal sealed class RequestServer(
 {
     private readonly AnswerBatchWriter _answers = new();
     private readonly ProposedWrites _writes = new(replica);
+    private readonly PatchJudge _patches = new(replica);
 
     public WaitingReads Reads { get; } = new(replica);
 
     public RowFetcher Fetcher { get; } = new(replica);
 
-    public bool IsIdle => _writes.IsEmpty && Reads.IsEmpty && Fetcher.IsIdle;
+    public PatchPace Pace { get; } = new(replica);
+
+    public bool IsIdle => _writes.IsEmpty && Reads.IsEmpty && Fetcher.IsIdle && !Pace.HoldsEntries;
 
     private RaftNode Core => replica.Core;
 
@@ -46,7 +49,7 @@ internal sealed class RequestServer(
             case RequestKind.LinearizableRead: Reads.Add(request); break;
             case RequestKind.LeaseRead when HasLease():
                 // A follower may already have served what this leader has committed but not applied.
-                if (Fetcher.HoldsEntries) Reads.AddAtCommit(request);
+                if (Fetcher.HoldsEntries || Pace.HoldsEntries) Reads.AddAtCommit(request);
                 else ServeRead(request);
                 break;
             case RequestKind.LeaseRead: Reads.Add(request); break;
@@ -100,7 +103,8 @@ internal sealed class RequestServer(
             || (State.Level.Number >= FeatureLevel.Versions && clock.IsNeeded);
         if (needsTime && Core.Role == Role.Leader && !clock.BringUpToDate())
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
-        else ProposeChecked(request);
+        else ProposeChecked(request, request.Request.Batch);
+        if (Operation.KindOf(operation) == OperationKind.Fill) _patches.NoteRestoring();
         if (isMergeStep) clock.NoteMergeStep();
         return request.Reply;
     }
@@ -174,21 +178,24 @@ internal sealed class RequestServer(
             AnswerFrozen(request, new CommandBatchReader(batch.Span).Count);
             return;
         }
+        var needs = BatchNeeds.Of(batch.Span, State.Limits);
+        if (needs.Verdicts && Fetcher.TryHoldWrite(request)) return;
         if (request.Request.Kind == RequestKind.Write) meter.Keys.OfferWrites(batch.Span, State.Limits);
         // A silent group may still be queued for the cluster's new level.
         if (replica.Core.IsSilent) replica.Level.Raise();
-        if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span) || LacksTime(batch.Span))
+        if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span) || (needs.Time && LacksTime()))
         {
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
             return;
         }
-        ProposeChecked(request);
+        ProposeChecked(request, needs.Verdicts ? _patches.Judge(batch, request.Request.Kind) : batch);
+        if (request.Request.Kind == RequestKind.Restore) _patches.NoteRestoring();
     }
 
-    private void ProposeChecked(RequestInput request)
+    private void ProposeChecked(RequestInput request, ReadOnlyMemory<byte> batch)
     {
         clock.CatchUp();
-        switch (Core.Propose(request.Request.Batch, replica.Now, out EntryId entry))
+        switch (Core.Propose(batch, replica.Now, out EntryId entry))
         {
             case ProposeOutcome.Appended:
                 counters.CountProposal();
@@ -241,18 +248,9 @@ internal sealed class RequestServer(
         return false;
     }
 
-    /// <summary>
-    /// Whether a batch sets deadlines but the current time cannot be written to the log before the batch.
-    /// </summary>
-    private bool LacksTime(ReadOnlySpan<byte> batch)
-    {
-        if (State.Level.Number < FeatureLevel.Versions || replica.Faults.Has(FaultPoint.DeadlineFromOldTime))
-            return false;
-        var commands = new CommandBatchReader(batch);
-        while (commands.MoveNext())
-            if (Operation.MaySetDeadline(commands.Operation, State.Limits)) return !clock.BringUpToDate();
-        return false;
-    }
+    /// <summary>Whether the current time cannot be written to the log before a batch that sets deadlines.</summary>
+    private bool LacksTime() => State.Level.Number >= FeatureLevel.Versions
+        && !replica.Faults.Has(FaultPoint.DeadlineFromOldTime) && !clock.BringUpToDate();
 
     /// <summary>
     /// Whether this leader may serve reads under its lease. Always false if another process can take over the storage,

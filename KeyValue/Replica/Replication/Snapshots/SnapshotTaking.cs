@@ -8,6 +8,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SnapshotTaking
 {
+    /// <summary>A start builds patched rows again. So many of their bytes take about as long as a byte of small writes.</summary>
+    private const int BuiltBytesPerLogByte = 128;
+
     private readonly Replica _replica;
     private readonly TaskScheduler _scheduler;
     private readonly bool _isOnDisk;
@@ -21,6 +24,9 @@ internal sealed class SnapshotTaking
 
     // The largest size of the state since the last snapshot began.
     private long _peakStateBytes;
+
+    // The bytes that were built from patches since the last snapshot began.
+    private long _builtBytes;
 
     // The size of the in-memory log, as last reported to the node.
     private long _notedLogBytes;
@@ -59,6 +65,10 @@ internal sealed class SnapshotTaking
 
     public bool IsUnderWay => _checkpoint is not null;
 
+    /// <summary>Whether patches have filled so much memory during this checkpoint that the next entries must await it.</summary>
+    public bool IsOutrun => IsUnderWay && BuiltUnsavedBytes >
+        (_replica.Host.Memory.AreWritesAhead ? PatchJudge.MostBuiltBytes : _replica.Host.Memory.LogLimitBytes);
+
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
 
@@ -82,6 +92,9 @@ internal sealed class SnapshotTaking
         }
     }
 
+    /// <summary>At most so many unsaved bytes of rows on disk come from patches. A row that is replaced again counts once.</summary>
+    private long BuiltUnsavedBytes => _builtBytes == 0 ? 0 : Math.Min(_builtBytes, _replica.State.Rows.OnDisk?.UnsavedBytes ?? 0);
+
     private bool IsHeldByInstallation => _replica.Faults.Has(FaultPoint.InstallationHoldsCheckpoints)
         && _replica.Host.States.Engine?.Spaces.HasInstallation == true;
 
@@ -97,6 +110,8 @@ internal sealed class SnapshotTaking
     private long ShareToCover => Math.Max(_replica.Host.LogBytesShare, RewrittenBytes / 2);
 
     public void NoteApplied(long payloadBytes) => _logBytesApplied += payloadBytes;
+
+    public void NoteBuilt(long bytes) => _builtBytes += bytes;
 
     /// <summary>Called after a snapshot from the leader has replaced the replica's state.</summary>
     public void NoteInstalled(long lengthBytes)
@@ -157,7 +172,7 @@ internal sealed class SnapshotTaking
         Invariant.Require(!IsUnderWay, "cannot take a snapshot while another is under way");
         _checkpoint = _replica.Host.States.BeginCheckpoint(_replica.Storage, _replica.State);
         _replica.State.LoadedBytes = 0;
-        _peakStateBytes = 0;
+        (_peakStateBytes, _builtBytes) = (0, 0);
         EntryId last = _replica.State.LastApplied;
         // An entry can be committed before it is durable here. After a crash, the rows must not be ahead of the log.
         bool isAhead = _replica.Core.DurableIndex < last.Index && !_replica.Faults.Has(FaultPoint.RowsAheadOfLog);
@@ -175,7 +190,8 @@ internal sealed class SnapshotTaking
     }
 
     private bool IsWorthTaking() =>
-        IsLogLong() || HasShrunk() || HasManyChanges(_replica.State.Rows.OnDisk?.UnsavedBytes);
+        IsLogLong() || HasShrunk() || HasManyChanges(_replica.State.Rows.OnDisk?.UnsavedBytes)
+        || BuiltUnsavedBytes > _replica.Host.Memory.LogLimitBytes;
 
     /// <summary>Whether rows on disk have changed much. Small rows take far more memory than their entries.</summary>
     private bool HasManyChanges(long? unsavedBytes) => unsavedBytes >= 2 * _replica.Options.SnapshotLogBytes;
@@ -188,7 +204,7 @@ internal sealed class SnapshotTaking
     {
         long growth = _logBytesApplied - _logBytesAtSnapshot;
         // Do not count restored rows: they take as much space in a snapshot as in the log, so nothing would be freed.
-        return growth - _replica.State.LoadedBytes >= LogBytesToCover
+        return growth - _replica.State.LoadedBytes + (_builtBytes / BuiltBytesPerLogByte) >= LogBytesToCover
             || (_replica.Host.HasLongLogs && growth >= ShareToCover && _replica.Core.LogBytes > ShareToCover);
     }
 

@@ -64,6 +64,7 @@ public sealed partial class Replica
         Level.TellNode();
         _report.Update(began);
         _requests.Fetcher.EndTurn();
+        _requests.Pace.EndTurn();
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();
         Silence.Update();
@@ -214,6 +215,7 @@ public sealed partial class Replica
 
     private bool ApplyCommitted()
     {
+        if (_requests.Pace.MustWait) return false;
         ReadOnlyMemory<LogEntry> entries =
             _requests.Fetcher.TakeReady(Maintenance.Fills.Applier.TakeReady(Core.NextCommitted(ApplyMaxBytes)));
         if (entries.IsEmpty) return false;
@@ -221,8 +223,9 @@ public sealed partial class Replica
         {
             Snapshots.Taking.NoteApplied(entry.Payload.Length);
             _requests.ApplyEntry(entry);
+            if (!_requests.Pace.NoteApplied()) break;
         }
-        Core.Applied(entries.Span[^1].Index);
+        Core.Applied(State.LastApplied.Index);
         // One turn may replay a whole log.
         if (Core.LastApplied < Core.CommitIndex) Host.Memory.NoteLoaded(Group, State.MemoryBytes, share: 1);
         _duties.Expiry.GoOn();

@@ -126,7 +126,7 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
     /// <summary>For a read that skips the ReadIndex round, the claim that its reply must carry.</summary>
     public LeaderClaim? Claim { get; set; }
 
-    /// <summary>For a read, whether it has waited for its rows.</summary>
+    /// <summary>Whether it has waited for its rows.</summary>
     public bool IsFetched { get; set; }
 
     public Task<GroupReply> Reply => _reply.Task;

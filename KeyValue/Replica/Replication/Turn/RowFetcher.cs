@@ -14,10 +14,10 @@ internal sealed class RowFetcher(Replica replica)
     // The last entry whose rows were asked for.
     private LogIndex _asked;
     private bool _isFetching;
-    private int _reads;
+    private int _requests;
     private volatile bool _isFarBehind;
 
-    public bool IsIdle => !_isFetching && _reads == 0;
+    public bool IsIdle => !_isFetching && _requests == 0;
 
     /// <summary>Whether committed entries may have been waiting for their rows since an earlier turn.</summary>
     public bool HoldsEntries => replica.Core.LastApplied < replica.Core.CommitIndex
@@ -54,12 +54,19 @@ internal sealed class RowFetcher(Replica replica)
     }
 
     /// <summary>Returns true if a read must wait for its rows. It is then served again later.</summary>
-    public bool TryHold(RequestInput read)
+    public bool TryHold(RequestInput read) =>
+        !read.IsFetched && TryHold(read, replica.State.FetchFor(read.Request.Batch.Span), isWrite: false);
+
+    /// <summary>The same for a write, which waits for the bases of its patches.</summary>
+    public bool TryHoldWrite(RequestInput write) =>
+        !write.IsFetched && TryHold(write, replica.State.FetchBases(write.Request.Batch.Span), isWrite: true);
+
+    private bool TryHold(RequestInput request, Task? fetch, bool isWrite)
     {
-        if (read.IsFetched || replica.State.FetchFor(read.Request.Batch.Span) is not { } fetch) return false;
-        read.IsFetched = true;
-        _reads++;
-        _ = PostAfterAsync(fetch, new FetchedRead(this, read, fetch));
+        if (fetch is null) return false;
+        request.IsFetched = true;
+        _requests++;
+        _ = PostAfterAsync(fetch, new FetchedRequest(this, request, fetch, isWrite));
         return true;
     }
 
@@ -72,15 +79,16 @@ internal sealed class RowFetcher(Replica replica)
     }
 
     /// <summary>A read stays valid while it waits, because a later state holds all that an earlier one did.</summary>
-    private sealed class FetchedRead(RowFetcher fetcher, RequestInput read, Task fetch) : ReplicaInput
+    private sealed class FetchedRequest(RowFetcher fetcher, RequestInput request, Task fetch, bool isWrite) : ReplicaInput
     {
         public override void Apply(Replica replica)
         {
-            fetcher._reads--;
+            fetcher._requests--;
             fetch.GetAwaiter().GetResult();
-            replica.ServeRead(read);
+            if (isWrite) replica.OnRequest(request);
+            else replica.ServeRead(request);
         }
 
-        public override void Abandon(Replica replica) => read.Abandon(replica);
+        public override void Abandon(Replica replica) => request.Abandon(replica);
     }
 }

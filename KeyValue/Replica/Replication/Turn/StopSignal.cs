@@ -13,7 +13,7 @@ internal sealed class StopSignal
 
     public bool HasFailed => _hasFailed;
 
-    /// <summary>Whether it stopped because its rows on the disk are damaged.</summary>
+    /// <summary>Whether it stopped because its rows are damaged.</summary>
     public bool IsDamaged => _isDamaged;
 
     public Task Completed => _completed.Task;
@@ -23,7 +23,7 @@ internal sealed class StopSignal
     {
         if (_reason is not null) return false;
         _hasFailed = failed;
-        _isDamaged = EngineDamage.IsIn(failure);
+        _isDamaged = EngineDamage.IsIn(failure) || failure is DivergedRowException;
         _reason = reason;
         return true;
     }

@@ -1,0 +1,69 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>
+/// Turns a transaction with patches into the one with whole values, and applies that. So rows, prepared parts, watches
+/// and snapshots never hold a patch.
+/// </content>
+public sealed partial class GroupState
+{
+    [ThreadStatic]
+    private static ByteBuffer? t_whole;
+
+    /// <summary>The bytes that were built from patches since the last call.</summary>
+    internal long TakeBuiltBytes()
+    {
+        (long built, _written.Built) = (_written.Built, 0);
+        return built;
+    }
+
+    /// <summary>Finds a patch's base; false if this group does not have the row at that version.</summary>
+    /// <param name="value">Valid until this thread uses any rows again.</param>
+    internal bool TryFindBase(RowPatch patch, out ReadOnlySpan<byte> value) =>
+        Rows.TryGet(ColumnFamily.Default, patch.BaseKey, out value, out RowHeader header) && VersionOf(header) == patch.BaseVersion;
+
+    /// <exception cref="DivergedRowException">This replica's base differs from the leader's.</exception>
+    private Outcome WritePatched(in ParsedOperation transaction, ReadOnlySpan<byte> bytes)
+    {
+        // Whole values would not help against these refusals.
+        if (FindRefusal(in transaction) is { } refusal) return refusal;
+        ByteBuffer whole = t_whole ??= new ByteBuffer();
+        whole.Clear();
+        whole.Bytes(bytes[..^transaction.Writes.Length]);
+        ParsedOperation write = default;
+        for (var writes = new ByteReader(transaction.Writes); !writes.IsAtEnd;)
+        {
+            ReadOnlySpan<byte> encoded = writes.Rest;
+            ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref write);
+            if (!write.HasPatch) whole.Bytes(encoded[..^writes.Rest.Length]);
+            else if (AddWholePut(in write, whole) is not AnswerStatus.Ok and var status) return status;
+            if (whole.Length > Limits.MaxBatchBytes) return AnswerStatus.Mismatch;
+        }
+        _written.Built += whole.Length;
+        return Write(whole.Written);
+    }
+
+    private AnswerStatus AddWholePut(in ParsedOperation put, ByteBuffer whole)
+    {
+        var patch = RowPatch.Of(put.Key, put.Value);
+        if (patch.Verdict == PatchVerdict.Deferred) return AnswerStatus.Busy;
+        if (patch.Verdict == PatchVerdict.Refused || !TryFindBase(patch, out ReadOnlySpan<byte> old)) return AnswerStatus.Mismatch;
+        if (!patch.Fits(old) && !Faults.Has(FaultPoint.PatchTrustsVersion))
+        {
+            // The other replicas apply this write, so refusing it here would lose it.
+            return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(
+                $"its row of version {patch.BaseVersion} differs from the leader's; the group will replace this replica");
+        }
+        whole.Byte(put.Number == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
+        whole.Byte((byte)put.Family);
+        whole.Block(put.Key);
+        whole.Varint((ulong)(patch.Length ?? old.Length));
+        patch.Build(old, whole);
+        if (put.Number != 0) whole.Varint((ulong)put.Number);
+        return AnswerStatus.Ok;
+    }
+}
+
+/// <summary>A row of this replica is damaged, so it cannot apply a patch that the leader has checked.</summary>
+internal sealed class DivergedRowException(string message) : Exception(message);
