@@ -2,6 +2,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
