@@ -46,6 +46,18 @@ public sealed class GrainStateMutations(ITestOutputHelper output)
     public void Detects_a_history_that_loses_a_large_version() => Mutation.IsFound(
         FaultPoint.HistoryLosesChunks, output);
 
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void Detects_a_patch_that_is_applied_to_other_bytes() => Mutation.IsFound(
+        FaultPoint.PatchTrustsVersion, "has bytes that nobody wrote", PatchRun.Check);
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void Detects_a_damaged_replica_that_skips_a_patch() => Mutation.IsFound(
+        FaultPoint.ReplicaJudgesPatch, "a replica has skipped a write", PatchRun.Check);
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public void Detects_a_patch_that_is_checked_before_a_restore_and_applied_after_it() => Mutation.IsFound(
+        FaultPoint.PatchPassesRestore, "a sound replica has stopped", PatchRun.Check);
+
     [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_new_feed_that_sends_an_outdated_state() => Mutation.IsFound(
         FaultPoint.FeedSendsOutdatedState, output);

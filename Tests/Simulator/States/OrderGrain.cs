@@ -61,7 +61,7 @@ internal sealed class OrderGrain(StateWorld world, Random random)
     {
         int number = ++_sent;
         StateWrite[] writes = [.. s_states.Select((state, i) => new StateWrite(state, expected[i],
-            new StateChange(ValueOf(number, random.Next(8) == 0 ? StateWorld.MaxValueBytes : 0), StateFacts.None)
+            new StateChange(ValueOf(number, random.Next(8) == 0 ? StateWorld.MaxValueBytes : Person.PatchedBytes), StateFacts.None)
             {
                 Also = i == 0 ? new WritePlan().Put(ProviderKeys.Encode(Reminder), ValueOf(number, 0), Reason.Reminder) : null,
             }))];

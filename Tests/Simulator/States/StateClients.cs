@@ -13,7 +13,8 @@ internal sealed class StateClients(StateWorld world, Random random)
     /// <summary>The counts that a number of runs must all show.</summary>
     public static readonly string[] AllWork = ["state reads", "state writes", "large states", "taken values",
         "expired states", "moved states", "built indexes", "checked images", "exact queries", "moved states in queries",
-        "state counts", "reversed pages", .. EventGrain.AllWork, .. RecordingModel.AllWork, .. OrderGrain.AllWork];
+        "state counts", "reversed pages", "patched states", "copied versions",
+        .. EventGrain.AllWork, .. RecordingModel.AllWork, .. OrderGrain.AllWork];
 
     private static readonly int[] s_rules = [0, 1, 1, 5];
 

@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
@@ -19,6 +20,7 @@ internal sealed class StateWorld : IExpiryRules
         [new(Service, "Default", "user", "s"), new(Service, "Keeping", "guest", "s"), new(Service, "Default", "late", "s")];
 
     private static readonly string[] s_indexParts = ["", "entries/c", "marks/"];
+    private static readonly StoreLimits s_limits = new();
 
     private readonly HashSet<StateKind> _noted = [s_kinds[0], s_kinds[1]];
     private readonly HashSet<StateKind> _prepared = [s_kinds[0], s_kinds[1]];
@@ -41,6 +43,7 @@ internal sealed class StateWorld : IExpiryRules
                 Brake = { WindowRows = 4 },
             }))];
         Grains = [.. Addresses.Select(address => new SimulatedGrain(this, address, new Random(random.Next())))];
+        cluster.Requested += (_, request) => CountPatches(request);
     }
 
     public static StateAddress[] Addresses { get; } = [.. s_kinds.SelectMany(kind => Enumerable.Range(0, GrainsPerKind)
@@ -96,7 +99,8 @@ internal sealed class StateWorld : IExpiryRules
         StateAddress owner = HasUniqueIndex && random.Next(3) == 0 ? Addresses[random.Next(2 * GrainsPerKind)] : address;
         return new Person(++_writes, $"{(char)('a' + random.Next(5))}", $"{owner.Key}@{owner.Kind.Type}",
             random.Next(3) == 0 ? random.Next(50, 1000) : 0,
-            random.Next(IsUpgraded ? 16 : 4) == 0 ? random.Next(MaxValueBytes, 2 * MaxValueBytes) : 0);
+            random.Next(IsUpgraded ? 16 : 4) == 0 ? random.Next(MaxValueBytes, 2 * MaxValueBytes)
+            : address.Key is "0" or "1" ? Person.PatchedBytes - (_writes % 100) : 0);
     }
 
     /// <summary>Does what a silo does before it first writes a kind.</summary>
@@ -121,4 +125,15 @@ internal sealed class StateWorld : IExpiryRules
     }
 
     public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => Task.FromResult(true);
+
+    private void CountPatches(GroupRequest request)
+    {
+        if (request.Kind != RequestKind.Write) return;
+        for (var commands = new CommandBatchReader(request.Batch.Span); commands.MoveNext();)
+        {
+            if (!ParsedOperation.Parse(commands.Operation, s_limits, out _).HasPatch) continue;
+            foreach (WriteOperation write in TransactionContent.Of(commands.Operation.ToArray(), s_limits).Writes.Where(write => write.IsPatch))
+                Count(write.Family == HistoryKey.Family ? "copied versions" : "patched states");
+        }
+    }
 }
