@@ -23,6 +23,8 @@ internal static class GrainStateCommand
         Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "The longest warm-up, in seconds.", 180);
         Option<int> runs = BenchOptions.Count("--runs", 2, 1000, "Rounds of writes; activations get a third of them.", 60);
         Option<int> connections = BenchOptions.Count("--connections", 1, 32, "Of each silo to PostgreSQL.", 12);
+        Option<int> grains = BenchOptions.Count("--grains", 1, 10_000_000, "Of each storage and size; at least 3 for each caller.", 384);
+        var sizes = new CartSizes();
         var storages = new Option<CartStorage[]>("--storages")
         {
             Description = "The last one is what the others are compared with.",
@@ -32,22 +34,23 @@ internal static class GrainStateCommand
         var command = new Command("grain-state", "Writes and activations of grains on three silos with default "
             + "settings, for each storage in turn. Silos and servers are started for it, and removed afterwards.")
         {
-            storages, callers, cold, warmUp, runs, connections, options.Data,
+            storages, sizes.Bytes, sizes.Changes, grains, callers, cold, warmUp, runs, connections, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
             CartStorage[] chosen = [.. parsed.GetValue(storages)!.Distinct()];
-            var writes = new CartLoad(chosen[0], parsed.GetValue(callers), Activates: false, Seconds: 0.2);
-            CartLoad[] loads =
-                [writes, writes with { Callers = 1, Seconds = 0.06 }, writes with { Activates = true, Seconds = 0.4 }];
+            var writes = new CartLoad(chosen[0], parsed.GetValue(callers), Activates: false, Seconds: 0.2) { Grains = parsed.GetValue(grains) };
+            CartLoad[] sized = sizes.LoadsOf(parsed, writes), loads = sized is not [] ? sized
+                : [writes, writes with { Callers = 1, Grains = 0, Seconds = 0.06 }, writes with { Activates = true, Seconds = 0.4 }];
             await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, parsed.GetValue(connections));
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
-            await cluster.StartAsync(chosen, token);
+            await cluster.StartAsync(chosen, sharesJson: sized is not [], token);
             if (parsed.GetValue(cold) is > 0 and var seconds)
                 await MeasureColdAsync(cluster, writes with { Seconds = (double)seconds / ColdSteps }, token);
             await WarmUpAsync(cluster, chosen, loads, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), token);
             var table = new MarkdownTable(
-                "work", "storage", "calls/s", "p50 ms", "p99 ms", "processor us a call", $"rate, times {chosen[^1]}");
+                "work", "storage", "calls/s", "p50 ms", "p99 ms", "processor us a call", "KB to disks", "KB on loopback",
+                $"rate, times {chosen[^1]}");
             foreach (CartLoad load in loads)
             {
                 int rounds = load.Activates ? Math.Max(2, parsed.GetValue(runs) / 3) : parsed.GetValue(runs);
@@ -86,7 +89,7 @@ internal static class GrainStateCommand
             foreach (CartStorage storage in storages)
             {
                 // Few activations, because their grains stay in memory.
-                foreach (CartLoad load in loads)
+                foreach (CartLoad load in loads.Where(load => load.Change == loads[0].Change))
                     compiled = (await cluster.RunAsync(
                         load with { Storage = storage, Seconds = load.Activates ? 0.05 : load.Seconds }, token)).CompiledMethods;
             }
@@ -100,17 +103,22 @@ internal static class GrainStateCommand
         CartCluster cluster, CartStorage[] storages, CartLoad load, int rounds, MarkdownTable table, CancellationToken token)
     {
         var runs = storages.ToDictionary(storage => storage, _ => new List<CartRun>());
+        foreach (CartStorage storage in load.Activates ? [] : storages)
+            await cluster.RunAsync(load with { Storage = storage, Fills = true }, token);
+        string work = load.Activates ? "activate" : load.Bytes == 0 ? "write" : $"write {load.Bytes} bytes, {load.Change}";
         for (int round = 0; round < rounds; round++)
             foreach (CartStorage storage in storages.Shuffle())
                 runs[storage].Add(await cluster.RunAsync(load with { Storage = storage }, token));
         foreach ((CartStorage storage, List<CartRun> own) in runs)
         {
             double calls = own.Sum(run => run.Calls);
-            table.Add([$"{load.Callers} {(load.Activates ? "activate" : "write")}", $"{storage}",
+            table.Add([$"{load.Callers} {work}", $"{storage}",
                 $"{calls / own.Sum(run => run.Seconds):N0}",
                 $"{Median(own, run => run.P50Milliseconds):0.00}", $"{Median(own, run => run.P99Milliseconds):0.0}",
                 // PostgreSQL's processes are not counted.
                 storage == CartStorage.AdoNet ? "" : $"{own.Sum(run => run.ProcessorTime.TotalMicroseconds) / calls:N0}",
+                storage == CartStorage.AdoNet || !OperatingSystem.IsLinux() ? "" : $"{own.Sum(run => run.DiskBytes) / calls / 1000:0.0}",
+                $"{own.Sum(run => run.NetworkBytes) / calls / 1000:0.0}",
                 DescribeRatio([.. own.Zip(runs[storages[^1]], (ours, theirs) => Math.Log(ours.PerSecond / theirs.PerSecond))])]);
         }
     }

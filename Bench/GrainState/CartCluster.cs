@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Net.NetworkInformation;
 using System.Text.Json;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
@@ -9,6 +10,10 @@ namespace Orleans.Raft.Bench;
 /// <summary>Three silos with all storages, and the servers that they need. All are removed when this is disposed.</summary>
 internal sealed class CartCluster(string parentDirectory, int connections) : IAsyncDisposable
 {
+    private const int QuietBytes = 256 << 10;
+
+    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(120);
+
     /// <summary>Lets what a run has left to do, such as the followers' last entries, count for that run.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(15);
 
@@ -19,7 +24,12 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
 
     private TimeSpan ProcessorTime => TimeSpan.FromTicks(_processes.Sum(process => process.TotalProcessorTime.Ticks));
 
-    public async Task StartAsync(CartStorage[] storages, CancellationToken token)
+    private long DiskBytes => OperatingSystem.IsLinux() ? _processes.Sum(process => ProcessUse.Of(process.Id).WrittenBytes) : 0;
+
+    private static long NetworkBytes => NetworkInterface.GetAllNetworkInterfaces()
+        .Where(one => one.NetworkInterfaceType == NetworkInterfaceType.Loopback).Sum(one => one.GetIPStatistics().BytesSent);
+
+    public async Task StartAsync(CartStorage[] storages, bool sharesJson, CancellationToken token)
     {
         if (storages.Contains(CartStorage.AdoNet)) _database = await ApplicationCluster.StartDatabaseAsync(_data.Path);
         var servers = new CartServers(
@@ -30,7 +40,7 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
             _database is null ? null : ApplicationSilo.Tune(_database.ConnectionString(), $"Maximum Pool Size={connections}"));
         int[] ports = [.. Enumerable.Range(0, 2 * CartSilo.Count).Select(_ => Ports.FreePort())];
         Process[] silos =
-            [.. Enumerable.Range(0, CartSilo.Count).Select(number => StartSilo(new(number, ports, _data.Path, servers)))];
+            [.. Enumerable.Range(0, CartSilo.Count).Select(number => StartSilo(new(number, ports, _data.Path, servers) { SharesJson = sharesJson }))];
         foreach (Process silo in silos)
         {
             if (await silo.StandardOutput.ReadLineAsync(token) != ApplicationSilo.Ready)
@@ -43,12 +53,18 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
 
     public async Task<CartRun> RunAsync(CartLoad load, CancellationToken token)
     {
-        TimeSpan before = ProcessorTime;
+        (long network, long disk, TimeSpan before) = (NetworkBytes, DiskBytes, ProcessorTime);
         await _caller!.StandardInput.WriteLineAsync(JsonSerializer.Serialize(load));
         string? answer = await _caller.StandardOutput.ReadLineAsync(token);
         await Task.Delay(Aftermath, token);
+        if (load.Lines > 0) await SettleAsync(token);
         return answer is ['{', ..]
-            ? JsonSerializer.Deserialize<CartRun>(answer)! with { ProcessorTime = ProcessorTime - before }
+            ? JsonSerializer.Deserialize<CartRun>(answer)! with
+            {
+                ProcessorTime = ProcessorTime - before,
+                DiskBytes = DiskBytes - disk,
+                NetworkBytes = NetworkBytes - network,
+            }
             : throw new BenchException($"A write to {load.Storage} has failed. {answer}");
     }
 
@@ -57,6 +73,18 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
         await ChildProcess.KillAllAsync(_processes);
         if (_database is not null) await _database.DisposeAsync();
         _data.Dispose();
+    }
+
+    /// <summary>Large states leave checkpoints, compactions and rewrites of Redis' log behind.</summary>
+    private async Task SettleAsync(CancellationToken token)
+    {
+        long before;
+        do
+        {
+            before = DiskBytes;
+            await Task.Delay(QuietTime, token);
+        }
+        while (DiskBytes - before > QuietBytes);
     }
 
     private Process StartSilo(CartSilo silo)

@@ -27,7 +27,8 @@ internal enum CartStorage
 
 internal interface ICartGrain : IGrainWithIntegerKey
 {
-    Task Write();
+    /// <param name="lines">How many lines the cart has.</param>
+    Task Write(int lines, CartChange change);
 }
 
 [GenerateSerializer]
@@ -38,6 +39,9 @@ internal class Cart
 
     [Id(1)]
     public string Text { get; set; } = new('x', 200);
+
+    [Id(2)]
+    public List<CartLine>? Lines { get; set; }
 }
 
 /// <summary>Only this class has a history.</summary>
@@ -50,9 +54,10 @@ internal abstract class CartGrain(IPersistentState<Cart> cart) : CartGrain<Cart>
 
 internal abstract class CartGrain<TCart>(IPersistentState<TCart> cart) : Grain, ICartGrain where TCart : Cart
 {
-    public Task Write()
+    public Task Write(int lines, CartChange change)
     {
         cart.State.Count++;
+        if (lines > 0) cart.State.Lines = CartLine.Change(cart.State.Lines, lines, change);
         return cart.WriteStateAsync();
     }
 }

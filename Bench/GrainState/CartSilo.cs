@@ -11,8 +11,22 @@ using StackExchange.Redis;
 
 namespace Orleans.Raft.Bench;
 
-/// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has three of its own.</param>
-internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates, double Seconds);
+/// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has its own.</param>
+internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates, double Seconds)
+{
+    /// <summary>About how large a state is.</summary>
+    public int Bytes { get; init; }
+
+    public CartChange Change { get; init; }
+
+    /// <summary>How many grains the callers share out. Each has at least one on each silo.</summary>
+    public int Grains { get; init; }
+
+    /// <summary>Whether the run writes each grain once, however long that takes.</summary>
+    public bool Fills { get; init; }
+
+    public int Lines => Math.Max(0, (Bytes / CartLine.Bytes) - 1);
+}
 
 /// <param name="CompiledMethods">How many the JIT compiler of the first silo has compiled so far.</param>
 internal sealed record CartRun(
@@ -20,6 +34,12 @@ internal sealed record CartRun(
 {
     /// <summary>What the silos and the servers have used meanwhile.</summary>
     public TimeSpan ProcessorTime { get; init; }
+
+    /// <summary>What they have written to the disks.</summary>
+    public long DiskBytes { get; init; }
+
+    /// <summary>What all processes of the machine have sent over the loopback interface.</summary>
+    public long NetworkBytes { get; init; }
 
     public double PerSecond => Calls / Seconds;
 }
@@ -34,7 +54,12 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
     public const string StepName = "cart-silo";
     public const int Count = 3;
 
+    private const string Primary = "primary";
+
     private long _newestKey = int.MaxValue;
+
+    /// <summary>Whether Redis gets the store's JSON, so that the serializer does not count.</summary>
+    public bool SharesJson { get; init; }
 
     /// <summary>Answers each line of its input with a run, until the input ends.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -51,6 +76,9 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
     private async Task<CartRun> MeasureAsync(IGrainFactory grains, CartLoad load)
     {
         var type = GrainType.Create($"{load.Storage}");
+        int sets = Math.Max(1, load.Grains / Count / load.Callers);
+        // Each size has its own grains.
+        long firstKey = (long)Count * load.Lines << 32;
         var clock = Stopwatch.StartNew();
         List<double>[] byCaller = await Task.WhenAll(
             Enumerable.Range(0, load.Callers).Select(caller => Task.Run(async () =>
@@ -58,14 +86,16 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
             List<double> milliseconds = [];
             do
             {
+                int set = load.Fills ? milliseconds.Count / Count : Random.Shared.Next(sets);
                 // With one grain each, the callers of local grains would make most of the calls.
                 long key = load.Activates ? Interlocked.Increment(ref _newestKey)
-                    : (Count * caller) + ((caller + milliseconds.Count) % Count);
+                    : firstKey + (Count * (caller + (set * load.Callers))) + ((caller + milliseconds.Count) % Count);
                 long start = Stopwatch.GetTimestamp();
-                await grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key))).Write();
+                await grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key)))
+                    .Write(load.Lines, load.Change);
                 milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
             }
-            while (clock.Elapsed.TotalSeconds < load.Seconds);
+            while (load.Fills ? milliseconds.Count < Count * sets : clock.Elapsed.TotalSeconds < load.Seconds);
             return milliseconds;
         })));
         double seconds = clock.Elapsed.TotalSeconds;
@@ -95,6 +125,12 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
                 options => (options.Invariant, options.ConnectionString) = ("Npgsql", database));
         if (Servers.Redis is { } redis) AddRedis(silo, redis);
         if (Servers.ReplicatedRedis is { } primary) AddReplicatedRedis(silo, primary);
+        if (!SharesJson) return;
+        foreach (string storage in (string[])[nameof(CartStorage.Redis), Primary])
+        {
+            silo.Services.AddOptions<RedisStorageOptions>(storage).Configure<IServiceProvider>((options, services) => options.GrainStorageSerializer =
+                services.GetRequiredKeyedService<IGrainStorageSerializer>(Configuration.OrleansRaftStateOptions.JsonSerializerKey));
+        }
     }
 
     private static void AddRedis(ISiloBuilder silo, string server)
@@ -106,7 +142,6 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
 
     private static void AddReplicatedRedis(ISiloBuilder silo, string server)
     {
-        const string Primary = "primary";
         IConnectionMultiplexer shared = ConnectionMultiplexer.Connect(server);
         silo.AddRedisGrainStorage(Primary, options => (options.ConfigurationOptions, options.CreateMultiplexer) =
             (ConfigurationOptions.Parse(server), _ => Task.FromResult((shared, true))));
