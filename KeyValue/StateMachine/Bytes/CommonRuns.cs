@@ -56,8 +56,12 @@ internal ref struct CommonRuns(ReadOnlySpan<byte> old, int start, ReadOnlySpan<b
         {
             ReadOnlySpan<byte> wanted = _rest.Slice(skip, LeastRunBytes);
             if (skip < _old.Length - next && _old[(next + skip)..].StartsWith(wanted)) return (skip, next + skip);
-            if (skip > 0 && Search(wanted, next, LeastReachBytes + (4L * (skip + _addedSinceSure))) is >= 0 and var found)
-                return (skip, found);
+            if (skip == 0) continue;
+            int found = Search(wanted, next, LeastReachBytes + (4L * (skip + _addedSinceSure)));
+            // After a long removal, the bytes are about as far from the end as they were.
+            int fromEnd = _old.Length - _rest.Length + skip;
+            if (found < 0 && fromEnd - skip - next > LeastReachBytes) found = Search(wanted, fromEnd, LeastReachBytes);
+            if (found >= 0) return (skip, found);
         }
         return (_rest.Length, _old.Length);
     }

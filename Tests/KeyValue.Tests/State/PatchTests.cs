@@ -118,7 +118,7 @@ public sealed class PatchTests
         Assert.True(cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index.Value - before.Value
             >= Copies * ValueBytes / (PatchJudge.MostBuiltBytes + ValueBytes));
 
-        cluster.EngineLatency = () => Task.Delay(Seconds(0.05), cluster.Time);
+        cluster.EngineOf(late).Latency = () => Task.Delay(Seconds(0.05), cluster.Time);
         cluster.StartNode(late);
         long mostUnsaved = 0;
         cluster.RunUntil(() =>

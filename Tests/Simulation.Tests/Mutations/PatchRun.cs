@@ -118,7 +118,9 @@ internal sealed class PatchRun
         if (write.Result.Applied) _model = (write.Result.Version.Number, value);
         (activation.Version, activation.Value) = _model;
         RequireModel();
-        if (_hasHistory && write.Result.Applied && version > 0 && meanwhile is null) RequireKept(version, old);
+        // A leader that is damaged and still runs has served its bytes to the silo, which has read them for the history.
+        bool isOldKnown = version > 0 && meanwhile is null && _damaged is not { StopReason: null };
+        if (_hasHistory && write.Result.Applied && isOldKnown) RequireKept(version, old);
     }
 
     /// <summary>Leaves the activation with the present row as its base, even if its first write is refused.</summary>
