@@ -11,7 +11,7 @@ internal sealed class PatchTarget : FuzzTarget
 
     public override byte[] Generate(FuzzRandom random)
     {
-        byte[] old = random.Bytes(1000), value = old, key = FuzzBatches.Key(random);
+        byte[] old = random.Bytes(1000), value = old, key = [1, .. random.Bytes(20)];
         for (int edits = random.Below(5); edits > 0; edits--) value = Mutator.Mutate(random, value, old);
         byte[] patch = RowPatch.Edit(random.Below(1000), old, random.Bytes(9), value) ?? RowPatch.Copy(key, random.Below(1000));
         var input = new ByteBuffer();
