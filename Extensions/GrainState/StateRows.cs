@@ -49,7 +49,7 @@ internal sealed class StateRows
     /// <summary>Whether no state is still to come from another provider; null if none ever is.</summary>
     public Func<CancellationToken, ValueTask<bool>>? HaveArrived { get; init; }
 
-    /// <summary>After a repeated commit, a refused patch would not show that no attempt can be applied any more.</summary>
+    /// <summary>A store that repeats commits sends no patches: after a refused one, an earlier attempt could still be applied.</summary>
     private bool CanPatch => Records is { Client.CanPatch: true, AwaitsOutcomes: false };
 
     /// <summary>Reads a state; null if it has no row.</summary>
@@ -139,10 +139,10 @@ internal sealed class StateRows
         else if (!Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard))
             record.Plan.RequireAbsent(address.GuardKeyIn(rowKey), Reason.Guard);
         ties?.AddTo(record.Plan);
-        if (recorded is not null) await recorded.AddToAsync(record, recent, CanPatch && !write.MustBeWhole, token);
+        if (recorded is not null) await recorded.AddToAsync(record, recent, CanPatch && !write.MustBeWhole ? _written : null, token);
         record.Plan.Add(events).Add(change.Also);
-        WrittenRow? written = ReplaceWritten(rowKey, expected, change, stamp, out byte[]? patch);
-        if (patch is not null && !write.MustBeWhole) record.Plan.PatchRecord(patch);
+        WrittenRow? written = ReplaceWritten(rowKey, write.MustBeWhole ? default : expected, change, stamp, out byte[]? patch);
+        if (patch is not null) record.Plan.PatchRecord(patch);
         return new StatePlan(record, ties, IsRecorded: recorded is not null, written);
     }
 

@@ -117,9 +117,9 @@ internal sealed class WritePlan
         ColumnFamily family = default) =>
         Write(new WriteOperation(key, value, family) { TimeToLive = timeToLive }, reason);
 
-    /// <summary>Puts the value of another row, whose version this plan requires. Ask <see cref="KvClient.CanPatch"/> first.</summary>
-    public void Copy(byte[] from, long version, byte[] key, Reason reason, TimeSpan timeToLive, ColumnFamily family) =>
-        Write(new WriteOperation(key, RowPatch.Copy(from, version), family) { TimeToLive = timeToLive, IsPatch = true }, reason);
+    /// <summary>Puts the result of a patch, whose base this plan requires. Ask <see cref="KvClient.CanPatch"/> first.</summary>
+    public void PutPatch(byte[] key, byte[] patch, Reason reason, TimeSpan timeToLive, ColumnFamily family) =>
+        Write(new WriteOperation(key, patch, family) { TimeToLive = timeToLive, IsPatch = true }, reason);
 
     /// <summary>Sends a patch in place of the value of the first write, which is a record's own.</summary>
     public void PatchRecord(byte[] patch) => _writes[0] = (_writes[0].Write with { Value = patch, IsPatch = true }, Reason.Record);

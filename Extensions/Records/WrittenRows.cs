@@ -42,6 +42,17 @@ internal sealed class WrittenRows(long limitBytes)
         return new WrittenRow(key, room, length);
     }
 
+    /// <summary>Makes a patch that copies a row to another key; null unless that version is known.</summary>
+    public byte[]? CopyOf(byte[] key, long version)
+    {
+        lock (_lock)
+        {
+            return _byKey.GetValueOrDefault(key)?.Value is { } row && row.Version == version
+                ? RowPatch.Copy(key, version, row.Bytes.Span)
+                : null;
+        }
+    }
+
     /// <summary>Remembers a row whose write was applied.</summary>
     public void Keep(WrittenRow row, long version)
     {

@@ -22,7 +22,7 @@ internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRout
     {
         if (routes.Known is not { } known) return new ClusterViewMessage(null, []);
         Task<JobMessage[][]> jobs = Task.WhenAll(silos.Active.Values
-            .Where(silo => versions.Levels.GetValueOrDefault(silo) is >= FeatureLevel.FourthRelease and < int.MaxValue)
+            .Where(silo => versions.Levels.GetValueOrDefault(silo) is >= FeatureLevel.Release040 and < int.MaxValue)
             .Select(silo => network.GetJobsAsync(silo, nodes.Slowness)));
         SiloViewMessage[] views = await Task.WhenAll(known.Formation.Members.Select(n => ViewOfAsync(n.Name)));
         // Clients of version 0.1.0 cannot read a record with expelled nodes.

@@ -71,7 +71,7 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
     {
         try
         {
-            await states.UseFourthFormatsAsync(What, default);
+            await states.UseFormats040Async(What, default);
             // Only after the move of the keys of 0.2.0 do the keys show all kinds.
             if (await states.Rows.Layout.AdvanceAsync(default) != LayoutStage.Moved)
                 throw new UpgradeNeededException($"{What} begins once the states have moved from the keys of version 0.2.0.");

@@ -36,7 +36,7 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
     {
         RequireOwnTable();
         // An older silo's reminder table would store the job's call as a new reminder.
-        await states.UseFourthFormatsAsync("A staged reminder", token);
+        await states.UseFormats040Async("A staged reminder", token);
         var plan = new WritePlan();
         foreach (StagedReminder staged in reminders)
         {

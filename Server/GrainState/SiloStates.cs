@@ -115,7 +115,7 @@ internal sealed class SiloStates(
         Client is not { } client || Version.Parse(await client.GetFormatsAsync(token)) >= release;
 
     /// <inheritdoc cref="KeptRows.UseFormatsAsync"/>
-    public Task UseFourthFormatsAsync(string what, CancellationToken token) =>
+    public Task UseFormats040Async(string what, CancellationToken token) =>
         Client is { } client ? KeptRows.UseFormatsAsync(client, what, token) : Task.CompletedTask;
 
     /// <summary>Gives the other provider of a move out a change that no grain has made.</summary>

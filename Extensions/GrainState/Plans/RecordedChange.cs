@@ -51,16 +51,17 @@ internal sealed class RecordedChange(RecordStore records, KvClient? client, Reco
 
     /// <param name="row">The plan of <see cref="ForRow"/>.</param>
     /// <param name="recent">The write of the expected version, if this silo remembers it.</param>
-    /// <param name="mayPatch">Whether the replicas may be told to copy the replaced row.</param>
-    public async ValueTask AddToAsync(RecordPlan row, RecentWrite? recent, bool mayPatch, CancellationToken token)
+    /// <param name="written">Null if the plan must have no patch.</param>
+    public async ValueTask AddToAsync(RecordPlan row, RecentWrite? recent, WrittenRows? written, CancellationToken token)
     {
         (DateTimeOffset now, long stamp, long version) = (records.Runtime.Now, RecordHead.StampOf(row.Head), write.Expected.Number);
         if (_keep is { } keep)
         {
             byte[] key = new HistoryKey(version, now, stamp).Of(write.Address);
-            if (mayPatch && write.Expected is { Number: > 0, HasChunks: false } && recent?.Head is not { Length: < WrittenRows.LeastBytes })
+            if (recent?.Head is null && written?.CopyOf(row.Key, version) is { } copy
+                && client?.Ranges is { } ranges && ranges.Find(key).Group == ranges.Find(row.Key).Group)
             {
-                row.Plan.Copy(row.Key, version, key, Reason.History, keep, HistoryKey.Family);
+                row.Plan.PutPatch(key, copy, Reason.History, keep, HistoryKey.Family);
             }
             else if (await FindOldHeadAsync(row.Key, recent, token) is { } old)
             {

@@ -39,7 +39,7 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
             }
             if (reply.Status == GroupReplyStatus.Malformed && request is UpgradeStatusRequest or FinishUpgradeRequest)
             {
-                var needed = FeatureLevel.Of((request as FinishUpgradeRequest)?.Level ?? FeatureLevel.FourthRelease);
+                var needed = FeatureLevel.Of((request as FinishUpgradeRequest)?.Level ?? FeatureLevel.Release040);
                 return new AdministrationAnswer(AdministrationStatus.Refused, $"Some silos run a version before {needed.Program}.");
             }
             if (reply.Status == GroupReplyStatus.Malformed)

@@ -84,7 +84,7 @@ public sealed partial class KvClient
         {
             WriteOperation write = writes[i];
             ArgumentChecks.Check(write, routes.Limits);
-            if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length ?? routes.Limits.MaxValueBytes;
+            if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
         }
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);

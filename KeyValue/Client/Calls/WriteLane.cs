@@ -223,7 +223,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                     Release(operation, read[i].Descriptor!);
                     break;
                 case AnswerStatus.Busy or AnswerStatus.WindowExceeded:
-                    LastProblem = reply.Reason ?? "the answers to other writes left no room for this answer";
+                    LastProblem = reply.Reason ?? "the other writes of its batch left no room for it";
                     if (!SettleIfFull(operation, reply.Reason, usedReserve)) refused++;
                     break;
                 default:

@@ -36,7 +36,9 @@ internal sealed class StartingMemory(StoreNode node)
         if (replicas.Contains(null)) return;
         _openAt ??= now;
         _isOver = now - _openAt > LeaderPatience
-            || replicas.All(replica => replica is { Leader: not null } or { StopReason: not null });
+            || replicas.All(replica => replica is { StopReason: not null }
+                // Rows in memory may still be built from the patches in their log.
+                or ({ Leader: not null } and not { IsFarBehind: true, UnsavedBytes: null }));
     }
 
     public void Note(GroupId group, long bytes, double share)

@@ -13,13 +13,19 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
     public static async Task<List<ReplicaRemains>?> ReadAsync(Replica replica)
     {
         if (await replica.AskAsync<Capture>(static asked => Capture.Of(asked)) is not { } capture) return null;
-        GroupState state;
-        using (capture.State) state = GroupState.From(capture.State, default);
+        using (capture.State) return Replay(replica, capture, last: null);
+    }
+
+    /// <param name="last">The last entry to apply; null for all.</param>
+    private static List<ReplicaRemains> Replay(Replica replica, Capture capture, LogIndex? last)
+    {
+        var state = GroupState.From(capture.State, default);
         List<ReplicaRemains> all = [];
         try
         {
             foreach (LogEntry entry in capture.Entries)
             {
+                if (state.LastApplied.Index == last) break;
                 // Without the rows of its backup, the replica counts as one whose log ends here.
                 if (RowFill.Of(entry) is { } fill && state.FindRefusal(fill) is null) break;
                 using GroupStateSnapshot? splitOff = state.Apply(entry, answers: null);
@@ -28,10 +34,12 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
                 Add(GroupState.From(splitOff, default), id, needsParent: true);
             }
         }
-        catch
+        catch (Exception failure)
         {
             state.Dispose();
             DisposeAll(all);
+            // The log counts as ending before a patch of a damaged row. Half of that entry may be applied, so begin again.
+            if (failure is DivergedRowException) return Replay(replica, capture, state.LastApplied.Index);
             throw;
         }
         Add(state, replica.Id, capture.IsSplitOff);

@@ -179,14 +179,14 @@ public static class AdministrationCodec
                 if (recover.Group is { } group) buffer.Varint(group.Value);
                 if (recover.Consent is { } consent) buffer.Text(consent);
                 break;
-            case FinishUpgradeRequest { Level: > FeatureLevel.FourthRelease } finish: buffer.Byte((byte)finish.Level); break;
+            case FinishUpgradeRequest { Level: > FeatureLevel.Release040 } finish: buffer.Byte((byte)finish.Level); break;
         }
     }
 
     /// <summary>Version 0.4.0 names no level, and means its own.</summary>
     private static FinishUpgradeRequest? ReadFinish(ref ByteReader reader) =>
-        !reader.TryByte(out byte level) ? new() { Level = FeatureLevel.FourthRelease }
-        : level > FeatureLevel.FourthRelease && level <= FeatureLevel.Highest.Number ? new() { Level = level }
+        !reader.TryByte(out byte level) ? new() { Level = FeatureLevel.Release040 }
+        : level > FeatureLevel.Release040 && level <= FeatureLevel.Highest.Number ? new() { Level = level }
         : null;
 
     private static AdministrationRequest? ReadRequest(Kind kind, ref ByteReader reader)

@@ -25,7 +25,8 @@ internal ref partial struct ParsedOperation
     {
         write.Number = 0;
         write.HasPatch = false;
-        if (reader.IsAtEnd || reader.Rest[0] < (byte)OperationKind.Enqueue) return TryReadWrite(ref reader, limits, ref write);
+        if (reader.IsAtEnd || reader.Rest[0] is (byte)OperationKind.Put or (byte)OperationKind.Delete)
+            return TryReadWrite(ref reader, limits, ref write);
         reader.TryByte(out byte mark);
         write.Kind = mark == (byte)OperationKind.Enqueue ? OperationKind.Enqueue : OperationKind.Put;
         if (write.Kind == OperationKind.Enqueue) return ReadEnqueue(ref reader, limits, ref write);

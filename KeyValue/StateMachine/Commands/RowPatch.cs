@@ -20,7 +20,7 @@ internal enum PatchVerdict : byte
 /// </summary>
 /// <remarks>
 /// Its bytes are the verdict, the base's version, and a block with the base's key, which is empty for the put's own key.
-/// A copy ends there. An edit continues with a block of the base's first bytes, the result's length and CRC-32C, and
+/// Then come a block of the base's first bytes, the result's length and CRC-32C, and
 /// steps. Each step is a block of new bytes, and then the offset and length of bytes of the base.
 /// </remarks>
 internal ref struct RowPatch
@@ -39,30 +39,30 @@ internal ref struct RowPatch
 
     public ReadOnlySpan<byte> BaseKey { get; private set; }
 
-    /// <summary>The length of the result; null for a copy.</summary>
-    public int? Length { get; private set; }
+    /// <summary>The length of the result.</summary>
+    public int Length { get; private set; }
 
     /// <summary>Encodes a patch whose result is another row's value.</summary>
-    public static byte[] Copy(ReadOnlySpan<byte> key, long version) => Begin(key, version).ToArray();
+    public static byte[] Copy(ReadOnlySpan<byte> key, long version, ReadOnlySpan<byte> value)
+    {
+        ByteBuffer patch = Begin(key, version, value, value.Length, Crc32C.Compute(value));
+        WriteStep(patch, [], 0, value.Length);
+        return patch.ToArray();
+    }
 
     /// <summary>Encodes a patch that turns a row's value into another, which is given in two parts.</summary>
     /// <param name="header">Replaces as many bytes at the start of the old value.</param>
     /// <returns>Null if the patch would not save half of the bytes.</returns>
     public static byte[]? Edit(long version, ReadOnlySpan<byte> old, ReadOnlySpan<byte> header, ReadOnlySpan<byte> rest)
     {
-        ByteBuffer patch = Begin(key: [], version);
-        patch.Block(old[..Math.Min(old.Length, StartBytes)]);
-        patch.Varint((ulong)(header.Length + rest.Length));
-        int checksumAt = patch.Length;
-        patch.UInt32(0);
+        // The checksum comes from the wanted bytes and not from the steps, so it also finds a fault in making them.
+        ByteBuffer patch = Begin(key: [], version, old, header.Length + rest.Length, Crc32C.Append(Crc32C.Compute(header), rest));
         WriteStep(patch, header, 0, 0);
         for (var runs = new CommonRuns(old, Math.Min(old.Length, header.Length), rest); runs.MoveNext();)
         {
             if (patch.Length + runs.Added.Length > rest.Length / 2) return null;
             WriteStep(patch, runs.Added, runs.Offset, runs.Length);
         }
-        // The checksum comes from the wanted bytes and not from the steps, so it also finds a fault in making them.
-        patch.PatchUInt32(checksumAt, Crc32C.Append(Crc32C.Compute(header), rest));
         return patch.ToArray();
     }
 
@@ -81,7 +81,6 @@ internal ref struct RowPatch
         if (!reader.TryByte(out byte verdict) || (PatchVerdict)verdict is < PatchVerdict.Fits or > PatchVerdict.Deferred
             || !reader.TryVarint(out ulong version) || !reader.TryBlock(out ReadOnlySpan<byte> baseKey)) return false;
         patch = new RowPatch { Verdict = (PatchVerdict)verdict, BaseVersion = version, BaseKey = baseKey.IsEmpty ? key : baseKey };
-        if (reader.IsAtEnd) return true;
         if (!reader.TryBlock(out patch._baseStart) || !TryReadSize(ref reader, out int length)
             || !reader.TryUInt32(out patch._checksum)) return false;
         patch.Length = length;
@@ -99,7 +98,6 @@ internal ref struct RowPatch
     /// <summary>Whether this base gives the result that the patch's maker has meant.</summary>
     public readonly bool Fits(ReadOnlySpan<byte> old)
     {
-        if (Length is null) return true;
         if (old.Length < _leastBaseBytes || !old.StartsWith(_baseStart)) return false;
         uint checksum = 0;
         for (var steps = new ByteReader(_steps); TryReadStep(ref steps, out ReadOnlySpan<byte> added, out int offset, out int count);)
@@ -110,7 +108,6 @@ internal ref struct RowPatch
     /// <summary>Adds the result to a buffer. The patch must fit the base.</summary>
     public readonly void Build(ReadOnlySpan<byte> old, ByteBuffer result)
     {
-        if (Length is null) result.Bytes(old);
         for (var steps = new ByteReader(_steps); TryReadStep(ref steps, out ReadOnlySpan<byte> added, out int offset, out int count);)
         {
             result.Bytes(added);
@@ -118,12 +115,15 @@ internal ref struct RowPatch
         }
     }
 
-    private static ByteBuffer Begin(ReadOnlySpan<byte> key, long version)
+    private static ByteBuffer Begin(ReadOnlySpan<byte> key, long version, ReadOnlySpan<byte> old, int length, uint checksum)
     {
         var patch = ByteBuffer.Scratch(expectedBytes: 0);
         patch.Byte((byte)PatchVerdict.Fits);
         patch.Varint((ulong)version);
         patch.Block(key);
+        patch.Block(old[..Math.Min(old.Length, StartBytes)]);
+        patch.Varint((ulong)length);
+        patch.UInt32(checksum);
         return patch;
     }
 

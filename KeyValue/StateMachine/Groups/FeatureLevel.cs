@@ -37,7 +37,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// The level that the calls and settings of 0.4.0 switch on. They must not go further, because that would end a
     /// rollback to 0.4.0.
     /// </summary>
-    public const int FourthRelease = 3;
+    public const int Release040 = 3;
 
     /// <summary>Writes whose values the replicas build from rows that they have.</summary>
     public const int Patches = 4;
@@ -55,7 +55,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     public static readonly FeatureLevel Highest = new(Patches, "0.5.0");
 
     private static readonly FeatureLevel[] s_known =
-        [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(FourthRelease, "0.4.0"), Highest];
+        [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(Release040, "0.4.0"), Highest];
 
     /// <summary>
     /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise

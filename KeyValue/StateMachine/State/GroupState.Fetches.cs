@@ -53,21 +53,21 @@ public sealed partial class GroupState
         return fetch.Start();
     }
 
-    /// <summary>
-    /// Fetches the bases for a well-formed batch of writes; null if they are in memory. A grain's write has a condition on
-    /// each of its bases, so this reads the rows of the conditions.
-    /// </summary>
+    /// <summary>Fetches the bases of the patches in a well-formed batch of writes; null if they are in memory.</summary>
     internal Task? FetchBases(ReadOnlySpan<byte> batch)
     {
         if (Rows.OnDisk?.BeginFetch() is not { } fetch) return null;
-        ParsedOperation condition = default;
         for (var commands = new CommandBatchReader(batch); commands.MoveNext();)
         {
             ParsedOperation operation = ParsedOperation.Parse(commands.Operation, Limits, out _);
-            for (var conditions = new ByteReader(operation.Conditions); operation.HasPatch && !conditions.IsAtEnd;)
+            ParsedOperation write = default;
+            ReadOnlySpan<byte> last = [];
+            for (var writes = new ByteReader(operation.Writes); operation.HasPatch && !writes.IsAtEnd;)
             {
-                ParsedOperation.TryReadCondition(ref conditions, Limits, ref condition);
-                fetch.AddKey(condition.Family, condition.Key);
+                ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref write);
+                ReadOnlySpan<byte> key = write.HasPatch ? RowPatch.Of(write.Key, write.Value).BaseKey : last;
+                // A state and its history have the same base.
+                if (!key.SequenceEqual(last)) fetch.AddKey(ColumnFamily.Default, last = key);
             }
         }
         return fetch.Start();

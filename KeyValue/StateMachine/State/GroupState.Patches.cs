@@ -8,8 +8,8 @@ namespace Orleans.Raft.KeyValue;
 /// </content>
 public sealed partial class GroupState
 {
-    [ThreadStatic]
-    private static ByteBuffer? t_whole;
+    // One for the process, because it can take megabytes, and a silo's turns run one at a time on any thread.
+    private static ByteBuffer? s_spareBuffer;
 
     /// <summary>The bytes that were built from patches since the last call.</summary>
     internal long TakeBuiltBytes()
@@ -28,8 +28,17 @@ public sealed partial class GroupState
     {
         // Whole values would not help against these refusals.
         if (FindRefusal(in transaction) is { } refusal) return refusal;
-        ByteBuffer whole = t_whole ??= new ByteBuffer();
+        ByteBuffer whole = Interlocked.Exchange(ref s_spareBuffer, null) ?? new ByteBuffer();
+        AnswerStatus status = MakeWhole(in transaction, bytes, whole);
+        _written.Built += whole.Length;
+        Outcome outcome = status == AnswerStatus.Ok ? Write(whole.Written) : status;
         whole.Clear();
+        Volatile.Write(ref s_spareBuffer, whole);
+        return outcome;
+    }
+
+    private AnswerStatus MakeWhole(in ParsedOperation transaction, ReadOnlySpan<byte> bytes, ByteBuffer whole)
+    {
         whole.Bytes(bytes[..^transaction.Writes.Length]);
         ParsedOperation write = default;
         for (var writes = new ByteReader(transaction.Writes); !writes.IsAtEnd;)
@@ -40,8 +49,7 @@ public sealed partial class GroupState
             else if (AddWholePut(in write, whole) is not AnswerStatus.Ok and var status) return status;
             if (whole.Length > Limits.MaxBatchBytes) return AnswerStatus.Mismatch;
         }
-        _written.Built += whole.Length;
-        return Write(whole.Written);
+        return AnswerStatus.Ok;
     }
 
     private AnswerStatus AddWholePut(in ParsedOperation put, ByteBuffer whole)
@@ -53,12 +61,12 @@ public sealed partial class GroupState
         {
             // The other replicas apply this write, so refusing it here would lose it.
             return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(
-                $"its row of version {patch.BaseVersion} differs from the leader's; the group will replace this replica");
+                $"its row of version {patch.BaseVersion} differs from the leader's; if the group has a working majority, it replaces this replica");
         }
         whole.Byte(put.Number == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
         whole.Byte((byte)put.Family);
         whole.Block(put.Key);
-        whole.Varint((ulong)(patch.Length ?? old.Length));
+        whole.Varint((ulong)patch.Length);
         patch.Build(old, whole);
         if (put.Number != 0) whole.Varint((ulong)put.Number);
         return AnswerStatus.Ok;

@@ -166,7 +166,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             9 => new SwitchBalanceRequest(random.OneIn(2)),
             10 => new MergeGroupsRequest(group, new GroupId((uint)random.Number())),
             11 => new UpgradeStatusRequest(),
-            12 => new FinishUpgradeRequest { Level = random.Of(FeatureLevel.FourthRelease, FeatureLevel.Patches) },
+            12 => new FinishUpgradeRequest { Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches) },
             _ => new BalanceStatusRequest(),
         };
         return AdministrationCodec.Encode(request with { IsRepeat = random.OneIn(2) });

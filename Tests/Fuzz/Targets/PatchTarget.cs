@@ -13,7 +13,7 @@ internal sealed class PatchTarget : FuzzTarget
     {
         byte[] old = random.Bytes(1000), value = old, key = [1, .. random.Bytes(20)];
         for (int edits = random.Below(5); edits > 0; edits--) value = Mutator.Mutate(random, value, old);
-        byte[] patch = RowPatch.Edit(random.Below(1000), old, random.Bytes(9), value) ?? RowPatch.Copy(key, random.Below(1000));
+        byte[] patch = RowPatch.Edit(random.Below(1000), old, random.Bytes(9), value) ?? RowPatch.Copy(key, random.Below(1000), old);
         var input = new ByteBuffer();
         input.Block(old);
         input.Bytes(Operation.Transaction(
@@ -27,13 +27,14 @@ internal sealed class PatchTarget : FuzzTarget
     {
         if (!reading.IsAccepted || !TryRead(input, out ReadOnlySpan<byte> old, out RowPatch patch)) return;
         byte[] value = Build(patch, old);
-        if (value.Length != (patch.Length ?? old.Length)) throw new FindingException("the result has another length than the patch says");
+        if (value.Length != patch.Length) throw new FindingException("the result has another length than the patch says");
         RequireRoundTrip(value, old);
         RequireRoundTrip(old, input);
         RequireRoundTrip(input, value);
     }
 
-    public override long AllocationBound(int inputLength) => 500;
+    /// <remarks>A mutation can make the operation a note or a fill, whose parsers copy bytes.</remarks>
+    public override long AllocationBound(int inputLength) => 500 + (2L * inputLength);
 
     private static bool TryRead(byte[] input, out ReadOnlySpan<byte> old, out RowPatch patch)
     {

@@ -113,17 +113,17 @@ public sealed class UpgradeTests
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
         Assert.StartsWith("A new call needs all nodes to run version 0.4.0", Assert.Throws<UpgradeNeededException>(
-            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.FourthRelease, "A new call", default))).Message);
+            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A new call", default))).Message);
         RestartAll(options => options);
-        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.FourthRelease, "A new call", default));
+        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A new call", default));
         Assert.StartsWith("formats 0.4.0: kept for", Status);
     }
 
     [Fact]
     public void A_call_of_version_0_4_0_works_beside_its_silos_and_leaves_the_way_back_to_them_open()
     {
-        RestartAll(options => options with { KnownLevel = FeatureLevel.FourthRelease });
-        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.FourthRelease, "A history", default));
+        RestartAll(options => options with { KnownLevel = FeatureLevel.Release040 });
+        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A history", default));
         RestartAll(options => options);
         Assert.True(AdministrationCodec.TryDecodeRequest([1, 0, 15], out AdministrationRequest released));
         Assert.StartsWith("formats 0.4.0: kept for", _cluster.Complete(released).Text);

@@ -12,7 +12,7 @@ public sealed class PatchTests
     /// </summary>
     private const string Sample = "0E" + "01" + "0100016B02" + "02"
         + "4100016B" + "13" + "010200" + "023132" + "09" + "839206E3" + "000003" + "0234350404"
-        + "C1020168" + "04" + "0102016B" + "64";
+        + "C1020168" + "0F" + "0102016B" + "023132" + "08" + "CD17A2C0" + "000008" + "64";
 
     private const int VerdictAt = 13;
 
@@ -30,7 +30,7 @@ public sealed class PatchTests
 
     [Fact]
     public void A_patch_is_malformed_in_the_formats_of_0_4_0() => Assert.Equal(AnswerStatus.Malformed,
-        new TestClient(GroupWithBase(FeatureLevel.FourthRelease)).Write(Convert.FromHexString(Sample)).Status);
+        new TestClient(GroupWithBase(FeatureLevel.Release040)).Write(Convert.FromHexString(Sample)).Status);
 
     [Theory]
     [InlineData((byte)PatchVerdict.Refused, AnswerStatus.Mismatch, AnswerStatus.Mismatch)]
@@ -99,6 +99,28 @@ public sealed class PatchTests
         Assert.Equal(value, cluster.Run(() => client.GetAsync(high))?.ToArray());
     }
 
+    [Fact]
+    public void A_recovery_ends_a_log_before_the_patch_of_a_damaged_row()
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        KvClient client = cluster.CreateClient();
+        byte[] value = Bytes.Of("sound");
+        long version = cluster.Run(() => client.Transaction().Put(s_key, value).CommitAsync()).Versions[0];
+        Replica survivor = cluster.ReplicaOn(cluster.Leader());
+        cluster.Isolate(cluster.Leader());
+        cluster.Begin(() => client.Transaction().Add(new(Bytes.Of("h"), RowPatch.Copy(s_key, version, value)) { IsPatch = true }).CommitAsync());
+        cluster.RunFor(Seconds(0.05));
+        Assert.Equal(2, CountRemainingKeys());
+        survivor.State.Rows.Set(ColumnFamily.Default, s_key, "wrong"u8, new RowHeader((ulong)version));
+        Assert.Equal(1, CountRemainingKeys());
+
+        long CountRemainingKeys()
+        {
+            using ReplicaRemains remains = Assert.Single(cluster.Run(() => ReplicaRemains.ReadAsync(survivor))!);
+            return remains.State.KeyCount;
+        }
+    }
+
     [Fact, Trait(Tier.Name, Tier.All)]
     public void A_follower_that_catches_up_on_a_short_log_of_copies_waits_for_its_checkpoints()
     {
@@ -110,11 +132,12 @@ public sealed class PatchTests
         });
         (KvClient client, NodeName late) = (cluster.CreateClient(), cluster.Names[2]);
         long version = cluster.Run(() => client.Transaction().Put(s_key, new byte[ValueBytes]).CommitAsync()).Versions[0];
+        byte[] patch = RowPatch.Copy(s_key, version, new byte[ValueBytes]);
         cluster.CrashNode(late);
         cluster.Put(client, "a", "1");
         LogIndex before = cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index;
         cluster.Run(() => Tasks.AwaitAllAsync([.. Enumerable.Range(0, Copies).Select(copy => client.Transaction()
-            .Add(new(Bytes.Of($"h{copy}"), RowPatch.Copy(s_key, version)) { IsPatch = true }).CommitAsync())]));
+            .Add(new(Bytes.Of($"h{copy}"), patch) { IsPatch = true }).CommitAsync())]));
         Assert.True(cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index.Value - before.Value
             >= Copies * ValueBytes / (PatchJudge.MostBuiltBytes + ValueBytes));
 
@@ -127,7 +150,7 @@ public sealed class PatchTests
             mostUnsaved = Math.Max(mostUnsaved, replica?.UnsavedBytes ?? 0);
             return replica?.State.KeyCount == Copies + 2;
         }, Seconds(60), "the follower has caught up");
-        Assert.InRange(mostUnsaved, 4 << 20, 24 << 20);
+        Assert.InRange(mostUnsaved, 4 << 20, 32 << 20);
     }
 
     private static TestGroup GroupWithBase(int level)

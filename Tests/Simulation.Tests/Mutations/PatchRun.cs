@@ -23,7 +23,7 @@ internal sealed class PatchRun
     private readonly KvClient _operator, _restorer;
     private readonly Activation[] _activations;
     private readonly bool _hasHistory;
-    private int _knownLevel = FeatureLevel.FourthRelease;
+    private int _knownLevel = FeatureLevel.Release040;
     private double _lostAnswers;
     private int _sentBytes, _patches;
     private Replica? _damaged;
@@ -109,6 +109,7 @@ internal sealed class PatchRun
         int at = _random.Next(old.Length - 40);
         byte[] known = activation.Version == version ? activation.Value ?? old : old;
         byte[] value = [.. known[..at], .. RandomBytes(_random.Next(40)), .. known[(at + _random.Next(40))..]];
+        if (_damaged is not null && _hasHistory) value = RandomBytes(StateBytes); // Only the history's copy meets the damage.
         Running<RecordWrite> write = _cluster.Begin(() => activation.Rows.ChangeAsync(
             s_state, new(activation.Version, HasChunks: false), new(value, StateFacts.None), default));
         meanwhile?.Invoke();
@@ -217,6 +218,11 @@ internal sealed class PatchRun
         KeyValueEntry[] kept = _cluster.Run(() => _operator.ScanAsync(
             HistoryKey.Between(s_state, version, version + 1), new ScanOptions { Family = HistoryKey.Family }).ToArrayAsync().AsTask());
         Assert.True(Assert.Single(kept).Value.Span[RecordHead.HeaderBytes..].SequenceEqual(value), "the history has other bytes");
+        foreach (Replica replica in Replicas)
+        {
+            if (replica.State.Rows.TryGet(HistoryKey.Family, kept[0].Key.Span, out ReadOnlySpan<byte> row, out _))
+                Assert.True(row.SequenceEqual(kept[0].Value.Span), "a replica's history has other bytes");
+        }
     }
 
     private byte[] ReadRow() => _cluster.Run(() => _operator.GetAsync(s_state.RowKey))!.Value.ToArray();

@@ -15,16 +15,16 @@ internal sealed class PatchJudge(Replica replica)
     /// <summary>An entry's further transactions wait, because a small entry could otherwise take any time and memory.</summary>
     public const int MostBuiltBytes = 2 << 20;
 
-    private LogIndex _lastRestoring;
+    private EntryId _lastRestoring;
 
     private GroupState State => replica.State;
 
     /// <summary>Whether entries that are not applied yet may restore rows. Those of earlier leaders are unknown.</summary>
-    private bool MayRestore => (State.LastApplied.Term != replica.Core.Term || State.LastApplied.Index < _lastRestoring)
-        && !replica.Faults.Has(FaultPoint.PatchPassesRestore);
+    private bool MayRestore => !replica.Faults.Has(FaultPoint.PatchPassesRestore) && (State.LastApplied.Term != replica.Core.Term
+        || (_lastRestoring.Term == replica.Core.Term && State.LastApplied.Index < _lastRestoring.Index));
 
     /// <summary>Call it after proposing rows of a backup.</summary>
-    public void NoteRestoring() => _lastRestoring = replica.Core.LastEntry.Index;
+    public void NoteRestoring() => _lastRestoring = replica.Core.LastEntry;
 
     /// <summary>Returns a well-formed batch with the verdicts in it. Propose it at once.</summary>
     /// <remarks>A refusal goes through the log too, because the session may hold the answer to an earlier attempt.</remarks>
@@ -62,7 +62,7 @@ internal sealed class PatchJudge(Replica replica)
             if (State.Transactions.FindPrepared(patch.BaseKey, patch.BaseVersion) is not { } prepared) return false;
             old = prepared.Span;
         }
-        built += Math.Max(patch.Length ?? 0, old.Length);
+        built += Math.Max(patch.Length, old.Length);
         return patch.Fits(old) || replica.Faults.Has(FaultPoint.PatchTrustsVersion);
     }
 }

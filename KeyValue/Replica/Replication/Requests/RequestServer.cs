@@ -18,7 +18,7 @@ internal sealed class RequestServer(
 
     public RowFetcher Fetcher { get; } = new(replica);
 
-    public PatchPace Pace { get; } = new(replica);
+    public PatchPace Pace { get; } = new(replica, meter);
 
     public bool IsIdle => _writes.IsEmpty && Reads.IsEmpty && Fetcher.IsIdle && !Pace.HoldsEntries;
 
@@ -183,7 +183,7 @@ internal sealed class RequestServer(
         if (request.Request.Kind == RequestKind.Write) meter.Keys.OfferWrites(batch.Span, State.Limits);
         // A silent group may still be queued for the cluster's new level.
         if (replica.Core.IsSilent) replica.Level.Raise();
-        if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span) || (needs.Time && LacksTime()))
+        if (ExceedsSession(batch.Span) || replica.Level.IsTooLowFor(batch.Span, needs) || (needs.Time && LacksTime()))
         {
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Busy));
             return;

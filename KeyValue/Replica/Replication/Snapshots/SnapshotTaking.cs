@@ -11,6 +11,9 @@ internal sealed class SnapshotTaking
     /// <summary>A start builds patched rows again. So many of their bytes take about as long as a byte of small writes.</summary>
     private const int BuiltBytesPerLogByte = 128;
 
+    /// <summary>With so few committed entries to apply, it is enough that the memory's guard holds new writes back.</summary>
+    private const ulong MostUsualEntries = 8;
+
     private readonly Replica _replica;
     private readonly TaskScheduler _scheduler;
     private readonly bool _isOnDisk;
@@ -65,9 +68,11 @@ internal sealed class SnapshotTaking
 
     public bool IsUnderWay => _checkpoint is not null;
 
-    /// <summary>Whether patches have filled so much memory during this checkpoint that the next entries must await it.</summary>
-    public bool IsOutrun => IsUnderWay && BuiltUnsavedBytes >
-        (_replica.Host.Memory.AreWritesAhead ? PatchJudge.MostBuiltBytes : _replica.Host.Memory.LogLimitBytes);
+    /// <summary>Whether this replica catches up, and its patches have filled so much memory that it needs a checkpoint first.</summary>
+    public bool IsOutrun => _builtBytes > PatchJudge.MostBuiltBytes
+        && _replica.Core.CommitIndex.Value > _replica.State.LastApplied.Index.Value + MostUsualEntries
+        && Math.Min(_builtBytes, _replica.State.Rows.OnDisk?.UnsavedBytes ?? 0)
+            > (_replica.Host.Memory.AreWritesAhead ? PatchJudge.MostBuiltBytes : _replica.Host.Memory.LogLimitBytes);
 
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
@@ -84,16 +89,14 @@ internal sealed class SnapshotTaking
         {
             long logBytes = Volatile.Read(ref _logBytesApplied) - Math.Max(0, Volatile.Read(ref _logBytesAtSnapshot));
             return new ReplicaSpace(_replica.SnapshotBytes, Volatile.Read(ref _lengthBytes), logBytes,
-                IsDue: logBytes >= LogBytesToCover || (_replica.Host.HasLongLogs && logBytes >= ShareToCover)
+                IsDue: logBytes + (Volatile.Read(ref _builtBytes) / BuiltBytesPerLogByte) >= LogBytesToCover
+                    || (_replica.Host.HasLongLogs && logBytes >= ShareToCover)
                     || HasManyChanges(_replica.UnsavedBytes))
             {
                 WriteBytes = _replica.CheckpointBytes,
             };
         }
     }
-
-    /// <summary>At most so many unsaved bytes of rows on disk come from patches. A row that is replaced again counts once.</summary>
-    private long BuiltUnsavedBytes => _builtBytes == 0 ? 0 : Math.Min(_builtBytes, _replica.State.Rows.OnDisk?.UnsavedBytes ?? 0);
 
     private bool IsHeldByInstallation => _replica.Faults.Has(FaultPoint.InstallationHoldsCheckpoints)
         && _replica.Host.States.Engine?.Spaces.HasInstallation == true;
@@ -117,7 +120,7 @@ internal sealed class SnapshotTaking
     public void NoteInstalled(long lengthBytes)
     {
         _lengthBytes = lengthBytes;
-        _logBytesAtSnapshot = _logBytesApplied;
+        (_logBytesAtSnapshot, _builtBytes) = (_logBytesApplied, 0);
         _trouble.Forget();
     }
 
@@ -141,7 +144,8 @@ internal sealed class SnapshotTaking
         }
         if (IsSplitOff && _replica.Storage.Snapshot is not null) ForgetBase();
         _peakStateBytes = Math.Max(_peakStateBytes, _replica.State.SnapshotBytes);
-        if (IsSplitOff || _replica.Maintenance.Fills.Applier.NeedsSnapshot || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots))
+        if (IsSplitOff || IsOutrun || _replica.Maintenance.Fills.Applier.NeedsSnapshot
+            || (IsWorthTaking() && !_replica.Host.SchedulesSnapshots))
             TryTake();
     }
 
@@ -190,8 +194,7 @@ internal sealed class SnapshotTaking
     }
 
     private bool IsWorthTaking() =>
-        IsLogLong() || HasShrunk() || HasManyChanges(_replica.State.Rows.OnDisk?.UnsavedBytes)
-        || BuiltUnsavedBytes > _replica.Host.Memory.LogLimitBytes;
+        IsLogLong() || HasShrunk() || HasManyChanges(_replica.State.Rows.OnDisk?.UnsavedBytes);
 
     /// <summary>Whether rows on disk have changed much. Small rows take far more memory than their entries.</summary>
     private bool HasManyChanges(long? unsavedBytes) => unsavedBytes >= 2 * _replica.Options.SnapshotLogBytes;

@@ -44,9 +44,9 @@ internal sealed class GroupLevel(Replica replica)
     /// Whether a batch needs a higher feature level than the group has. This happens when a client learns the cluster's
     /// new level shortly before the group reaches it.
     /// </summary>
-    public bool IsTooLowFor(ReadOnlySpan<byte> batch)
+    public bool IsTooLowFor(ReadOnlySpan<byte> batch, BatchNeeds needs)
     {
-        if (Number >= FeatureLevel.Highest.Number) return false;
+        if (Number >= FeatureLevel.Release040) return needs.Verdicts && Number < FeatureLevel.Patches;
         var commands = new CommandBatchReader(batch);
         StoreLimits limits = replica.State.Limits;
         while (commands.MoveNext())

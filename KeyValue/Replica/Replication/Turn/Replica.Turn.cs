@@ -63,7 +63,7 @@ public sealed partial class Replica
         if (!ReferenceEquals(before.Descriptor, State.Descriptor)) Host.Learn(State.Descriptor);
         Level.TellNode();
         _report.Update(began);
-        _requests.Fetcher.EndTurn();
+        _requests.Fetcher.EndTurn(_requests.Pace.HoldsEntries);
         _requests.Pace.EndTurn();
         Snapshots.Taking.NoteLogBytes();
         _duties.Clock.NoteApplied();

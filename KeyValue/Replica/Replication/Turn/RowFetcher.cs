@@ -29,7 +29,8 @@ internal sealed class RowFetcher(Replica replica)
     /// </remarks>
     public bool IsFarBehind => _isFarBehind;
 
-    public void EndTurn() => _isFarBehind = replica.State.Rows.OnDisk is not null
+    /// <param name="isPaced">Whether entries wait for another reason, which also holds for rows in memory.</param>
+    public void EndTurn(bool isPaced) => _isFarBehind = (isPaced || replica.State.Rows.OnDisk is not null)
         && replica.Core.LastEntry.Index.Value > replica.Core.LastApplied.Value + MostUsualEntries;
 
     /// <summary>Returns the first of the next committed entries that can be applied now.</summary>
