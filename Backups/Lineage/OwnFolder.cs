@@ -132,7 +132,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         {
             return (await BackupFile.OpenAsync(file.In(place), key, token)).Head;
         }
-        catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
+        catch (BackupException)
         {
             return null;
         }

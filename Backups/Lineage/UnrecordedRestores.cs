@@ -58,7 +58,7 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
 
     private async Task<Guid?> ReadSourceAsync(Guid store, CancellationToken token) =>
         files[store].Where(StoreFamily.IsBackup).MaxBy(file => file.Name, StringComparer.Ordinal) is { } latest
-            ? (await own.TryReadAsync(latest, token))?.RestoredFrom
+            ? (await TryReadAsync(latest, token))?.RestoredFrom
             : null;
 
     /// <returns>Whether a backup is the last one of a store; null if the store does not have it.</returns>
@@ -68,9 +68,22 @@ internal sealed class UnrecordedRestores(OwnFolder own, ILookup<Guid?, PlacedFil
         LogFile[] log = [.. files[store].Select(LogFile.Of).OfType<LogFile>().OrderBy(file => file.To)];
         long? position = LogFile.PositionIn(backup);
         if (scheduled.FirstOrDefault(one => one.Id == backup) is { } found)
-            return found == scheduled[^1] && (log is [] || (await own.TryReadAsync(log[^1].File, token))?.Moment < found.Moment);
-        return Array.Find(log, file => file.To == position) is { } cut && await own.TryReadAsync(cut.File, token) is { } head && head.Id == backup
+            return found == scheduled[^1] && (log is [] || (await TryReadAsync(log[^1].File, token))?.Moment < found.Moment);
+        return Array.Find(log, file => file.To == position) is { } cut && await TryReadAsync(cut.File, token) is { } head && head.Id == backup
             ? cut.To == log[^1].To && scheduled.All(one => one.Moment < head.Moment)
             : null;
+    }
+
+    private async Task<BackupHead?> TryReadAsync(PlacedFile file, CancellationToken token)
+    {
+        try
+        {
+            return await own.TryReadAsync(file, token);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // Another user's store must not end the search among the others.
+            return null;
+        }
     }
 }
