@@ -34,7 +34,7 @@ public sealed class LineageSceneTests
 
         Assert.Null(Problem(last));
         last.Crash();
-        Assert.Equal(last.Keys, Start(settings).ReadKeys().Intersect(last.Keys));
+        Assert.Empty(last.Keys.Except(Start(settings).ReadKeys()));
     }
 
     [Fact]
