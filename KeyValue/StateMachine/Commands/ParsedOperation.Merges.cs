@@ -15,7 +15,7 @@ internal ref partial struct ParsedOperation
     private static AnswerStatus ReadFreeze(ref ByteReader reader, ref ParsedOperation operation)
     {
         bool read = ReadMerge(ref reader, ref operation) == AnswerStatus.Ok && TryGroup(ref reader, out operation.Group)
-            && reader.TryVarint(out operation.RangeVersion);
+            && reader.TryVarint(out operation.Versions.Range);
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
     }
 
@@ -23,17 +23,17 @@ internal ref partial struct ParsedOperation
     {
         bool read = ReadMerge(ref reader, ref operation) == AnswerStatus.Ok && TryGroup(ref reader, out operation.Group)
             && reader.TryBlock(out operation.Start) && reader.TryBlock(out operation.End)
-            && reader.TryVarint(out operation.RangeVersion);
+            && reader.TryVarint(out operation.Versions.Range);
         if (!read) return AnswerStatus.Malformed;
         if (Math.Max(operation.Start.Length, operation.End.Length) > limits.MaxKeyBytes)
             return AnswerStatus.KeyTooLarge;
         if (!operation.End.IsEmpty && operation.Start.SequenceCompareTo(operation.End) >= 0)
             return AnswerStatus.Malformed;
-        read = reader.TryPositive(out operation.Number) && reader.TryPositive(out operation.TotalBytes)
-            && reader.TryUInt32(out operation.Checksum) && reader.TryBlock(out operation.Value)
+        read = reader.TryPositive(out operation.Number) && reader.TryPositive(out operation.Total.Bytes)
+            && reader.TryUInt32(out operation.Total.Checksum) && reader.TryBlock(out operation.Value)
             && operation.Value.Length is > 0 and <= MergeChunk.MaxDataBytes
-            && operation.TotalBytes <= MergeChunk.MaxTotalBytes
-            && operation.Number <= operation.TotalBytes - operation.Value.Length;
+            && operation.Total.Bytes <= MergeChunk.MaxTotalBytes
+            && operation.Number <= operation.Total.Bytes - operation.Value.Length;
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
     }
 

@@ -100,8 +100,8 @@ internal ref partial struct ParsedOperation
 
     private static AnswerStatus ReadExpire(ref ByteReader reader, ref ParsedOperation operation)
     {
-        bool read = reader.TryPositive(out operation.Number) && reader.TryPositive(out operation.TotalBytes)
-            && operation.TotalBytes is > 0 and <= int.MaxValue;
+        bool read = reader.TryPositive(out operation.Number) && reader.TryPositive(out operation.Total.Bytes)
+            && operation.Total.Bytes is > 0 and <= int.MaxValue;
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
     }
 }

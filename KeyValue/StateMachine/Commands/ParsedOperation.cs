@@ -39,8 +39,7 @@ internal ref partial struct ParsedOperation
     public long ConditionCount;
 
     /// <summary>Split and Freeze: the version that the group must have. Absorb: the source's version.</summary>
-    public ulong RangeVersion;
-    public ulong ConfigVersion;
+    public (ulong Range, ulong Config) Versions;
 
     /// <summary>
     /// Freeze: the target. Absorb: the source. Split: the new group, whose distinct, non-zero replica ids are varints
@@ -58,9 +57,8 @@ internal ref partial struct ParsedOperation
     /// </summary>
     public ReadOnlySpan<byte> Start;
     public ReadOnlySpan<byte> End;
-    /// <remarks>Expire uses this for the maximum number of rows.</remarks>
-    public long TotalBytes;
-    public uint Checksum;
+    /// <remarks>Expire uses the bytes for the maximum number of rows.</remarks>
+    public (long Bytes, uint Checksum) Total;
 
     /// <summary>Parses an operation and checks it against the limits. Never throws.</summary>
     /// <param name="status"><see cref="AnswerStatus.Ok"/>, or the error status for rejecting the operation.</param>
@@ -193,7 +191,7 @@ internal ref partial struct ParsedOperation
 
     private static AnswerStatus ReadSplit(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
-        bool read = reader.TryVarint(out operation.RangeVersion) && reader.TryVarint(out operation.ConfigVersion);
+        bool read = reader.TryVarint(out operation.Versions.Range) && reader.TryVarint(out operation.Versions.Config);
         read = read && reader.TryBlock(out operation.Key) && !operation.Key.IsEmpty;
         if (!read) return AnswerStatus.Malformed;
         if (operation.Key.Length > limits.MaxKeyBytes) return AnswerStatus.KeyTooLarge;

@@ -98,7 +98,7 @@ public sealed partial class GroupState
     private void Expire(in ParsedOperation expire)
     {
         AdvanceTime(expire.Number);
-        int most = (int)expire.TotalBytes;
+        int most = (int)expire.Total.Bytes;
         ulong version = 0;
         for (int i = 0; i < IRows.Families && most > 0; i++)
         {

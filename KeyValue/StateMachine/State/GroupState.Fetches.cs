@@ -79,7 +79,7 @@ public sealed partial class GroupState
         ParsedOperation expire = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
         for (int i = 0; i < IRows.Families && status == AnswerStatus.Ok; i++)
         {
-            int most = WithLocked((int)expire.TotalBytes);
+            int most = WithLocked((int)expire.Total.Bytes);
             if (!Rows.OnDisk!.KnowsDue((ColumnFamily)i, expire.Number, most))
                 return Rows.OnDisk.PrepareDueAsync((ColumnFamily)i, expire.Number, most);
         }
@@ -113,7 +113,7 @@ public sealed partial class GroupState
             case OperationKind.Expire:
                 for (int i = 0; i < IRows.Families; i++)
                 {
-                    List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Number, (int)operation.TotalBytes);
+                    List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Number, (int)operation.Total.Bytes);
                     foreach (byte[] key in due) fetch.AddKey((ColumnFamily)i, key);
                 }
                 break;

@@ -137,7 +137,7 @@ public sealed partial class GroupState
     private string? Freeze(in ParsedOperation freeze)
     {
         if (Merges.Frozen?.Merge == freeze.Merge) return null;
-        if (WhyNotFreeze(freeze.Merge, freeze.Group, freeze.RangeVersion) is { } why) return why;
+        if (WhyNotFreeze(freeze.Merge, freeze.Group, freeze.Versions.Range) is { } why) return why;
         Merges = Merges with { Frozen = new FrozenMerge(freeze.Merge, freeze.Group) };
         return null;
     }
@@ -145,12 +145,12 @@ public sealed partial class GroupState
     private string? Absorb(in ParsedOperation absorb)
     {
         var source =
-            new GroupDescriptor(absorb.Group, absorb.Start.ToArray(), absorb.End.ToArray(), absorb.RangeVersion,
+            new GroupDescriptor(absorb.Group, absorb.Start.ToArray(), absorb.End.ToArray(), absorb.Versions.Range,
             0, []);
-        var chunk = new MergeChunk(absorb.Merge, source, absorb.Number, absorb.TotalBytes, absorb.Checksum, default);
+        var chunk = new MergeChunk(absorb.Merge, source, absorb.Number, absorb.Total.Bytes, absorb.Total.Checksum, default);
         if (WhyNotAbsorb(chunk) is { } why) return why;
         IncomingMerge incoming = Merges.Incoming
-            ?? new IncomingMerge(absorb.Merge, source, absorb.TotalBytes, absorb.Checksum, []);
+            ?? new IncomingMerge(absorb.Merge, source, absorb.Total.Bytes, absorb.Total.Checksum, []);
         // Ignore a duplicate chunk.
         if (chunk.OffsetBytes < incoming.NextOffsetBytes) return null;
         Merges = Merges with { Incoming = incoming.With(absorb.Value) };

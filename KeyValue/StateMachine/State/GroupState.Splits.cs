@@ -26,8 +26,8 @@ public sealed partial class GroupState
             return null;
         }
         // Check when applying, not when proposing: another split or a change of members may come earlier in the log.
-        bool isAsExpected = Merges.Incoming is null && Descriptor.RangeVersion == split.RangeVersion
-            && Descriptor.ConfigVersion == split.ConfigVersion && split.Number == Descriptor.Replicas.Count
+        bool isAsExpected = Merges.Incoming is null && Descriptor.RangeVersion == split.Versions.Range
+            && Descriptor.ConfigVersion == split.Versions.Config && split.Number == Descriptor.Replicas.Count
             && Descriptor.Replicas.All(replica => replica.Role is ReplicaRole.Voter or ReplicaRole.Learner);
         if (!isAsExpected || !CanSplitAt(split.Key))
         {

@@ -213,11 +213,11 @@ internal sealed class OperationTarget : FuzzTarget
                 read.HasExpected ? read.Expected.ToArray() : null, read.HasValue ? read.Value.ToArray() : null),
             OperationKind.OpenSession => Operation.OpenSession(read.Number),
             OperationKind.Split => Operation.Split(ApplyTarget.Descriptor with
-                { RangeVersion = read.RangeVersion, ConfigVersion = read.ConfigVersion }, read.Key, read.Group, Replicas(read)),
-            OperationKind.Freeze => Operation.Freeze(read.Merge, read.Group, read.RangeVersion),
+                { RangeVersion = read.Versions.Range, ConfigVersion = read.Versions.Config }, read.Key, read.Group, Replicas(read)),
+            OperationKind.Freeze => Operation.Freeze(read.Merge, read.Group, read.Versions.Range),
             OperationKind.Absorb => Operation.Absorb(new MergeChunk(read.Merge, new GroupDescriptor(read.Group,
-                read.Start.ToArray(), read.End.ToArray(), read.RangeVersion, 0, []), read.Number, read.TotalBytes,
-                read.Checksum, read.Value.ToArray())),
+                read.Start.ToArray(), read.End.ToArray(), read.Versions.Range, 0, []), read.Number, read.Total.Bytes,
+                read.Total.Checksum, read.Value.ToArray())),
             OperationKind.TakeOver => Operation.TakeOver(read.Merge),
             OperationKind.Abandon => Operation.Abandon(read.Merge),
             OperationKind.Thaw => Operation.Thaw(read.Merge),
@@ -226,7 +226,7 @@ internal sealed class OperationTarget : FuzzTarget
                 Operation.DeleteRange(read.Family, new KeyRange(read.Key.ToArray(), read.End.ToArray()), (int)read.Number),
             OperationKind.Batch or OperationKind.Transaction or >= OperationKind.Prepare =>
                 FuzzSteps.Written(bytes.ToArray()),
-            OperationKind.Expire => Operation.Expire(read.Number, (int)read.TotalBytes),
+            OperationKind.Expire => Operation.Expire(read.Number, (int)read.Total.Bytes),
             _ => Operation.AdvanceTime(read.Number),
         };
     }

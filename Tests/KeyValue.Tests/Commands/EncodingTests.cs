@@ -82,7 +82,7 @@ public sealed class EncodingTests
         byte[] operation = SplitOf(8, 4, 300);
         ParsedOperation split = ParsedOperation.Parse(operation, Limits, out AnswerStatus status);
         Assert.Equal((AnswerStatus.Ok, 3UL, 4UL, 8U, 2L),
-            (status, split.RangeVersion, split.ConfigVersion, split.Group.Value, split.Number));
+            (status, split.Versions.Range, split.Versions.Config, split.Group.Value, split.Number));
         Assert.Equal("key"u8, split.Key.ToArray());
         Assert.Equal([4, 0xAC, 0x02], split.Replicas.ToArray());
         var batch = new CommandBatchWriter();
@@ -109,10 +109,10 @@ public sealed class EncodingTests
         var source = new GroupDescriptor(new GroupId(8), "a"u8.ToArray(), "b"u8.ToArray(), 9, 0, []);
         var chunk = new MergeChunk(merge, source, 7, 10, 5, "xyz"u8.ToArray());
         ParsedOperation read = Parse(Operation.Freeze(merge, new GroupId(4), 6));
-        Assert.Equal((OperationKind.Freeze, merge, 4U, 6UL), (read.Kind, read.Merge, read.Group.Value, read.RangeVersion));
+        Assert.Equal((OperationKind.Freeze, merge, 4U, 6UL), (read.Kind, read.Merge, read.Group.Value, read.Versions.Range));
         read = Parse(Operation.Absorb(chunk));
-        Assert.Equal((OperationKind.Absorb, merge, 8U, 9UL), (read.Kind, read.Merge, read.Group.Value, read.RangeVersion));
-        Assert.Equal((7L, 10L, 5U), (read.Number, read.TotalBytes, read.Checksum));
+        Assert.Equal((OperationKind.Absorb, merge, 8U, 9UL), (read.Kind, read.Merge, read.Group.Value, read.Versions.Range));
+        Assert.Equal((7L, 10L, 5U), (read.Number, read.Total.Bytes, read.Total.Checksum));
         Assert.Equal("a b xyz", $"{Bytes.Text(read.Start)} {Bytes.Text(read.End)} {Bytes.Text(read.Value)}");
         Assert.Equal((OperationKind.TakeOver, merge), (Parse(Operation.TakeOver(merge)).Kind, read.Merge));
         Assert.Equal((OperationKind.Abandon, merge), (Parse(Operation.Abandon(merge)).Kind, read.Merge));
