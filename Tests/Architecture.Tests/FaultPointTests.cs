@@ -19,7 +19,8 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Extensions", "Orleans.Raft.EventSourcing", "Orleans.Raft.Streaming", "Orleans.Raft.Backups",
         "Orleans.Raft.Embedded", // The program sees the internals of its library, which has no fault point.
         // These hosts share Storage's helpers for files. They cannot name a fault point, because Raft hides the type.
-        "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library",
+        "Orleans.Raft.Server", "Orleans.Raft.Silo", "Orleans.Raft.Embedded.Library", "Orleans.Raft.Shell",
+        "Orleans.Raft.Testing.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
         "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
@@ -50,7 +51,8 @@ public sealed partial class FaultPointTests
     public void No_host_sees_the_type_of_the_fault_points() => Assert.DoesNotContain(
         Assembly.Load("Orleans.Raft.Core").GetCustomAttributes<InternalsVisibleToAttribute>(),
         friend => friend.AssemblyName is "Orleans.Raft.Server" or "Orleans.Raft.Silo" or "Orleans.Raft.Embedded"
-            or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds");
+            or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Shell"
+            or "Orleans.Raft.Testing.Library");
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()

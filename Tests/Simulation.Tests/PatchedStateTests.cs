@@ -1,5 +1,4 @@
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Mutations;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulation.Tests;

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Simulation.Tests;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Mutations;

@@ -5,7 +5,7 @@ using Orleans.Raft.KeyValue.Tests;
 using Orleans.Raft.KeyValue.Tests.Control;
 using Orleans.Raft.Testing;
 
-namespace Orleans.Raft.Mutations;
+namespace Orleans.Raft.Simulation.Tests;
 
 /// <summary>
 /// Two activations of a grain edit one large state, through an upgrade, lost answers, crashes, edits by hand, restores and
