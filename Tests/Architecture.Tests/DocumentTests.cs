@@ -2,13 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>docs/internals/safety.md and docs/internals/parity.md may name only code and tests that exist.</summary>
+/// <summary>Tests/safety.md and Tests/parity.md may name only code and tests that exist.</summary>
 public sealed partial class DocumentTests
 {
     private static readonly TestSources Tests = TestSources.Read();
     private static readonly DeclaredNames Product = new();
 
-    public static TheoryData<string> Documents => ["docs/internals/safety.md", "docs/internals/parity.md"];
+    public static TheoryData<string> Documents => ["Tests/safety.md", "Tests/parity.md"];
 
     [Theory, Trait(Tier.Name, Tier.All)]
     [MemberData(nameof(Documents))]
@@ -45,12 +45,12 @@ public sealed partial class DocumentTests
     public void All_code_named_in_the_safety_rules_exists()
     {
         List<string> missing = [];
-        foreach ((int line, string[] cells) in Rows("docs/internals/safety.md"))
+        foreach ((int line, string[] cells) in Rows("Tests/safety.md"))
         {
             foreach (string name in Quoted(cells[1]))
             {
                 if (!Path.Exists(Repository.PathOf(name)) && !Product.Contains(name))
-                    missing.Add($"docs/internals/safety.md:{line}: {name}");
+                    missing.Add($"Tests/safety.md:{line}: {name}");
             }
         }
         Assert.Empty(missing);

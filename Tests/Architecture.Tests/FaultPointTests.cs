@@ -106,7 +106,7 @@ public sealed partial class FaultPointTests
     [Fact]
     public void Every_fault_point_has_a_rule_that_it_breaks_and_a_test_that_finds_it()
     {
-        string rules = File.ReadAllText(Repository.PathOf("docs/internals/safety.md"));
+        string rules = File.ReadAllText(Repository.PathOf("Tests/safety.md"));
         string tests = string.Concat(Repository.Sources("Tests/Simulation.Tests/Mutations").Select(File.ReadAllText));
         string[][] rows = [.. File.ReadLines(Repository.PathOf("Tests/Simulation.Tests/Mutations/README.md"))
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal)).Skip(1)
@@ -115,7 +115,7 @@ public sealed partial class FaultPointTests
         foreach (string[] row in rows)
         {
             Assert.True(rules.Contains($"\n| {row[2]} |", StringComparison.Ordinal),
-                $"docs/internals/safety.md has no rule '{row[2]}'");
+                $"Tests/safety.md has no rule '{row[2]}'");
             string point = row[1].Trim('`');
             string test = row[^1].Trim('`');
             string finds = $@"public void {test}\(\) => Mutation\.IsFound\(\s*FaultPoint\.{point},";
