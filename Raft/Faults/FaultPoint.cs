@@ -2,7 +2,7 @@ namespace Orleans.Raft.Core;
 
 /// <summary>
 /// Deliberate bugs that a test can switch on, each at one place in the code. They prove that the tests and the
-/// simulator notice a broken rule of <c>docs/internals/safety.md</c>. Each member describes its bug and, after
+/// simulator notice a broken rule of <c>Tests/safety.md</c>. Each member describes its bug and, after
 /// "Breaks:", the rule that the bug violates. <c>Tests/Simulation.Tests/Mutations/README.md</c> lists which test finds
 /// which bug.
 /// </summary>
