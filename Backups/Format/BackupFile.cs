@@ -46,6 +46,18 @@ internal sealed class BackupFile : IBackup
         await DecryptedBytes.OpenAsync(new CachedBytes(stored, start), key, token);
     }
 
+    /// <summary>Shows with requests for a few bytes that a file lacks its end. An encrypted file does not show that.</summary>
+    public static async Task<bool> IsCutShortAsync(IBackupBytes stored, CancellationToken token)
+    {
+        byte[] bytes = new byte[BackupFormat.EndBlock.Length];
+        long end = stored.Length - BackupFormat.ChecksumBytes - bytes.Length;
+        if (end < 0) return true;
+        await stored.ReadAsync(end, bytes, token);
+        if (BackupFormat.EndBlock.SequenceEqual(bytes)) return false;
+        await stored.ReadAsync(0, bytes, token);
+        return !bytes.AsSpan().StartsWith(Encryption.Magic);
+    }
+
     /// <summary>Reports how far reading has come, as the position in the chain's largest file, and its length. Null ends that.</summary>
     public void ReportTo(Action<long, long>? progress)
     {

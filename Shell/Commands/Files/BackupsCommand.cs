@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Raft.Backups;
 
 namespace Orleans.Raft.Shell;
@@ -22,6 +23,7 @@ internal sealed class BackupsCommand : ShellCommand
         file taken= kind=full|changes bytes= restorable=yes|no path=
         log first= last= files= bytes= restorable=yes|no path=      for all files of a continuous backup
         unreadable path= problem=      for a folder that cannot be listed
+        restorable=yes does not rule out damage inside a file, or an encrypted file that is cut short.
         """;
 
     public override bool HasPathArguments => true;
@@ -87,11 +89,13 @@ internal sealed class BackupsCommand : ShellCommand
         BackupCatalog catalog;
         List<(string Folder, string Reason)> unreadable;
         List<LogSpan> logs = [];
+        HashSet<PlacedFile> cutShort;
         try
         {
             (List<PlacedFile> files, unreadable) = await PlaceListing.ReadAsync(place, cancellationToken);
             if (files is [] && unreadable is [var only, ..]) throw new UnauthorizedAccessException(only.Reason);
             catalog = new BackupCatalog(files);
+            cutShort = await FindCutShortAsync(place, catalog.All.Select(backup => backup.File), cancellationToken);
             foreach (SegmentLog log in SegmentLog.AllIn(place, files, key: null)) logs.Add(await LogSpan.OfAsync(log, cancellationToken));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -102,7 +106,7 @@ internal sealed class BackupsCommand : ShellCommand
         {
             json.List("files", catalog.All, backup => json.Time("taken", backup.Moment)
                 .Text("kind", Kind(backup.Since is null)).Number("bytes", backup.File.Length)
-                .Flag("restorable", catalog.IsWhole(backup)).Text("path", place.Describe(backup.File.Name)));
+                .Flag("restorable", IsWhole(backup)).Text("path", place.Describe(backup.File.Name)));
             if (logs is not [])
             {
                 json.List("logs", logs, log => json.Time("first", log.First).Time("last", log.Last).Number("files", log.Files.Length)
@@ -116,7 +120,7 @@ internal sealed class BackupsCommand : ShellCommand
         {
             output.Line(
                 $"file taken={Time(backup.Moment)} kind={Kind(backup.Since is null)} bytes={backup.File.Length} "
-                + $"restorable={(catalog.IsWhole(backup) ? "yes" : "no")} "
+                + $"restorable={(IsWhole(backup) ? "yes" : "no")} "
                 + $"path={Fields.Of(place.Describe(backup.File.Name))}");
         }
         foreach (LogSpan log in logs)
@@ -127,11 +131,39 @@ internal sealed class BackupsCommand : ShellCommand
         foreach ((string folder, string reason) in unreadable)
             output.Line($"unreadable path={Fields.Of(place.Describe(folder))} problem={Fields.Of(reason)}");
         output.Line($"({catalog.All.Count + logs.Count} backups)");
+
+        bool IsWhole(StoredBackup last) => catalog.IsWhole(last) && !catalog.ChainOf(last).Any(link => cutShort.Contains(link.File));
     }
 
     public static string Time(DateTimeOffset? moment) => moment is null ? "" : $"{moment.Value.UtcDateTime:s}Z";
 
     private static string Kind(bool isFull) => isFull ? "full" : "changes";
+
+    /// <summary>A file whose end cannot be read counts too.</summary>
+    private static async Task<HashSet<PlacedFile>> FindCutShortAsync(IBackupPlace place, IEnumerable<PlacedFile> files, CancellationToken token)
+    {
+        var found = new ConcurrentBag<PlacedFile>();
+        await Requests.ForEachAsync(files.Where(file => !file.IsArchived).ToArray(), CheckAsync);
+        return [.. found];
+
+        async Task CheckAsync(PlacedFile file)
+        {
+            try
+            {
+                if (await BackupFile.IsCutShortAsync(file.In(place), token)) found.Add(file);
+            }
+            catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
+            {
+                found.Add(file);
+            }
+            catch (IOException)
+            {
+                // An outdated file may have been removed since the listing.
+                if (await place.FindAsync(file.Name, token) is not null) throw;
+                found.Add(file);
+            }
+        }
+    }
 
     /// <param name="IsWhole">Whether the last moment can be restored.</param>
     private sealed record LogSpan(string Path, DateTimeOffset? First, DateTimeOffset? Last, LogFile[] Files, bool IsWhole)
@@ -144,8 +176,12 @@ internal sealed class BackupsCommand : ShellCommand
             HashSet<LogFile> probed = [];
             while (log.Index.All(LogFileKind.Full).Concat(log.Index.FindWay(log.Index.Tip) ?? []).Where(probed.Add).ToArray() is [_, ..] next)
                 await Requests.ForEachAsync(next, ProbeAsync);
+            HashSet<PlacedFile> cutShort = await FindCutShortAsync(log.Place, probed.Select(file => file.File), token);
+            // A restore goes around only the files that it cannot open.
+            bool isWhole = log.Index.FindWay(log.Index.Tip) is { } way && !way.Exists(file => cutShort.Contains(file.File));
+            Array.ForEach(log.Index.Where(file => cutShort.Contains(file.File)), log.Index.Exclude);
             List<long> restorable = log.Index.FindRestorable();
-            return new(log.Place.Describe(log.Folder), await DateOfAsync(0), await DateOfAsync(^1), log.Index.All(), restorable.Contains(log.Index.Tip));
+            return new(log.Place.Describe(log.Folder), await DateOfAsync(0), await DateOfAsync(^1), log.Index.All(), isWhole);
 
             async Task<DateTimeOffset?> DateOfAsync(Index number) =>
                 restorable is [] ? null : await new LogTimeline(log, token).DateOfAsync(log.Index.EndingAt(restorable[number])[^1]);

@@ -77,6 +77,30 @@ public sealed class ContinuousBackupTests : IAsyncLifetime
     }
 
     [Theory]
+    [Trait(Tier.Name, Tier.All)]
+    [InlineData(true, @"log first= last= .* restorable=no")]
+    [InlineData(false, @"kind=full bytes=\d+ restorable=no")]
+    public async Task A_full_backup_that_is_cut_short_is_not_listed_as_restorable(bool isContinuous, string line)
+    {
+        IHost first = await _silos.StartShippingAsync("first", Place, isContinuous);
+        await RaftTestCluster.WaitAsync("there is a good backup",
+            async () => !(await first.RunAsync(["backups"])).Contains("(0 backups)", StringComparison.Ordinal));
+        await _silos.StopAsync(first);
+        IHost other = await _silos.StartAsync("other");
+        string[] list = ["backups", Place.Replace('\\', '/')];
+        Assert.Contains("restorable=yes", await other.RunAsync(list));
+
+        foreach (string path in Directory.GetFiles(Place, "*", SearchOption.AllDirectories))
+        {
+            if (isContinuous && Path.GetFileName(Path.GetDirectoryName(path)) != "full") continue;
+            await using FileStream file = File.OpenWrite(path);
+            file.SetLength(Math.Max(0, file.Length - 1));
+        }
+
+        Assert.Matches(line, await other.RunAsync(list));
+    }
+
+    [Theory]
     [InlineData("Backup:Continuous=yes", "Backup:Continuous is 'yes'; it must be true or false")]
     [InlineData("Backup:Continuous=true", "Backup:Continuous is 'true'; it must be left out without Backup:To")]
     [InlineData("Backup:Continuous=true Backup:To=b Backup:Keep=5", "Backup:Keep is '5'; it must be a time with a unit")]
