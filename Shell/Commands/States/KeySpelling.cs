@@ -28,7 +28,7 @@ internal sealed class KeySpelling(ShellContext context, CommandArguments argumen
         // Printed among the others, such a key would be taken for another grain's.
         return AppKeys.FromStored(await KindOfAsync(type ?? ProviderKeys.Encode(state.Kind.Type)), key)
             ?? throw new ShellException("Refused", $"the stored key {Fields.Of(key)} is not of the kind that its grain "
-                + $"class declares; leave out --{Option}");
+                + $"class declares; leave out --{Option}, or clear that state with state del if no grain uses it");
     }
 
     private async Task<GrainKeyKind> KindOfAsync(byte[] type)

@@ -21,6 +21,8 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
             throw new ShellException("BadArgument", "the state is not JSON in UTF-8 or UTF-16; nothing was written");
         if (JsonText.IsNull(value.Span))
             throw new ShellException("BadArgument", "a state cannot be null; state del clears it");
+        if (!arguments.Has(KeySpelling.Option))
+            await new StoredKeyCheck(context, arguments, typeAt: 1, token).RequirePossibleAsync(KeySpelling.Option);
         await ChangeAsync(await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1)), value);
     }
 

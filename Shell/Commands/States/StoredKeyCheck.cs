@@ -36,6 +36,17 @@ internal sealed class StoredKeyCheck(ShellContext context, CommandArguments argu
         if (!await Task.Run(() => confirm(question), token).WaitAsync(token)) throw new ShellException("Canceled", "nothing was changed");
     }
 
+    /// <summary>Refuses a key that is not stored yet, and that Orleans would not give to a grain of this type.</summary>
+    public async Task RequirePossibleAsync(string option)
+    {
+        if (await IsStoredAsync(_key) || await FindKindAsync() is not { } kind || AppKeys.FromStored(kind, _key) is not null) return;
+        string form = kind == GrainKeyKind.Integer
+            ? "integers in upper-case hexadecimal, without leading zeros"
+            : "GUIDs in lower case, without dashes";
+        throw new ShellException("BadArgument", $"{Fields.Of(_key)} is no grain's stored key, so nothing was written. "
+            + $"This type's keys are {form}; or add --{option}, and write the key as the application does");
+    }
+
     private string NameOf(byte[] key) => $"{Fields.Of(_type)}/{Fields.Of(key)}";
 
     private ValueTask<bool> IsStoredAsync(byte[] key) => new StateBrowser(context.Store).ListAsync(

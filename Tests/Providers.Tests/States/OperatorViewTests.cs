@@ -32,6 +32,9 @@ public sealed class OperatorViewTests(SharedCluster cluster)
             Assert.Equal("OK", await cluster.RunAsync($"state del {id.Type} {key} --app-keys"));
             Assert.Null(await grain.Read());
         }
+        Assert.Contains("upper-case hexadecimal", await cluster.RunAsync("state put integernote 7b {}"));
+        Assert.Contains("without dashes", await cluster.RunAsync($"state put {notes[2].Grain.GetGrainId().Type} {Id} {{}}"));
+        Assert.DoesNotContain("7b", (await cluster.RunAsync("state list integernote")).Split('\n'));
         Assert.Contains("decimal integers", await cluster.RunAsync("state get integernote 1A --app-keys"));
         Assert.Contains("No running silo", await cluster.RunAsync("state get nothing 26 --app-keys"));
     }
