@@ -65,7 +65,7 @@ internal sealed class RestoreClaim(
                 throw Refuse(from, "a standby was promoted, and both clusters have the same seeds, so this may be the replaced one");
             if ((last is null || (promoted ?? seeds) != seeds || (last == from && backup.Head.Log?.Successor is not null))
                 && !faults.Has(FaultPoint.ReplacedClusterRestores))
-                throw Refuse(from, "a standby was promoted, and this is not that cluster; to become its standby, set Follow instead");
+                throw Refuse(from, "a standby was promoted, and this is not that cluster");
             if ((await BackupRecords.Lineage.ReadAsync(client, token)).Record is { WasRefused: true })
                 throw Refuse(from, "another cluster ran this store when this one first started; give this one another Backup:To");
         }
@@ -101,5 +101,6 @@ internal sealed class RestoreClaim(
     }
 
     private BackupException Refuse(StoreFamily.Member store, string why) => new("Refused",
-        $"{why}. To replace the other cluster, stop it, and set RestoreFrom to {StoreFamily.Describe(place!, [store])}");
+        $"{why}. To become the other cluster's standby, empty this one's data directories, and set Follow instead of RestoreFrom. "
+        + $"To replace the other cluster, stop it, and for one start set RestoreFrom to {StoreFamily.Describe(place!, [store])}");
 }

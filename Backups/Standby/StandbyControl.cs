@@ -35,7 +35,8 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
             if (isWritten && (await BackupRecords.Standby.ReadAsync(client, token)).Record is null)
             {
                 throw new BackupException("Refused",
-                    "the store has been written to, so it cannot become a standby; begin with empty data directories, or leave out Follow");
+                    "the store has been written to, if only by a start with RestoreFrom, so it cannot become a standby; "
+                    + "begin with empty data directories, or leave out Follow");
             }
             StoreTransaction write = BackupRecords.Restore.Require(BackupRecords.Standby.Require(new StoreTransaction(client), null), null);
             write = BackupRecords.Standby.Put(write, new StandbyRecord(BackupRecords.NewId(client)));
@@ -87,7 +88,8 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
         {
             { Log.AwaitsFull: false, Good: not null, Failure: null } record =>
                 $"This cluster stops serving for good, and ships its last writes to {record.Place}. This cannot be undone. "
-                + "Check first that its standby follows." + WarningOf(lineage),
+                + (lineage is { HasStandby: true } ? "A standby has lately reported that it is current." : "Check first that its standby follows.")
+                + WarningOf(lineage),
             { Log: not null } record => throw new BackupException("Refused",
                 $"the continuous backup is not up to date ({record.Failure?.Message ?? "a full backup is under way"}), so writes could be lost"),
             _ => throw new BackupException("Refused", "this cluster has no continuous backup that a standby could follow"),

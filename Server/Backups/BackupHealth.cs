@@ -47,7 +47,8 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     /// <summary>The age of the last good backup, as a sentence.</summary>
     public string Summary => IsStandby ? StandbySummary
         : _settings.To is null ? "no backups are scheduled"
-        : _record?.Good is null ? "there is no good backup yet"
+        : _record is not { } record ? "this silo has not read the state of the backups yet"
+        : record.Good is null ? "this cluster has made no good backup yet"
         : _settings.Continuous is not null ? $"{(long)AtRisk.TotalSeconds} s of writes are at risk"
         : $"the last good backup is {(long)Age.TotalSeconds} s old";
 

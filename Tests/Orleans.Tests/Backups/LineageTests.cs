@@ -101,7 +101,12 @@ public sealed class LineageTests : IAsyncLifetime
         await RestoreAtStartTests.WaitForBackupAsync(standby);
         await _silos.StopAsync(standby);
 
-        Assert.Contains("have the same seeds", await RefusalAsync("returned"));
+        string refusal = await RefusalAsync("returned");
+        Assert.Contains("have the same seeds", refusal);
+        Assert.Contains("for one start set RestoreFrom", refusal);
+        Assert.Contains("empty this one's data directories, and set Follow", refusal);
+        IHost emptied = await _silos.StartStandbyAsync("emptied", Place);
+        await emptied.WaitForStatusAsync("state=following");
     }
 
     /// <summary>In the sample, a store has put a. A second was restored from it, and has put b. Both shipped continuously.</summary>
