@@ -145,7 +145,8 @@ internal sealed class LogChecker
         }
         catch (Exception damage) when (damage is BackupException or UnauthorizedAccessException)
         {
-            Exclude(file, damage.Message);
+            Exclude(file, damage.Message.Replace(
+                BackupFormat.DamageAdvice, "moments that need this file cannot be restored", StringComparison.Ordinal));
             // These come from the destination, not from the content.
             if (damage is UnauthorizedAccessException or { InnerException: not null })
                 lock (_mayReturn) _mayReturn.Add(file.File.Name);

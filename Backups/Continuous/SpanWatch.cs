@@ -28,7 +28,9 @@ internal sealed class SpanWatch(SegmentLog log, LogSettings settings)
         {
             return before is { First: null, Break: null } ? (status, null)
                 : (status with { Break = new LogBreak((await CutAtAsync(restorable.Count - 1))?.Moment) },
-                    before.Break is null ? $"'{log}' has lost a file that its position {index.Tip} needs" : null);
+                    before.Break is not null ? null
+                    : restorable is [] ? $"'{log}' has lost its full backup, so no moment before the next one can be restored"
+                    : $"'{log}' has lost a file, so the moments from that file to the next full backup cannot be restored");
         }
         LogFile[] full = [.. files.Where(file => file.Kind == LogFileKind.Full && index.IsUsable(file))];
         var reach = new LogReach(restorable[0], restorable[dense], full[^1].To, full[^1].File.Length, full.Skip(1).Count(FollowsHole));

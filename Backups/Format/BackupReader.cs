@@ -135,5 +135,5 @@ internal sealed class BackupReader(ReadAhead source, CancellationToken token) : 
 
     private BackupException Damaged(string why) => new(
         "BadBackup",
-            $"'{_file.Name}' is damaged at or before byte {_position}: {why}; use another copy or another backup");
+            $"'{_file.Name}' is damaged at or before byte {_position}: {why}; {BackupFormat.DamageAdvice}");
 }

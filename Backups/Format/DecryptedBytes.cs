@@ -37,7 +37,7 @@ internal sealed class DecryptedBytes : IBackupBytes
                 "BadKey", $"'{stored.Name}' is not encrypted; leave out the key file to read it");
         }
         if (header.Length < Encryption.HeaderBytes)
-            throw new BackupException("BadBackup", $"'{stored.Name}' is cut short; use another copy or another backup");
+            throw new BackupException("BadBackup", $"'{stored.Name}' is cut short; {BackupFormat.DamageAdvice}");
         if (BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(Encryption.Magic.Length)) != Encryption.Version)
             throw new BackupException("BadBackup",
                 $"'{stored.Name}' has an encryption that this program does not know; use the program that wrote it");
@@ -86,5 +86,5 @@ internal sealed class DecryptedBytes : IBackupBytes
     }
 
     private BackupException Damaged(string why) =>
-        new("BadBackup", $"'{Name}' is damaged: {why}; use another copy or another backup");
+        new("BadBackup", $"'{Name}' is damaged: {why}; {BackupFormat.DamageAdvice}");
 }
