@@ -9,10 +9,6 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(client, group, RequestKind.Write)
 {
-    // One for each lane would keep the largest batch that was ever sent to each group.
-    [ThreadStatic]
-    private static CommandBatchWriter? t_writer;
-
     private SessionId? _session;
     private ulong _lastSequence;
     private TimeSpan _attemptedAt;
@@ -34,12 +30,12 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         bool usesReserve = Array.Exists(sent, static operation => operation.Refusal is not null);
         if (usesReserve) sent = KeepRefused(sent);
 
-        CommandBatchWriter writer = t_writer ??= new CommandBatchWriter();
-        writer.Reset();
+        var writer = new CommandBatchWriter(sent.Sum(static operation => CommandBatchWriter.LengthOf(
+            operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded.Length)));
         foreach (PendingOperation operation in sent)
             writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
 
-        GroupReply reply = await ExecuteAsync(writer.ToArray(), usesReserve ? RequestKind.WriteFromReserve : null);
+        GroupReply reply = await ExecuteAsync(writer.Finish(), usesReserve ? RequestKind.WriteFromReserve : null);
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:

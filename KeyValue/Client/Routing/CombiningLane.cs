@@ -9,7 +9,6 @@ internal sealed class CombiningLane(
     private readonly Lock _lock = new();
     private readonly Queue<Part> _waiting = new();
     private readonly List<Part> _batch = [];
-    private readonly CommandBatchWriter _commands = new();
     private readonly ReadBatchWriter _reads = new();
     private int _waitingBytes;
 
@@ -78,9 +77,9 @@ internal sealed class CombiningLane(
         if (_batch.Count == 1) return _batch[0].Batch;
         if (kind == RequestKind.Write)
         {
-            _commands.Reset();
-            foreach (Part part in _batch) _commands.AddAll(part.Batch.Span);
-            return _commands.ToArray();
+            var commands = new CommandBatchWriter(_batch.Sum(static part => part.Batch.Length - BatchPrefix.Bytes));
+            foreach (Part part in _batch) commands.AddAll(part.Batch.Span);
+            return commands.Finish();
         }
         _reads.Reset();
         foreach (Part part in _batch) _reads.AddAll(part.Batch.Span);

@@ -17,6 +17,9 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     [ThreadStatic]
     private static (ByteBuffer Bytes, (ColumnFamily Family, int End, ulong Hash)[] Keys)? t_held;
 
+    [ThreadStatic]
+    private static ByteBuffer? t_value;
+
     private int _held;
     private List<(ColumnFamily Family, byte[] Key)>? _keys;
     private List<Action>? _scans;
@@ -134,7 +137,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     private void Read((ColumnFamily Family, byte[] Key)[] keys)
     {
-        var value = new ByteBuffer(512);
+        ByteBuffer value = t_value ??= new ByteBuffer();
         foreach ((ColumnFamily family, byte[] key) in keys)
         {
             value.Clear();

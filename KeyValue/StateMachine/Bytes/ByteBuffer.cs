@@ -15,7 +15,7 @@ internal sealed class ByteBuffer(int capacity = 256)
     [ThreadStatic]
     private static ByteBuffer? t_scratch;
 
-    private byte[] _bytes = new byte[capacity];
+    private byte[] _bytes = GC.AllocateUninitializedArray<byte>(capacity);
 
     public int Length { get; private set; }
 
@@ -41,6 +41,14 @@ internal sealed class ByteBuffer(int capacity = 256)
     }
 
     public byte[] ToArray() => Written.ToArray();
+
+    /// <summary>Ends this buffer's use. A full buffer hands over its own array, and any other a copy.</summary>
+    public byte[] Finish()
+    {
+        byte[] bytes = Length == _bytes.Length ? _bytes : ToArray();
+        (_bytes, Length) = ([], 0);
+        return bytes;
+    }
 
     public void Byte(byte value) => Grow(1)[0] = value;
 

@@ -11,9 +11,19 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CommandBatchWriter
 {
-    private readonly ByteBuffer _buffer = new();
+    private readonly ByteBuffer _buffer;
 
-    public CommandBatchWriter() => Reset();
+    public CommandBatchWriter()
+        : this(commandBytes: 256)
+    {
+    }
+
+    /// <param name="commandBytes">The length of all commands. If it is exact, <see cref="Finish"/> need not copy them.</param>
+    internal CommandBatchWriter(int commandBytes)
+    {
+        _buffer = new ByteBuffer(BatchPrefix.Bytes + commandBytes);
+        Reset();
+    }
 
     /// <summary>Commands so far.</summary>
     public int Count { get; private set; }
@@ -59,5 +69,17 @@ public sealed class CommandBatchWriter
     {
         BatchPrefix.SetCount(_buffer, Count);
         return _buffer.ToArray();
+    }
+
+    /// <summary>How many bytes <see cref="Add"/> writes.</summary>
+    internal static int LengthOf(SessionId session, ulong sequence, ulong firstUnacknowledged, int operationBytes) =>
+        ByteBuffer.VarintLength(session.Value) + ByteBuffer.VarintLength(sequence) + ByteBuffer.VarintLength(firstUnacknowledged)
+        + ByteBuffer.VarintLength((ulong)operationBytes) + operationBytes;
+
+    /// <summary>Returns the batch, and ends this writer's use.</summary>
+    internal byte[] Finish()
+    {
+        BatchPrefix.SetCount(_buffer, Count);
+        return _buffer.Finish();
     }
 }
