@@ -38,8 +38,12 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
         foreach (GroupId group in groups)
         {
             Replica? replica = node.Find(group);
-            if (replicas.HasFailed(group)) failed.Add(group);
-            else if (replica is not null && await ReplicaRemains.ReadAsync(replica) is { } read) remains.AddRange(read);
+            if (replicas.HasFailed(group))
+            {
+                failed.Add(group);
+                if (replica is not { KeepsRows: true }) continue;
+            }
+            if (replica is not null && await ReplicaRemains.ReadAsync(replica) is { } read) remains.AddRange(read);
             else return survey with { Status = SurveyStatus.Busy, Text = $"{node.Name} is opening its replicas" };
         }
         // If the groups changed meanwhile, the keys of a newly split-off group would seem to have no copy.

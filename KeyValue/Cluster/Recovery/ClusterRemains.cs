@@ -31,7 +31,7 @@ internal sealed class ClusterRemains
         foreach (IGrouping<GroupId, GroupCopy> group in Copies.OrderBy(group => group.Key))
         {
             GroupCopy? best = group.Where(copy => !copy.Descriptor.IsUnknown && !IsFromOverwrittenSplit(copy))
-                .MaxBy(copy => (copy.Last.Term, copy.Last.Index, copy.Origin == copy.Group));
+                .MaxBy(copy => (!HasFailed(copy), copy.Last.Term, copy.Last.Index, copy.Origin == copy.Group));
             if (best is null) continue;
             _best[group.Key] = best;
             if (best.Origin == best.Group ? HasMajority(best.Descriptor) : IsAlive(best.Origin)) _alive.Add(group.Key);
@@ -46,7 +46,7 @@ internal sealed class ClusterRemains
 
     public ILookup<GroupId, GroupCopy> Copies { get; }
 
-    /// <summary>For each group, the copy with the most recent log. Raft §5.4.1.</summary>
+    /// <summary>For each group, the copy with the most recent log. Raft §5.4.1. That of a failed replica comes last.</summary>
     public IReadOnlyDictionary<GroupId, GroupCopy> Best => _best;
 
     /// <summary>The best copy of the meta group; empty if none is left.</summary>
@@ -78,6 +78,9 @@ internal sealed class ClusterRemains
 
     public NodeSurvey SurveyOf(NodeName node) => Surveys.First(survey => survey.Node.Name == node);
 
+    /// <summary>Whether a copy comes from a replica that has stopped at a damaged row.</summary>
+    public bool HasFailed(GroupCopy copy) => SurveyOf(copy.Node).Failed.Contains(copy.Origin);
+
     /// <summary>Whether a group still has a majority.</summary>
     public bool IsAlive(GroupId group) => _alive.Contains(group);
 
@@ -103,7 +106,7 @@ internal sealed class ClusterRemains
         {
             ReplicaPlacement[] voters = [.. group.Replicas.Where(r => r.Role == ReplicaRole.Voter || r.Role == side)];
             return 2 * voters.Count(voter => Copies[group.Group].Any(copy =>
-                copy.Node == voter.Node && copy.Replica == voter.Id)) > voters.Length;
+                copy.Node == voter.Node && copy.Replica == voter.Id && !HasFailed(copy))) > voters.Length;
         }
     }
 

@@ -159,8 +159,8 @@ internal sealed class RecoveryPlanner
     }
 
     /// <summary>Whether a revived group does not serve yet.</summary>
-    private static bool IsStarting(GroupCopy copy) =>
-        copy.Descriptor.Replicas is [var only] && only.Node == copy.Node && !copy.Leads;
+    private bool IsStarting(GroupCopy copy) =>
+        copy.Descriptor.Replicas is [var only] && only.Node == copy.Node && !copy.Leads && !_remains.HasFailed(copy);
 
     private RecoveryStep Plan()
     {

@@ -17,7 +17,10 @@ internal static class RecoveryText
             yield return Describe(revival);
             if (revival.Group != GroupId.Meta && revival.Copy?.LastVersion < restore.EndVersion)
                 yield return "  It is from before the end of the restore or the promotion, so rows of the backup may be missing too.";
-            foreach (NodeSurvey survey in remains.Surveys.Where(survey => survey.Failed.Contains(revival.Group)))
+            if (revival.Copy is { } copy && remains.HasFailed(copy))
+                yield return "  It has a damaged row. Note its key from 'status' now, and write or delete it afterwards.";
+            foreach (NodeSurvey survey in remains.Surveys.Where(survey =>
+                survey.Failed.Contains(revival.Group) && (survey.Node.Name, revival.Group) != (revival.Copy?.Node, revival.Copy?.Origin)))
                 yield return $"  The replica on {survey.Node.Name} has failed and is not used; see 'status'.";
             if (revival.Copy is { OpenTransactions: > 0 and int open })
                 yield return $"  It has {open} open transaction(s). One whose decision is lost is rolled back here.";
@@ -51,11 +54,8 @@ internal static class RecoveryText
     private static string Keys(Revival revival) => (revival.Start, revival.End) switch
     {
         ([], []) => "all keys",
-        ([], var end) => $"the keys below {Quote(end)}",
-        (var start, []) => $"the keys from {Quote(start)} on",
-        var (start, end) => $"the keys from {Quote(start)} to below {Quote(end)}",
+        ([], var end) => $"the keys below {Text.Quote(end)}",
+        (var start, []) => $"the keys from {Text.Quote(start)} on",
+        var (start, end) => $"the keys from {Text.Quote(start)} to below {Text.Quote(end)}",
     };
-
-    private static string Quote(byte[] key) => '"' + string.Concat(key.Select(b =>
-        (char)b is >= ' ' and <= '~' and not ('"' or '\\') ? $"{(char)b}" : $"\\x{b:x2}")) + '"';
 }

@@ -9,11 +9,22 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Term) : IDisposable
 {
-    /// <summary>Reads a replica without changing it; null if it has stopped. The caller disposes the results.</summary>
+    /// <summary>Reads a replica without changing it; null if it has released its rows. The caller disposes the results.</summary>
     public static async Task<List<ReplicaRemains>?> ReadAsync(Replica replica)
     {
+        if (replica.KeepsRows) return await ReadKeptAsync(replica);
         if (await replica.AskAsync<Capture>(static asked => Capture.Of(asked)) is not { } capture) return null;
         using (capture.State) return Replay(replica, capture, last: null);
+    }
+
+    /// <summary>The state may include the first commands of the entry that failed. They are committed, and each is complete.</summary>
+    private static async Task<List<ReplicaRemains>?> ReadKeptAsync(Replica replica)
+    {
+        var input = new KeptStateInput();
+        replica.Post(input);
+        using GroupStateSnapshot? kept = await input.Result;
+        return kept is null ? null
+            : Replay(replica, new Capture(kept, Entries: [], replica.Summary.Term, replica.Snapshots.Taking.IsSplitOff), last: null);
     }
 
     /// <param name="last">The last entry to apply; null for all.</param>

@@ -126,6 +126,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <inheritdoc cref="StopSignal.IsDamaged"/>
     internal bool IsDamaged => _stop.IsDamaged;
 
+    /// <inheritdoc cref="StopSignal.KeepsRows"/>
+    internal bool KeepsRows => _stop.KeepsRows;
+
     /// <summary>Payload bytes of the log entries it keeps in memory.</summary>
     internal long LogBytes => _summary.LogBytes;
 
@@ -309,7 +312,11 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>Stops for good: pending writes are answered Unknown, everything else Unavailable. Nothing durable
     /// changes.</summary>
-    public void Stop(string reason) => Post(new ContinuationInput(replica => replica.Halt(reason, failed: false)));
+    public void Stop(string reason) => Post(new ContinuationInput(replica =>
+    {
+        replica.Halt(reason, failed: false);
+        replica._stop.KeepsRows = false;
+    }, evenIfStopped: true));
 
     /// <summary>Makes a removed replica leave as soon as no other replica on this node needs its log.</summary>
     internal void LeaveFor(string why)

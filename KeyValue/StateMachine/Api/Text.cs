@@ -24,4 +24,8 @@ internal static class Text
                 "The text has half a character (a surrogate without its other half); nothing was sent.");
         }
     }
+
+    /// <summary>Shows a key in a message.</summary>
+    public static string Quote(byte[] key) => '"' + string.Concat(key.Select(b =>
+        (char)b is >= ' ' and <= '~' and not ('"' or '\\') ? $"{(char)b}" : $"\\x{b:x2}")) + '"';
 }

@@ -61,7 +61,8 @@ public sealed partial class GroupState
         {
             // The other replicas apply this write, so refusing it here would lose it.
             return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(
-                $"its row of version {patch.BaseVersion} differs from the leader's; if the group has a working majority, it replaces this replica");
+                $"its row {Text.Quote(patch.BaseKey.ToArray())} is damaged. A group with a majority replaces this replica. "
+                + "If the other replicas are lost, run 'recover all', and then write or delete that key");
         }
         whole.Byte(put.Number == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
         whole.Byte((byte)put.Family);

@@ -289,7 +289,7 @@ public sealed partial class Replica
         Snapshots.SplitOff.Stop();
         Snapshots.Taking.Stop();
         Maintenance.Release();
-        State.Dispose();
+        if (!_stop.KeepsRows) State.Dispose();
     }
 
     internal readonly record struct Leadership(Role Role, Term Term, ReplicaId Leader);

@@ -107,6 +107,31 @@ internal sealed class QuestionInput<T>(Func<Replica, T?> ask) : AskedInput<T?>
     public override void Abandon(Replica replica) => End(null);
 }
 
+/// <summary>Copies the state of a replica that <see cref="Replica.KeepsRows"/>; null for any other.</summary>
+internal sealed class KeptStateInput : ReplicaInput
+{
+    private readonly TaskCompletionSource<GroupStateSnapshot?> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public Task<GroupStateSnapshot?> Result => _result.Task;
+
+    public override void Apply(Replica replica) => _result.SetResult(null);
+
+    public override void Abandon(Replica replica)
+    {
+        try
+        {
+            _result.SetResult(replica.KeepsRows ? replica.State.Snapshot() : null);
+        }
+        // The caller gets the failure, because the turn of a stopped replica catches none.
+#pragma warning disable CA1031
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            _result.SetException(failure);
+        }
+    }
+}
+
 /// <summary>A caller's batch, with the task for its reply.</summary>
 internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaInput
 {

@@ -16,14 +16,19 @@ internal sealed class StopSignal
     /// <summary>Whether it stopped because its rows are damaged.</summary>
     public bool IsDamaged => _isDamaged;
 
+    /// <summary>Whether it stopped at a patch of a damaged row, and still holds its other rows for a recovery.</summary>
+    public bool KeepsRows { get; set; }
+
     public Task Completed => _completed.Task;
 
     /// <summary>Marks the replica as stopped; false if it already was, and then the first reason stays.</summary>
     public bool TrySet(string reason, bool failed, Exception? failure)
     {
         if (_reason is not null) return false;
+        // Another thread that sees the failure must see this too.
+        KeepsRows = failure is DivergedRowException;
         _hasFailed = failed;
-        _isDamaged = EngineDamage.IsIn(failure) || failure is DivergedRowException;
+        _isDamaged = EngineDamage.IsIn(failure) || KeepsRows;
         _reason = reason;
         return true;
     }
