@@ -118,10 +118,8 @@ internal sealed class BackupsCommand : ShellCommand
         }
         foreach (StoredBackup backup in catalog.All)
         {
-            output.Line(
-                $"file taken={Time(backup.Moment)} kind={Kind(backup.Since is null)} bytes={backup.File.Length} "
-                + $"restorable={(IsWhole(backup) ? "yes" : "no")} "
-                + $"path={Fields.Of(place.Describe(backup.File.Name))}");
+            output.Line($"file taken={Time(backup.Moment)} kind={Kind(backup.Since is null)} bytes={backup.File.Length} "
+                + $"restorable={(IsWhole(backup) ? "yes" : "no")} path={Fields.Of(place.Describe(backup.File.Name))}");
         }
         foreach (LogSpan log in logs)
         {
