@@ -62,10 +62,8 @@ internal static class SiloHost
         });
         silo.AddBackups(_ => settings.Backups);
         silo.UseOrleansRaftSecurity().AddClustering(settings);
-        // Keep the connection timeout short, so that a frame to a host that is gone fails fast and is dropped. Allow
-        // more time with TLS, because a process's first handshake is slow.
-        silo.Services.AddOptions<ConnectionOptions>().Configure<SiloSecurity>((connections, security) =>
-            connections.OpenConnectionTimeout = TimeSpan.FromSeconds(security.Tls is null ? 1 : 3));
+        // Short, so that a frame to a host that is gone is soon dropped; but a busy process's first handshake is slow.
+        silo.Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = TimeSpan.FromSeconds(3));
         silo.AddOrleansRaft(raft => ConfigureStore(raft, settings));
         if (settings is { Storage.Slots: not null, Clustering.Database: { } database })
             silo.AddAdoNetGrainStorage(OrleansRaftOptions.SlotStorage, options =>
