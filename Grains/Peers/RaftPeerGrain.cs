@@ -67,21 +67,18 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
     public Task<PeerInfo> Start() => Task.FromResult(
         _replica is { } replica ? _node!.Peers.Describe(replica) : _node!.Peers.DescribeClosed(_key.Group));
 
+    /// <remarks>
+    /// The time is limited, because Orleans stops a grain's timers and waits for its calls before it deactivates the
+    /// grain. A leader without ticks never notices that its majority is gone, so its calls would never end.
+    /// </remarks>
     public async Task<GroupReplyMessage> Execute(byte kind, byte[] batch)
     {
         GroupReply reply = _replica is { } replica
-            ? await Bound(replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch)))
+            ? await Attempt.WithinAsync(
+                replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch)), nodes.AttemptTimeout, TimeProvider.System)
             : GroupReply.Of(GroupReplyStatus.Unavailable, reason: _node!.Peers.DescribeMissing(_key.Group));
         return MessageConverter.ToMessage(reply, nodes.SiloName);
     }
-
-    /// <summary>
-    /// Limits how long a call may take. Before Orleans deactivates a grain, it stops the grain's timers and waits for
-    /// its calls. Without a majority those calls would never end, and the replica would get no ticks during shutdown.
-    /// </summary>
-    private Task<GroupReply> Bound(Task<GroupReply> execution) => nodes.Options.OutlivesGrains
-        ? Attempt.WithinAsync(execution, nodes.AttemptTimeout, TimeProvider.System)
-        : execution;
 
     /// <summary>Opens the replica, waits until it has stopped, and deactivates the grain, so that the next call
     /// activates it again.</summary>

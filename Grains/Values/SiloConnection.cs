@@ -87,8 +87,7 @@ internal sealed class SiloConnection(SiloNodes nodes, SiloRoutes known, IGrainFa
     private async Task<GroupReply> AskPeerAsync(GroupId group, NodeName node, GroupRequest request)
     {
         // Orleans would log an error for each call that it cannot place.
-        if (nodes.Options.OutlivesGrains && nodes.Network.IsAway(node))
-            return GroupReply.Of(GroupReplyStatus.Unavailable, reason: $"{node} is not up");
+        if (nodes.Network.IsAway(node)) return GroupReply.Of(GroupReplyStatus.Unavailable, reason: $"{node} is not up");
         // If the replica is not running, nothing was proposed. The call to its grain then opens it, or says why not.
         if (nodes.Network.AskDirectly(node, group, request, nodes.AttemptTimeout) is { } direct
             && await direct is { Status: not GroupReplyStatus.Unavailable } reply) return reply;

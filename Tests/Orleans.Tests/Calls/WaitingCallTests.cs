@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Core.Internal;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
@@ -52,6 +53,28 @@ public sealed class WaitingCallTests : IAsyncLifetime
         if (waiting.IsCompletedSuccessfully)
             Assert.Equal(GroupReplyStatus.Unknown, (GroupReplyStatus)(await waiting).Status);
         else Assert.IsType<TimeoutException>(waiting.Exception!.InnerException);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_call_that_cannot_commit_ends_so_that_its_grain_can_be_deactivated()
+    {
+        (NodeName leader, HoldingDisk[] followers) = await FindLeaderAndOtherDisksAsync();
+        IRaftPeerGrain grain = _cluster.GrainsOf(leader).GetGrain<IRaftPeerGrain>($"{Group}/{leader}");
+        Replica replica = _cluster.NodeOf(leader).Store!.Find(Group)!;
+        foreach (HoldingDisk disk in followers) disk.HoldLog();
+        try
+        {
+            // The caller's own timeout would not end the call in the grain.
+            await Task.WhenAny(grain.Execute((byte)RequestKind.Write, OpenSession()));
+
+            await grain.AsReference<IGrainManagementExtension>().DeactivateOnIdle();
+
+            await RaftTestCluster.WaitAsync("the grain is deactivated", () => replica.StopReason is not null);
+        }
+        finally
+        {
+            foreach (HoldingDisk disk in followers) disk.FailLog();
+        }
     }
 
     [Fact]
