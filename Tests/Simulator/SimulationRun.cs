@@ -27,6 +27,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
     private int _failed;
     private int _merges;
     private long _writes;
+    private TimeSpan _simulated;
 
     /// <summary>False if any run failed.</summary>
     /// <param name="limit">If set, seeds run for this long, and their number is not limited.</param>
@@ -66,6 +67,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
         lock (_lock)
         {
             _run++;
+            _simulated += result.Simulated;
             _storages.Add(result.Options.StorageUsed);
             _hadPlatform |= result.Options.Has(Features.Platform);
             if (!result.Options.HasApplication && !result.Options.Has(Features.Shipping))
@@ -118,6 +120,7 @@ public sealed class SimulationRun(SimulationOptions options, bool isVerbose, Tex
             $"{_run} seeds, {_failed} failed, {_merges} merges, {_watch.Elapsed.TotalSeconds:F1} s; faults: ")
             + string.Join(", ", _faults.Select(kind => $"{FaultSchedule.NameOf(kind.Key)} {kind.Value}"))
             + $"; transactions: {string.Join(", ", _transactions.Select(count => $"{count.Key} {count.Value}"))}");
+        output.WriteLine($"simulated seconds: {(long)_simulated.TotalSeconds}");
         if (HasFewWrites) output.WriteLine($"too little work: only {_writes} writes were acknowledged");
         if (Unseen.Length > 0 && options.Keep is null)
             output.WriteLine($"never seen: {string.Join(", ", Unseen)}");
