@@ -80,8 +80,9 @@ public sealed record ReplicaOptions
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// The most memory that the store's data and logs may take in this process, at least 1 MiB. Near this limit, writes
-    /// are refused. Default null: three quarters of the process's heap limit, less what the application uses.
+    /// The most memory that the store's data and logs may take in this process, at least 1 MiB. With rows on disk,
+    /// null means a quarter of the process's heap limit, and at most 256 MiB. With rows in memory, it means three
+    /// quarters, less what the application uses, and writes are refused near the limit.
     /// </summary>
     public long? MemoryLimitBytes { get; init; }
 
