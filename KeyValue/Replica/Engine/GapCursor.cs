@@ -18,8 +18,6 @@ internal sealed class GapCursor(IRowCursor rows, KeyGaps gaps) : IRowCursor
 
     public bool MovePrevious() => SkipBackwards(rows.MovePrevious());
 
-    public void FetchAhead() => rows.FetchAhead();
-
     public void Dispose() => rows.Dispose();
 
     private bool SkipForwards(bool found)

@@ -66,8 +66,6 @@ internal sealed class LayeredCursor : IRowCursor
         return Settle(isForward: false);
     }
 
-    public void FetchAhead() => Current.FetchAhead();
-
     public void Dispose()
     {
         foreach (IRowCursor layer in _layers) layer.Dispose();

@@ -119,10 +119,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
         bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
-        OrderedMapCursor? cursor = changes[(int)family]?.Cursor();
-        for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
+        if (changes[(int)family]?.Cursor() is not { } cursor) return;
+        for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
         {
-            cursor!.FetchAhead();
             if (mayHaveDeadlines && FindOldDeadline(family, cursor.Key) is not 0 and var deadline)
                 batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, cursor.Key));
             if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);

@@ -79,10 +79,6 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
 
         public bool MovePrevious() => Read(cursor.MovePrevious());
 
-        public void FetchAhead()
-        {
-        }
-
         public void Dispose() => cursor.Dispose();
 
         [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.

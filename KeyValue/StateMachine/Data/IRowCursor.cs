@@ -28,7 +28,4 @@ internal interface IRowCursor : IDisposable
 
     /// <summary>Goes on after <see cref="SeekBefore"/>.</summary>
     bool MovePrevious();
-
-    /// <summary>Hints that a long walk forwards goes on. Call it at each row.</summary>
-    void FetchAhead();
 }

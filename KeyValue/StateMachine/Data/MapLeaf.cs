@@ -5,9 +5,6 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Holds values. Invariant: only a root leaf is empty.</summary>
 internal sealed class MapLeaf(long stamp) : MapNode(stamp)
 {
-    private const int FetchedKeyBytes = 64;
-    private const int FetchedValueBytes = 320;
-
     private ValueArray _values;
     private VersionArray _versions;
 
@@ -57,12 +54,6 @@ internal sealed class MapLeaf(long stamp) : MapNode(stamp)
         _ownership.Take(at);
         return value.Length - length;
     }
-
-    /// <summary>Prefetches the start of a value. The processor fetches the rest once the start is read.</summary>
-    public void FetchValue(int at) => Prefetch.Part(Values[at], 0, FetchedValueBytes);
-
-    /// <summary>Prefetches the start of a key.</summary>
-    public void FetchKey(int at) => Prefetch.Part(Keys[at], 0, FetchedKeyBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // As for InsertKey.
     public void Insert(int at, byte[] key, byte[] value, RowHeader header)

@@ -17,8 +17,6 @@ internal sealed class MapRowCursor(OrderedMapCursor cursor) : IRowCursor
 
     public bool MovePrevious() => cursor.MovePrevious();
 
-    public void FetchAhead() => cursor.FetchAhead();
-
     public void Dispose()
     {
     }

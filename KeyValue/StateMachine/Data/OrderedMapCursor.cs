@@ -9,8 +9,6 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OrderedMapCursor
 {
-    private const int RowsAhead = 8;
-
     private readonly MapNode _root;
     private readonly OrderedMap? _live;
     private readonly long _version;
@@ -81,22 +79,6 @@ public sealed class OrderedMapCursor
         _ = Leaf;
         _at--;
         return _at >= 0 || PreviousLeaf();
-    }
-
-    /// <summary>
-    /// Prefetches rows that follow the current one. Call it at each row of a long walk forwards: keys and values lie
-    /// scattered in memory, so the walk would otherwise wait twice for every row.
-    /// </summary>
-    internal void FetchAhead()
-    {
-        if (!Prefetch.IsSupported) return;
-        MapLeaf leaf = Leaf;
-        int end = Math.Min(leaf.Count, _at + RowsAhead + 1);
-        for (int at = _at == 0 ? 0 : _at + RowsAhead; at < end; at++)
-        {
-            leaf.FetchKey(at);
-            leaf.FetchValue(at);
-        }
     }
 
     private void DescendTo(ReadOnlySpan<byte> key)

@@ -102,7 +102,6 @@ public sealed class GroupStateEncoder : IDisposable
             using IRowCursor cursor = _snapshot.Rows.Cursor((ColumnFamily)family);
             for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext())
             {
-                cursor.FetchAhead();
                 WriteRow(cursor.Key, cursor.Value, cursor.Header);
                 yield return true;
             }
