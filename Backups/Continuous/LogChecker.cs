@@ -45,7 +45,7 @@ internal sealed class LogChecker
     {
         bool looks = !_settings.Faults.Has(FaultPoint.HoleNotNoticed), isRecentDue = ++_rounds % RoundsPerRecentListing == 0 || _hasFailed;
         _hasFailed = true;
-        if (_listedAt is not { } last || (looks && _time.GetElapsedTime(last) >= _log.ListingPause))
+        if (_listedAt is null || (looks && _time.IsDue(_listedAt, _log.ListingPause)))
         {
             await _log.ListAsync(token);
             _listedAt = _time.GetTimestamp();
@@ -145,8 +145,9 @@ internal sealed class LogChecker
         }
         catch (Exception damage) when (damage is BackupException or UnauthorizedAccessException)
         {
-            Exclude(file, damage.Message.Replace(
-                BackupFormat.DamageAdvice, "moments that need this file cannot be restored", StringComparison.Ordinal));
+            Exclude(file, damage is BackupException { Damage: { } what }
+                ? $"{what}; moments that need this file cannot be restored"
+                : damage.Message);
             // These come from the destination, not from the content.
             if (damage is UnauthorizedAccessException or { InnerException: not null })
                 lock (_mayReturn) _mayReturn.Add(file.File.Name);

@@ -56,7 +56,7 @@ internal sealed class LogKeeper : IAsyncDisposable
     /// <summary>Begins the work that is due and not still under way.</summary>
     public void Continue()
     {
-        if (_roundAt is { } last && _time.GetElapsedTime(last) < _settings.KeeperPause) return;
+        if (!_time.IsDue(_roundAt, _settings.KeeperPause)) return;
         _roundAt = _time.GetTimestamp();
         if (_checking.IsCompleted)
         {

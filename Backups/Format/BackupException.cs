@@ -6,6 +6,12 @@ internal sealed class BackupException(string code, string message, Exception? ca
 {
     public string Code => code;
 
+    /// <summary>What is wrong with a damaged file, without the advice for somebody who restores it. Null for other failures.</summary>
+    public string? Damage { get; private init; }
+
+    public static BackupException Damaged(string damage) =>
+        new("BadBackup", $"{damage}; use another copy or another backup") { Damage = damage };
+
     public static BackupException Archived(string file, Exception? cause = null) => new("BadBackup",
         $"'{file}' is in an archive class, where it cannot be read; bring it back, and exempt the backups from that lifecycle rule", cause);
 }

@@ -38,9 +38,6 @@ internal static class BackupFormat
     /// <summary>Chains are limited because a restore keeps a few blocks of each of their files in memory.</summary>
     public const int MaxChainLength = 200;
 
-    /// <summary>Ends the message about a damaged file, for somebody who restores it.</summary>
-    public const string DamageAdvice = "use another copy or another backup";
-
     /// <summary>The last block without its checksum: the two lengths, and an empty Zstandard frame.</summary>
     public static ReadOnlySpan<byte> EndBlock => [9, 0, 0, 0, 0, 0, 0, 0, 0x28, 0xB5, 0x2F, 0xFD, 0x20, 0, 1, 0, 0];
 

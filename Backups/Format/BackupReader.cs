@@ -133,7 +133,6 @@ internal sealed class BackupReader(ReadAhead source, CancellationToken token) : 
         }
     }
 
-    private BackupException Damaged(string why) => new(
-        "BadBackup",
-            $"'{_file.Name}' is damaged at or before byte {_position}: {why}; {BackupFormat.DamageAdvice}");
+    private BackupException Damaged(string why) =>
+        BackupException.Damaged($"'{_file.Name}' is damaged at or before byte {_position}: {why}");
 }

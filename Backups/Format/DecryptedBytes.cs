@@ -37,7 +37,7 @@ internal sealed class DecryptedBytes : IBackupBytes
                 "BadKey", $"'{stored.Name}' is not encrypted; leave out the key file to read it");
         }
         if (header.Length < Encryption.HeaderBytes)
-            throw new BackupException("BadBackup", $"'{stored.Name}' is cut short; {BackupFormat.DamageAdvice}");
+            throw BackupException.Damaged($"'{stored.Name}' is cut short");
         if (BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(Encryption.Magic.Length)) != Encryption.Version)
             throw new BackupException("BadBackup",
                 $"'{stored.Name}' has an encryption that this program does not know; use the program that wrote it");
@@ -85,6 +85,5 @@ internal sealed class DecryptedBytes : IBackupBytes
         }
     }
 
-    private BackupException Damaged(string why) =>
-        new("BadBackup", $"'{Name}' is damaged: {why}; {BackupFormat.DamageAdvice}");
+    private BackupException Damaged(string why) => BackupException.Damaged($"'{Name}' is damaged: {why}");
 }

@@ -20,7 +20,7 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
     /// <param name="isFinal">Whether a promotion depends on the answer.</param>
     public async Task<string?> FindRivalAsync(bool isFinal, CancellationToken token)
     {
-        if (!isFinal && !IsDue(_lookedAt, LineageWatch.AnswerPeriod)) return _rival;
+        if (!isFinal && !client.Time.IsDue(_lookedAt, LineageWatch.AnswerPeriod)) return _rival;
         LineageRecord record = await (isFinal ? _files.ReadAsync(token) : _files.PollAsync(token));
         string? other = record is { IsContested: true } or { Successor: not null } ? "the destination" : null;
         if (StoreFamily.StoreOf(folder) is { } store && (isFinal || other is not null))
@@ -40,7 +40,7 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
     /// <summary>Tells the first cluster that this standby is current.</summary>
     public async Task ReportAsync(CancellationToken token)
     {
-        if (!IsDue(_reportedAt, ReportPeriod) || await place.FindAsync(folder + OwnFolder.Anchor, token) is null) return;
+        if (!client.Time.IsDue(_reportedAt, ReportPeriod) || await place.FindAsync(folder + OwnFolder.Anchor, token) is null) return;
         _reportedAt = client.Time.GetTimestamp();
         try
         {
@@ -82,6 +82,4 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
         await place.ReadAsync(name, 0, stored, token);
         return stored.AsSpan().SequenceEqual(expected);
     }
-
-    private bool IsDue(long? last, TimeSpan period) => last is null || client.Time.GetElapsedTime(last.Value) >= period;
 }

@@ -53,7 +53,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
             _searchesAfter = null;
             await SearchAsync(store, token);
         }
-        bool isRegular = writes && (_surveyed is not { At: var at } || client.Time.GetElapsedTime(at) >= SurveyPeriod);
+        bool isRegular = writes && client.Time.IsDue(_surveyed?.At, SurveyPeriod);
         if (!isRegular && (_surveyed?.Store, _surveyed?.Version) == (store, version)
             && (await BackupRecords.Lineage.ReadAsync(client, Consistency.Stale, token)).Record?.Problem is null) return;
         // While the address changes, the silos' destinations differ. That of the last backup counts.
@@ -71,7 +71,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
     /// <summary>A find changes the store's record, so the next survey judges it.</summary>
     private async Task SearchAsync(Guid store, CancellationToken token)
     {
-        if (_searchedAt is { } last && client.Time.GetElapsedTime(last) < SearchPeriod) return;
+        if (!client.Time.IsDue(_searchedAt, SearchPeriod)) return;
         if (await UnrecordedRestores.RecordAsync(own, store, token) is { } origin)
             await LineageStatus.ChangeAsync(client, status => status with { Origin = status.Origin ?? origin }, token);
         _searchedAt = client.Time.GetTimestamp();

@@ -67,7 +67,7 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
     public async Task<BackupFile?> FindNextAsync(Guid cut, DateTimeOffset moment, CancellationToken token)
     {
         long position = LogFile.PositionIn(cut)!.Value;
-        if (IsDue(_listedAt, ListingPeriod))
+        if (time.IsDue(_listedAt, ListingPeriod))
         {
             await log.ListFromAsync(position, token);
             Array.ForEach(log.Index.Where(file => file.To < position), log.Index.Remove);
@@ -75,14 +75,12 @@ internal sealed class LogCursor(SegmentLog log, TimeProvider time)
         }
         if (await IsLastAsync(position, token)) return null;
         bool isFar = time.GetUtcNow() - moment > FarBehind && log.Index.Tip > position + 1;
-        if (isFar && IsDue(_allListedAt, FarBehind)) await ListAllAsync(token);
+        if (isFar && time.IsDue(_allListedAt, FarBehind)) await ListAllAsync(token);
         _wrongKey = null;
         if (await TryOpenAsync(cut, position, token) is { } next) return next;
-        if (IsDue(_allListedAt, log.ListingPause)) await ListAllAsync(token);
+        if (time.IsDue(_allListedAt, log.ListingPause)) await ListAllAsync(token);
         return await TryOpenAsync(cut, position, token) ?? throw _wrongKey ?? Hole(position);
     }
-
-    private bool IsDue(long? last, TimeSpan period) => last is null || time.GetElapsedTime(last.Value) >= period;
 
     private async Task ListAllAsync(CancellationToken token)
     {

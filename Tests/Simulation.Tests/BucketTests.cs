@@ -29,6 +29,7 @@ public sealed class BucketTests
         scene.Files[full] = scene.Files[full][..^1];
         scene.Backup = scene.NewSilo("silo");
         AwaitProblem(scene);
+        Assert.Matches("is damaged[^;]*; moments that need this file cannot be restored", string.Join('\n', scene.Warnings));
         scene.Backup = scene.NewSilo("silo");
         scene.Ship(seconds: 3);
         Assert.Equal("A=3", scene.Restore());

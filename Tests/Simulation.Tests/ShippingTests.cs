@@ -219,6 +219,8 @@ public sealed class ShippingTests
 
         public BackupKey? Key { get; set; }
 
+        public List<string> Warnings { get; } = [];
+
         public ContinuousBackup NewSilo(string name) => new(Cluster.CreateClient(), Place, () => Key, Settings, name, this)
         {
             CountActivity = () => IdleClaim.CountEntries(Cluster.Nodes.Values.First().Replicas.Where(replica => replica.Group != GroupId.Meta)),
@@ -250,9 +252,7 @@ public sealed class ShippingTests
         {
         }
 
-        public void Warn(string what)
-        {
-        }
+        public void Warn(string what) => Warnings.Add(what);
 
         public void NoteProgress(string work, long done, long total)
         {
