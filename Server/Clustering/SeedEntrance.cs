@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 
@@ -93,7 +94,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
                 await work(cancellationToken);
                 return;
             }
-            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
+            catch (KeyValueException failure) when (failure.IsStoreOutage())
             {
                 seeds.LogWaiting();
             }

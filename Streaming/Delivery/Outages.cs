@@ -1,8 +1,8 @@
 using System.Data.Common;
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Streaming;
@@ -49,12 +49,11 @@ internal static class Outages
         _ => [],
     }).Prepend(failure);
 
-    private static bool IsKnownItself(Exception failure) => failure switch
+    private static bool IsKnownItself(Exception failure) => failure.IsStoreOutage() || failure switch
     {
         TimeoutException or OperationCanceledException or OrleansMessageRejectionException or SiloUnavailableException
             or ConnectionFailedException or ClientNotAvailableException or GatewayTooBusyException
-            or LimitExceededException or UnavailableException or OutcomeUnknownException or SocketException
-            or HttpIOException => true,
+            or LimitExceededException or SocketException or HttpIOException => true,
         KvGrainException store => store.Code is "Unavailable" or "OutcomeUnknown" or "MemoryFull" or "DiskFull",
         // The status 500 is left out, because a service also answers with it if one request trips a bug.
         HttpRequestException http => http.StatusCode is null or HttpStatusCode.RequestTimeout
