@@ -61,8 +61,6 @@ internal sealed class WritePlan
     private readonly List<(TransactionCondition Condition, Reason Reason)> _conditions = new(capacity: 2);
     private readonly List<(WriteOperation Write, Reason Reason)> _writes = new(capacity: 1);
 
-    public IReadOnlyList<(TransactionCondition Condition, Reason Reason)> Conditions => _conditions;
-
     public IReadOnlyList<(WriteOperation Write, Reason Reason)> Writes => _writes;
 
     /// <summary>Whether a full store must take these writes too.</summary>
