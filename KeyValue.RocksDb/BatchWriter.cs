@@ -26,19 +26,15 @@ internal sealed class BatchWriter(Database database)
     /// <summary>What the present write waits for; null if there is none. Each progress makes a new object.</summary>
     public Activity? Present => _activity;
 
-    /// <param name="flushes">Whether the batch is durable on return.</param>
-    public void Write(RocksBatch batch, bool flushes)
+    /// <param name="isDurable">Whether the batch is durable on return.</param>
+    public void Write(RocksBatch batch, bool isDurable)
     {
         try
         {
             _activity = new("a write to its rows");
-            for (string? status; (status = TryWrite(batch, flushes)) is not null;)
-            {
-                if (RocksStatus.IsStall(status)) WaitOutStall(batch);
-                // The batch may be in RocksDB's log, and reopening would apply it. So it must not fail.
-                else if (RocksStatus.IsQuota(status) || RocksStatus.LacksFiles(status) || BusyFiles.IsNamedIn(status)) Reopen(status);
-                else throw RocksStatus.ToException(status, database.Directory);
-            }
+            bool skipsLog = isDurable && MaySkipLog(batch);
+            Apply(batch, isDurable && !skipsLog, skipsLog);
+            if (skipsLog && !TryFlushBuffers()) LogApplied(batch);
         }
         finally
         {
@@ -59,11 +55,76 @@ internal sealed class BatchWriter(Database database)
         }
     }
 
-    private string? TryWrite(RocksBatch batch, bool flushes)
+    /// <summary>
+    /// A large batch soon becomes a sorted file in any case. If that file is written at once, RocksDB's log need not hold the batch too.
+    /// On a disk that is almost full it uses the log, because only then can it fail without effect.
+    /// </summary>
+    private bool MaySkipLog(RocksBatch batch)
+    {
+        try
+        {
+            return batch.Bytes >= DatabaseOptions.OneBufferBytes(database.WriteBufferBytes) / 2
+                && FreeSpace.Of(database.Directory)?.FreeBytes > CompactionRoomBytes + batch.Bytes;
+        }
+        // The log is always safe, and the write reports a disk that has failed.
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    private void Apply(RocksBatch batch, bool syncsLog, bool skipsLog)
+    {
+        for (string? status; (status = TryWrite(batch, syncsLog, skipsLog)) is not null;)
+        {
+            if (RocksStatus.IsStall(status)) WaitOutStall(batch);
+            // The batch may be in RocksDB's log, and reopening would apply it. So it must not fail.
+            else if (RocksStatus.IsQuota(status) || RocksStatus.LacksFiles(status) || BusyFiles.IsNamedIn(status)) Reopen(status);
+            else throw RocksStatus.ToException(status, database.Directory);
+        }
+    }
+
+    /// <summary>Makes all batches durable in sorted files. After a failure that lasts, the next write tells its cause.</summary>
+    private bool TryFlushBuffers()
+    {
+        _activity = new("a write to its rows");
+        using Database.Call call = database.Enter();
+        nint options = Native.rocksdb_flushoptions_create(), error = 0;
+        // It would otherwise wait for compactions first.
+        Native.rocksdb_flushoptions_set_allow_write_stall(options, 1);
+        Native.rocksdb_flush(database.Handle, options, ref error);
+        Native.rocksdb_flushoptions_destroy(options);
+        return Native.Take(error) is null;
+    }
+
+    /// <summary>Repeats a batch through the log. Readers already see it, so a full disk must not make it fail.</summary>
+    /// <remarks>
+    /// Puts and deletes can be repeated. A reopening drops the batch until then, but the changes in memory still hide its keys.
+    /// </remarks>
+    private void LogApplied(RocksBatch batch)
+    {
+        var shortage = new Activity("room on its disk") { IsForSpace = true };
+        while (true)
+        {
+            try
+            {
+                Apply(batch, syncsLog: true, skipsLog: false);
+                return;
+            }
+            catch (DiskException failure) when (failure.Failure == DiskFailure.Full)
+            {
+                _activity = shortage;
+                Thread.Sleep(CheckPeriod / 4);
+            }
+        }
+    }
+
+    private string? TryWrite(RocksBatch batch, bool syncsLog, bool skipsLog)
     {
         using Database.Call call = database.Enter();
         nint options = Native.rocksdb_writeoptions_create(), error = 0;
-        Native.rocksdb_writeoptions_set_sync(options, flushes ? (byte)1 : (byte)0);
+        Native.rocksdb_writeoptions_set_sync(options, syncsLog ? (byte)1 : (byte)0);
+        Native.rocksdb_writeoptions_disable_WAL(options, skipsLog ? 1 : 0);
         Native.rocksdb_writeoptions_set_no_slowdown(options, 1);
         Native.rocksdb_write(database.Handle, options, batch, ref error);
         Native.rocksdb_writeoptions_destroy(options);
@@ -73,7 +134,6 @@ internal sealed class BatchWriter(Database database)
     /// <summary>Returns when the write should be tried again.</summary>
     private void WaitOutStall(RocksBatch batch)
     {
-        _ = Native.rocksdb_writebatch_data(batch, out nuint bytes);
         long began = Stopwatch.GetTimestamp(), checkedAt = began;
         while (true)
         {
@@ -82,7 +142,7 @@ internal sealed class BatchWriter(Database database)
             bool isStopped = database.Property("is-write-stopped") > 0;
             long rate = database.Property("actual-delayed-write-rate");
             // RocksDB charges a refused write to its rate too, so earlier attempts would never succeed.
-            if (!isStopped && (rate == 0 || Stopwatch.GetElapsedTime(began).TotalSeconds >= 2.0 * bytes / rate)) return;
+            if (!isStopped && (rate == 0 || Stopwatch.GetElapsedTime(began).TotalSeconds >= 2.0 * batch.Bytes / rate)) return;
             if (Stopwatch.GetElapsedTime(checkedAt) < CheckPeriod) continue;
             checkedAt = Stopwatch.GetTimestamp();
             CheckProgress(isStopped);

@@ -10,6 +10,9 @@ internal static class DatabaseOptions
 
     private const int WriteBuffers = 3;
 
+    /// <summary>The size of one write buffer, given that of all.</summary>
+    public static long OneBufferBytes(long writeBufferBytes) => Math.Max(writeBufferBytes / WriteBuffers, 256 << 10);
+
     /// <summary>Makes options, which the caller destroys.</summary>
     /// <param name="cache">Holds blocks, indexes and filters, so that it bounds the memory for reading.</param>
     public static nint Create(string directory, nint cache, long writeBufferBytes, bool creates)
@@ -31,7 +34,7 @@ internal static class DatabaseOptions
 
     private static string Text(long writeBufferBytes, bool creates)
     {
-        long buffer = Math.Max(writeBufferBytes / WriteBuffers, 256 << 10);
+        long buffer = OneBufferBytes(writeBufferBytes);
         FormattableString[] options =
         [
             $"create_if_missing={(creates ? "true" : "false")}",
@@ -49,6 +52,8 @@ internal static class DatabaseOptions
             $"bytes_per_sync={BytesPerSync};wal_bytes_per_sync={BytesPerSync}",
             // The end of a long read would otherwise delete the files that it has kept, and hold up a replica's turn.
             $"avoid_unnecessary_blocking_io=true",
+            // After one batch has skipped the log, closing would otherwise wait for a flush that nothing needs.
+            $"avoid_flush_during_shutdown=true",
             // A small store would otherwise take a write buffer's worth of the disk at once.
             $"allow_fallocate=false",
             $"info_log_level=WARN_LEVEL;keep_log_file_num=2;max_log_file_size={1 << 20};stats_dump_period_sec=0",

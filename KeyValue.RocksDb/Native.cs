@@ -85,6 +85,18 @@ internal static unsafe partial class Native
     public static partial void rocksdb_disable_manual_compaction(nint database);
 
     [LibraryImport(Library)]
+    public static partial nint rocksdb_flushoptions_create();
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flushoptions_destroy(nint options);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flushoptions_set_allow_write_stall(nint options, byte allows);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_flush(nint database, nint options, ref nint error);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_compact_range(
         nint database, ReadOnlySpan<byte> start, nuint startLength, ReadOnlySpan<byte> end, nuint endLength);
 
@@ -166,6 +178,9 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writeoptions_set_sync(nint options, byte flushes);
+
+    [LibraryImport(Library)]
+    public static partial void rocksdb_writeoptions_disable_WAL(nint options, int disables);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writeoptions_set_no_slowdown(nint options, byte refuses);

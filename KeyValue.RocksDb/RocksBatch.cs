@@ -10,6 +10,15 @@ internal sealed class RocksBatch : SafeHandle, IEngineBatch
 
     public override bool IsInvalid => handle == 0;
 
+    public long Bytes
+    {
+        get
+        {
+            _ = Native.rocksdb_writebatch_data(this, out nuint bytes);
+            return (long)bytes;
+        }
+    }
+
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         Native.rocksdb_writebatch_put(this, key, (nuint)key.Length, value, (nuint)value.Length);
 

@@ -5,7 +5,8 @@ namespace Orleans.Raft.KeyValue.RocksDb;
 /// <summary>An open RocksDB as a node's engine.</summary>
 /// <remarks>
 /// Batches go through RocksDB's own log, which a durable batch flushes. After a crash RocksDB keeps the batches up to
-/// the first one that is torn, which is the order that <see cref="IRowEngine.WriteAsync"/> promises.
+/// the first one that is torn, which is the order that <see cref="IRowEngine.WriteAsync"/> promises. A large durable batch skips the
+/// log. It is in a sorted file, with all earlier batches, before the next one is written.
 /// </remarks>
 internal sealed class RocksRowEngine : IRowEngine
 {

@@ -29,7 +29,8 @@ internal interface IRowEngine : IAsyncDisposable
 
     /// <summary>
     /// Writes a batch atomically, after all earlier ones. A crash loses only the latest batches, and none up to the
-    /// last durable one. A failed batch has no effect, unless a crash follows before another batch has succeeded.
+    /// last durable one. A failed batch has no effect, unless a crash follows before another batch has succeeded,
+    /// or its failure ends the engine's writes.
     /// </summary>
     /// <param name="batch">Must stay undisposed until the task ends.</param>
     Task WriteAsync(IEngineBatch batch, bool isDurable);

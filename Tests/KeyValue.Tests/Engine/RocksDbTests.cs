@@ -16,6 +16,8 @@ public sealed class RocksDbTests : IAsyncLifetime
 
     private string Folder => Path.Combine(_disk.FullPath, "rows");
 
+    private IEnumerable<string> NextFiles => Enumerable.Range(1, 60).Select(number => Path.Combine(Folder, $"{number:D6}.sst"));
+
     public async Task InitializeAsync() => _engine = await RocksDbEngine.Instance.OpenAsync(_disk, 1 << 20);
 
     public async Task DisposeAsync()
@@ -47,6 +49,58 @@ public sealed class RocksDbTests : IAsyncLifetime
         Assert.Equal(Rows, Count(_engine.Latest));
         Assert.Equal(ValueOf(7), Get(KeyOf(7)));
         Assert.Empty(Directory.GetFiles(Folder, "*.unfinished"));
+    }
+
+    /// <summary>Closing flushes nothing, so it loses what a killed process would.</summary>
+    [Fact]
+    public async Task A_large_batch_skips_the_log_and_is_durable_in_its_order()
+    {
+        await WriteAsync(batch => batch.Put(KeyOf(0), [1]), batch => batch.Put(KeyOf(Rows), [1]));
+        await FillAsync();
+        await WriteAsync(batch => batch.Put(KeyOf(1), [2]));
+        await _engine.DisposeAsync();
+        Assert.InRange(new DirectoryInfo(Folder).GetFiles("*.log").Sum(file => file.Length), 1, 1000);
+        Assert.Single(Directory.GetFiles(Folder, "*.sst"));
+
+        await InitializeAsync();
+        Assert.Equal(Rows + 1, Count(_engine.Latest));
+        Assert.Equal(ValueOf(0), Get(KeyOf(0)));
+        Assert.Equal([2], Get(KeyOf(1)));
+    }
+
+    [Testing.UnixFact]
+    public async Task A_large_batch_fails_if_its_file_cannot_be_created()
+    {
+        foreach (string path in NextFiles) Directory.CreateDirectory(path);
+        await Assert.ThrowsAsync<DiskException>(FillAsync);
+        Assert.NotNull(_engine.Status.Failure);
+    }
+
+    [Testing.LinuxFact, Trait(Tier.Name, Tier.All)]
+    public async Task A_large_batch_whose_file_meets_a_full_disk_is_written_once_there_is_room()
+    {
+        foreach (string path in NextFiles) File.CreateSymbolicLink(path, "/dev/full");
+        Task write = FillAsync();
+        await WaitAsync(() => write.IsCompleted || _engine.Status.Wait is { IsForSpace: true });
+        foreach (string path in NextFiles.Where(path => new FileInfo(path).LinkTarget is not null)) File.Delete(path);
+        await write.WaitAsync(TimeSpan.FromMinutes(1));
+        await _engine.DisposeAsync();
+        Assert.Contains("No space left on device", await File.ReadAllTextAsync(Path.Combine(Folder, "LOG")));
+        await InitializeAsync();
+        Assert.Equal(Rows, Count(_engine.Latest));
+    }
+
+    /// <summary>RocksDB's error names the folder, whose name makes it look like that of a quota.</summary>
+    [Testing.UnixFact, Trait(Tier.Name, Tier.All)]
+    public async Task A_large_batch_is_written_again_if_its_failed_file_needs_a_reopening()
+    {
+        await _engine.DisposeAsync();
+        string folder = Directory.CreateDirectory($"{Folder}: Disk quota exceeded").FullName;
+        _engine = new RocksRowEngine(Database.Open(folder, 1 << 20, creates: true), flushes: true);
+        foreach (string path in NextFiles) Directory.CreateDirectory(Path.Combine(folder, Path.GetFileName(path)));
+        await FillAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.Equal(Rows, Count(_engine.Latest));
+        Assert.Contains(new DirectoryInfo(folder).GetFiles("*.log"), log => log.Length > 256 * Rows);
     }
 
     /// <summary>A restart may give a new state the space of one that was deleted.</summary>
@@ -213,7 +267,7 @@ public sealed class RocksDbTests : IAsyncLifetime
             {
                 using var batch = (RocksBatch)_engine.CreateBatch();
                 for (int i = first; i < first + Rows; i++) batch.Put(KeyOf(i), ValueOf(i));
-                writer.Write(batch, flushes: true);
+                writer.Write(batch, isDurable: true);
             }
         });
         await WaitAsync(() => writing.IsCompleted || writer.Present?.What == "RocksDB to be opened again");
