@@ -147,7 +147,8 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
     {
         if (node.Find(copy.Origin) is not { } replica || await ReplicaRemains.ReadAsync(replica) is not { } remains)
             return null;
-        ReplicaRemains? found = remains.Find(one => one.Copy.Group == copy.Group && one.Copy.Last == copy.Last);
+        ReplicaRemains? found = remains.Find(one => one.Copy.Group == copy.Group && one.Copy.Last == copy.Last
+            && one.Copy.DamagedKey.AsSpan().SequenceEqual(copy.DamagedKey));
         remains.RemoveAll(one => ReferenceEquals(one, found));
         ReplicaRemains.DisposeAll(remains);
         return found?.State;

@@ -31,7 +31,7 @@ internal sealed class ClusterRemains
         foreach (IGrouping<GroupId, GroupCopy> group in Copies.OrderBy(group => group.Key))
         {
             GroupCopy? best = group.Where(copy => !copy.Descriptor.IsUnknown && !IsFromOverwrittenSplit(copy))
-                .MaxBy(copy => (!HasFailed(copy), copy.Last.Term, copy.Last.Index, copy.Origin == copy.Group));
+                .MaxBy(copy => (!HasFailed(copy), copy.Last.Term, copy.Last.Index, copy.Origin == copy.Group, copy.DamagedKey is null));
             if (best is null) continue;
             _best[group.Key] = best;
             if (best.Origin == best.Group ? HasMajority(best.Descriptor) : IsAlive(best.Origin)) _alive.Add(group.Key);

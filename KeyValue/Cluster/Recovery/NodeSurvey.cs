@@ -84,6 +84,9 @@ internal sealed record GroupCopy(
 
     /// <summary>Null unless it holds the restore's record.</summary>
     public RestoreRow? Restore { get; init; }
+
+    /// <summary>The row that did not fit a patch, at which this copy ends; null if there is none.</summary>
+    public byte[]? DamagedKey { get; init; }
 }
 
 /// <summary>A row of the meta group. A null value deletes it.</summary>

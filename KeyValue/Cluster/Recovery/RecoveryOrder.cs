@@ -46,6 +46,9 @@ internal sealed record Revival(GroupId Group, byte[] Start, byte[] End, NodeName
     /// </summary>
     public bool BorrowsData => Copy is not null && (Copy.Group != Group || Copy.NeedsParent);
 
+    /// <summary>The copy's damaged row, if it lies in this range. The group begins without it.</summary>
+    public byte[]? DamagedKey => Copy?.DamagedKey is { } key && (Copy.Descriptor with { Start = Start, End = End }).Contains(key) ? key : null;
+
     /// <summary>
     /// Identifies the group or key range that may lose writes. The administrator's consent is matched against this
     /// text, so it stays the same throughout a recovery.

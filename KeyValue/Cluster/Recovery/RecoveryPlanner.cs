@@ -56,6 +56,9 @@ internal sealed class RecoveryPlanner
         if (!_accepted.IsSupersetOf(Losses) || _accepted.Overlaps(_remains.Surveys.Select(back => LossOf(back.Node))))
             return Answer(AdministrationStatus.Refused, "The cluster has changed since the plan was made, so the " +
                 "recovery has stopped. Repeat it to see the new plan.");
+        byte[][] damaged = [.. _chosen.Select(revival => revival.DamagedKey).OfType<byte[]>()];
+        if (!_accepted.IsSupersetOf(damaged.Select(key => RecoverRequest.LossOf(key))))
+            return Answer(AdministrationStatus.Refused, RecoveryText.RefuseDamaged(damaged));
         if (work is not null) return work;
         return _remains.Best.Values.FirstOrDefault(IsStarting) is { } starting
             ? Answer(AdministrationStatus.UnderWay, $"{starting.Group} starts")

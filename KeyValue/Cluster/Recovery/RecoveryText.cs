@@ -17,8 +17,12 @@ internal static class RecoveryText
             yield return Describe(revival);
             if (revival.Group != GroupId.Meta && revival.Copy?.LastVersion < restore.EndVersion)
                 yield return "  It is from before the end of the restore or the promotion, so rows of the backup may be missing too.";
-            if (revival.Copy is { } copy && remains.HasFailed(copy))
-                yield return "  It has a damaged row. Note its key from 'status' now, and write or delete it afterwards.";
+            if (revival.DamagedKey is { } key)
+            {
+                yield return $"  Its row {Text.Quote(key)} is damaged. ALL later writes of this group are lost, also those in this node's log.";
+                yield return $"  To let the recovery delete that row, add --give-up {Text.Quote(key)} to the command. "
+                    + "If it is a grain's state, write that state again afterwards, or rebuild its indexes.";
+            }
             foreach (NodeSurvey survey in remains.Surveys.Where(survey =>
                 survey.Failed.Contains(revival.Group) && (survey.Node.Name, revival.Group) != (revival.Copy?.Node, revival.Copy?.Origin)))
                 yield return $"  The replica on {survey.Node.Name} has failed and is not used; see 'status'.";
@@ -36,6 +40,11 @@ internal static class RecoveryText
         yield return $"Without a majority as well: {string.Join(", ", names)}. 'recover all' includes them." +
             (lost.Length == 0 ? "" : " They too lose, for good, the writes that only the expelled nodes have.");
     }
+
+    public static string RefuseDamaged(byte[][] keys) =>
+        "The recovery would have to delete damaged rows, which would then read as missing. All later writes of their groups would be lost too. "
+        + "Restart their silo, which repairs damage in memory. If they stay damaged, repeat the command with: "
+        + $"--give-up {string.Join(' ', keys.Select(Text.Quote))}";
 
     private static string Describe(Revival revival)
     {

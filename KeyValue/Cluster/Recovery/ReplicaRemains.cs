@@ -14,21 +14,20 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
     {
         if (replica.KeepsRows) return await ReadKeptAsync(replica);
         if (await replica.AskAsync<Capture>(static asked => Capture.Of(asked)) is not { } capture) return null;
-        using (capture.State) return Replay(replica, capture, last: null);
+        using (capture.State) return Replay(replica, capture, damagedKey: null);
     }
 
-    /// <summary>The state may include the first commands of the entry that failed. They are committed, and each is complete.</summary>
     private static async Task<List<ReplicaRemains>?> ReadKeptAsync(Replica replica)
     {
         var input = new KeptStateInput();
         replica.Post(input);
         using GroupStateSnapshot? kept = await input.Result;
         return kept is null ? null
-            : Replay(replica, new Capture(kept, Entries: [], replica.Summary.Term, replica.Snapshots.Taking.IsSplitOff), last: null);
+            : Replay(replica, new Capture(kept, Entries: [], replica.Summary.Term, replica.Snapshots.Taking.IsSplitOff), replica.DamagedKey);
     }
 
-    /// <param name="last">The last entry to apply; null for all.</param>
-    private static List<ReplicaRemains> Replay(Replica replica, Capture capture, LogIndex? last)
+    /// <summary>A patch of a damaged row ends the log. The earlier commands of its entry stay applied, and each is complete.</summary>
+    private static List<ReplicaRemains> Replay(Replica replica, Capture capture, byte[]? damagedKey)
     {
         var state = GroupState.From(capture.State, default);
         List<ReplicaRemains> all = [];
@@ -36,27 +35,28 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
         {
             foreach (LogEntry entry in capture.Entries)
             {
-                if (state.LastApplied.Index == last) break;
                 // Without the rows of its backup, the replica counts as one whose log ends here.
                 if (RowFill.Of(entry) is { } fill && state.FindRefusal(fill) is null) break;
                 using GroupStateSnapshot? splitOff = state.Apply(entry, answers: null);
                 if (splitOff is null) continue;
                 ReplicaId id = splitOff.Descriptor.Replicas.FirstOrDefault(r => r.Node == replica.Host.Name).Id;
-                Add(GroupState.From(splitOff, default), id, needsParent: true);
+                Add(GroupState.From(splitOff, default), id, needsParent: true, damaged: null);
             }
         }
-        catch (Exception failure)
+        catch (DivergedRowException row)
+        {
+            damagedKey = row.Key;
+        }
+        catch
         {
             state.Dispose();
             DisposeAll(all);
-            // The log counts as ending before a patch of a damaged row. Half of that entry may be applied, so begin again.
-            if (failure is DivergedRowException) return Replay(replica, capture, state.LastApplied.Index);
             throw;
         }
-        Add(state, replica.Id, capture.IsSplitOff);
+        Add(state, replica.Id, capture.IsSplitOff, damagedKey);
         return all;
 
-        void Add(GroupState of, ReplicaId id, bool needsParent) => all.Add(new ReplicaRemains(
+        void Add(GroupState of, ReplicaId id, bool needsParent, byte[]? damaged) => all.Add(new ReplicaRemains(
             new GroupCopy(replica.Host.Name, replica.Group, id, of.Descriptor, of.LastApplied)
             {
                 Keys = of.KeyCount,
@@ -67,6 +67,7 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
                 NeedsParent = needsParent,
                 Leads = replica.Report is not null,
                 Restore = RestoreRow.Find(of),
+                DamagedKey = damaged,
             }, of, capture.Term));
     }
 

@@ -24,6 +24,7 @@ internal sealed class ReplicaRewrite : IPersistenceObserver
         {
             HighestReplica = new ReplicaId(order.Counter),
         };
+        if (revival.DamagedKey is { } damaged) state.Rows.Remove(ColumnFamily.Default, damaged);
         state.Recover(group, last, order.LastVersion);
         if (revival.Group != GroupId.Meta) RestoreRow.End(state, revival.Copy?.Restore, order);
         using GroupStateSnapshot revived = state.Snapshot();

@@ -129,6 +129,8 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     /// <inheritdoc cref="StopSignal.KeepsRows"/>
     internal bool KeepsRows => _stop.KeepsRows;
 
+    internal byte[]? DamagedKey => _stop.DamagedKey;
+
     /// <summary>Payload bytes of the log entries it keeps in memory.</summary>
     internal long LogBytes => _summary.LogBytes;
 

@@ -103,4 +103,16 @@ public sealed record FinishUpgradeRequest : AdministrationRequest
 /// If null, the request only asks for <see cref="AdministrationAnswer.Recovery"/>. To carry out that plan and accept
 /// its loss, pass its <see cref="RecoveryPlan.Consent"/>.
 /// </param>
-public sealed record RecoverRequest(GroupId? Group, string? Consent = null) : AdministrationRequest;
+public sealed record RecoverRequest(GroupId? Group, string? Consent = null) : AdministrationRequest
+{
+    /// <summary>
+    /// Returns a request that also consents to deleting a row if it is damaged. A recovery from a copy with a damaged row is refused
+    /// without this, and names the key.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">This request has no <see cref="Consent"/>.</exception>
+    public RecoverRequest GiveUp(ReadOnlySpan<byte> key) => Consent is null
+        ? throw new InvalidOperationException("Only a request with the consent of a plan can give up a row.")
+        : this with { Consent = $"{Consent}\n{LossOf(key)}" };
+
+    internal static string LossOf(ReadOnlySpan<byte> key) => $"row {Convert.ToHexString(key)}";
+}

@@ -60,9 +60,7 @@ public sealed partial class GroupState
         if (!patch.Fits(old) && !Faults.Has(FaultPoint.PatchTrustsVersion))
         {
             // The other replicas apply this write, so refusing it here would lose it.
-            return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(
-                $"its row {Text.Quote(patch.BaseKey.ToArray())} is damaged. A group with a majority replaces this replica. "
-                + "If the other replicas are lost, run 'recover all', and then write or delete that key");
+            return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(patch.BaseKey.ToArray());
         }
         whole.Byte(put.Number == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
         whole.Byte((byte)put.Family);
@@ -75,4 +73,8 @@ public sealed partial class GroupState
 }
 
 /// <summary>A row of this replica is damaged, so it cannot apply a patch that the leader has checked.</summary>
-internal sealed class DivergedRowException(string message) : Exception(message);
+internal sealed class DivergedRowException(byte[] key) : Exception($"its row {Text.Quote(key)} is damaged. "
+    + "A group with a majority replaces this replica. If the other replicas are lost, run 'recover all'")
+{
+    public byte[] Key => key;
+}

@@ -11,7 +11,7 @@ public sealed class DamagedSurvivorTests
     [InlineData(StoreEngine.Disk, false)]
     [InlineData(StoreEngine.Disk, true)]
     [InlineData(StoreEngine.Memory, false)]
-    public void The_last_replica_continues_from_before_the_patch(StoreEngine engine, bool restarts)
+    public void The_last_replica_continues_only_once_its_damaged_row_is_given_up(StoreEngine engine, bool restarts)
     {
         (StoreCluster cluster, KvClient client, NodeName damaged) = StopOneReplica(engine);
         Assert.Matches("row \"k\" is damaged.*'recover all'", cluster.ReplicaOn(damaged).Status.Reason);
@@ -23,15 +23,22 @@ public sealed class DamagedSurvivorTests
             cluster.StartNode(damaged);
         }
 
-        string plan = cluster.Recover();
-        Assert.Contains($"g1 goes on from {damaged}", plan);
-        Assert.DoesNotContain("is not used", plan);
-        // A restarted replica need not know that the patch is committed.
-        if (!restarts) Assert.Contains("It has a damaged row", plan);
-        cluster.Put(client, "k", "repaired");
+        RecoveryPlan plan = cluster.Plan();
+        Assert.Matches($"g1 goes on from {damaged}.*Its row \"k\" is damaged. ALL later writes", string.Concat(plan.Lines));
+        Assert.DoesNotContain("is not used", string.Concat(plan.Lines));
+        RecoverRequest accepting = new(null, plan.Consent), mistaken = accepting.GiveUp("a"u8);
+        Assert.All([cluster.Follow(accepting), cluster.Follow(mistaken)], answer =>
+        {
+            Assert.Equal(AdministrationStatus.Refused, answer.Status);
+            Assert.EndsWith("--give-up \"k\"", answer.Text);
+        });
+        Assert.Equal(plan.Lines, cluster.Plan().Lines);
+
+        Assert.Equal(AdministrationStatus.Done, cluster.Follow(mistaken.GiveUp("k"u8)).Status);
+        Assert.Null(cluster.Get(client, "k"));
         cluster.Refill(lost);
         cluster.CrashNode(damaged);
-        Assert.Equal(("kept", "repaired", null), (cluster.Get(client, "a"), cluster.Get(client, "k"), cluster.Get(client, "h")));
+        Assert.Equal(("kept", null, null), (cluster.Get(client, "a"), cluster.Get(client, "k"), cluster.Get(client, "h")));
     }
 
     [Fact]

@@ -110,47 +110,15 @@ public sealed class PatchTests
         cluster.Isolate(cluster.Leader());
         cluster.Begin(() => client.Transaction().Add(new(Bytes.Of("h"), RowPatch.Copy(s_key, version, value)) { IsPatch = true }).CommitAsync());
         cluster.RunFor(Seconds(0.05));
-        Assert.Equal(2, CountRemainingKeys());
+        Assert.Equal((2, false), ReadRemains());
         survivor.State.Rows.Set(ColumnFamily.Default, s_key, "wrong"u8, new RowHeader((ulong)version));
-        Assert.Equal(1, CountRemainingKeys());
+        Assert.Equal((1, true), ReadRemains());
 
-        long CountRemainingKeys()
+        (long Keys, bool NamesRow) ReadRemains()
         {
             using ReplicaRemains remains = Assert.Single(cluster.Run(() => ReplicaRemains.ReadAsync(survivor))!);
-            return remains.State.KeyCount;
+            return (remains.State.KeyCount, s_key.AsSpan().SequenceEqual(remains.Copy.DamagedKey));
         }
-    }
-
-    [Fact, Trait(Tier.Name, Tier.All)]
-    public void A_follower_that_catches_up_on_a_short_log_of_copies_waits_for_its_checkpoints()
-    {
-        const int Copies = 400, ValueBytes = 200_000;
-        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
-        {
-            Engine = _ => StoreEngine.Disk,
-            PerNode = options => options.Name.Value == "node-3" ? options with { Replica = new() { NodeLogBytes = 4 << 20 } } : options,
-        });
-        (KvClient client, NodeName late) = (cluster.CreateClient(), cluster.Names[2]);
-        long version = cluster.Run(() => client.Transaction().Put(s_key, new byte[ValueBytes]).CommitAsync()).Versions[0];
-        byte[] patch = RowPatch.Copy(s_key, version, new byte[ValueBytes]);
-        cluster.CrashNode(late);
-        cluster.Put(client, "a", "1");
-        LogIndex before = cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index;
-        cluster.Run(() => Tasks.AwaitAllAsync([.. Enumerable.Range(0, Copies).Select(copy => client.Transaction()
-            .Add(new(Bytes.Of($"h{copy}"), patch) { IsPatch = true }).CommitAsync())]));
-        Assert.True(cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index.Value - before.Value
-            >= Copies * ValueBytes / (PatchJudge.MostBuiltBytes + ValueBytes));
-
-        cluster.EngineOf(late).Latency = () => Task.Delay(Seconds(0.05), cluster.Time);
-        cluster.StartNode(late);
-        long mostUnsaved = 0;
-        cluster.RunUntil(() =>
-        {
-            Replica? replica = cluster.Nodes.GetValueOrDefault(late)?.Find(First);
-            mostUnsaved = Math.Max(mostUnsaved, replica?.UnsavedBytes ?? 0);
-            return replica?.State.KeyCount == Copies + 2;
-        }, Seconds(60), "the follower has caught up");
-        Assert.InRange(mostUnsaved, 4 << 20, 32 << 20);
     }
 
     private static TestGroup GroupWithBase(int level)

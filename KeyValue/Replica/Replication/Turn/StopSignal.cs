@@ -19,6 +19,9 @@ internal sealed class StopSignal
     /// <summary>Whether it stopped at a patch of a damaged row, and still holds its other rows for a recovery.</summary>
     public bool KeepsRows { get; set; }
 
+    /// <summary>The key of that row; null if it has not stopped at one.</summary>
+    public byte[]? DamagedKey { get; private set; }
+
     public Task Completed => _completed.Task;
 
     /// <summary>Marks the replica as stopped; false if it already was, and then the first reason stays.</summary>
@@ -26,7 +29,8 @@ internal sealed class StopSignal
     {
         if (_reason is not null) return false;
         // Another thread that sees the failure must see this too.
-        KeepsRows = failure is DivergedRowException;
+        DamagedKey = (failure as DivergedRowException)?.Key;
+        KeepsRows = DamagedKey is not null;
         _hasFailed = failed;
         _isDamaged = EngineDamage.IsIn(failure) || KeepsRows;
         _reason = reason;
