@@ -29,8 +29,10 @@ public sealed class RepairTests : IAsyncLifetime
         await StartAsync(withoutMajority: true);
         Assert.EndsWith("Nothing was changed. To do this, run: recover g1 --accept-loss\n",
             await RunAsync("recover g1"));
+        Assert.EndsWith("run: recover g1 --accept-loss --give-up a b\n", await RunAsync("recover g1 --give-up a b"));
+        // A row that is not damaged stays, even if it is given up.
         Assert.Matches(@"(?s)g1 goes on from node-3, which has 2 keys.*\nOK\nOK\n$",
-            await RunAsync("recover all --accept-loss\nput a new"));
+            await RunAsync("recover all --accept-loss --give-up b\nput a new"));
         await _temporary.StopAsync();
 
         foreach (string node in Lost) Directory.Move(FolderOf($".{node}"), FolderOf(node));

@@ -12,7 +12,7 @@ internal sealed class RecoverCommand : ShellCommand
 
     public override string Name => "recover";
 
-    public override string Usage => "recover GROUP|all [--accept-loss]";
+    public override string Usage => "recover GROUP|all [--accept-loss] [--give-up KEY...]";
 
     public override string Summary => "Resumes a group that has permanently lost its majority, from the best copy left.";
 
@@ -21,11 +21,15 @@ internal sealed class RecoverCommand : ShellCommand
         all is every group without a majority, including g0, which new nodes need to join.
         Nodes that do not answer are expelled for good: first start every node that still has its data, and make sure
         that the others are stopped. A group that has a majority is refused.
+        --give-up lets it delete the rows that the plan names as damaged.
         """;
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [new("accept-loss", TakesValue: false)];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [new("accept-loss", TakesValue: false), new("give-up", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
+
+    public override (int Min, int Max) ArgumentCountWith(CommandArguments arguments) =>
+        arguments.Has("give-up") ? (2, int.MaxValue) : ArgumentCount;
 
     public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) =>
         arguments.Count == 0 ? new Choices(["all"], NameKind.Group) : Choices.None;
@@ -35,6 +39,8 @@ internal sealed class RecoverCommand : ShellCommand
     {
         var request = new RecoverRequest(arguments[0].Equals("all"u8) ? null : Fields.Group(arguments[0]));
         string command = $"recover {Fields.Typed(arguments[0])}";
+        Word[] givenUp = [.. Enumerable.Range(1, arguments.Count - 1).Select(at => arguments[at])];
+        string accepting = $"{command} --accept-loss" + (givenUp is [] ? "" : $" --give-up {string.Join(' ', givenUp.Select(Fields.Typed))}");
         RecoveryPlan plan = (await CompleteAsync(context, request, command, cancellationToken)).Recovery
             ?? throw new ShellException("Unavailable", "the cluster returned no recovery plan; try again");
         await Task.WhenAll(Enumerable.Range(0, StatusRequests)
@@ -45,18 +51,20 @@ internal sealed class RecoverCommand : ShellCommand
         if (!arguments.Has("accept-loss"))
         {
             if (json is not null) json.Flag("ok", false);
-            else context.Output.Line($"Nothing was changed. To do this, run: {command} --accept-loss");
+            else context.Output.Line($"Nothing was changed. To do this, run: {accepting}");
             return;
         }
         await context.Output.FlushAsync();
+        request = request with { Consent = plan.Consent };
+        foreach (Word key in givenUp) request = request.GiveUp(key.Bytes.Span);
         try
         {
-            await CompleteAsync(context, request with { Consent = plan.Consent }, command, cancellationToken);
+            await CompleteAsync(context, request, command, cancellationToken);
         }
         catch (Exception failure) when (failure is UnavailableException or OperationCanceledException)
         {
             throw new ShellException((failure as KeyValueException)?.Code ?? "Canceled",
-                $"{failure.Message} The recovery is not finished; repeat it, which is safe: {command} --accept-loss");
+                $"{failure.Message} The recovery is not finished; repeat it, which is safe: {accepting}");
         }
         context.Output.Ok();
     }
