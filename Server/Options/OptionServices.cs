@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
@@ -28,14 +27,17 @@ internal static class OptionServices
     /// <summary>Gives the silo the name that is stored in its data directory.</summary>
     public static void KeepSiloName(this IServiceCollection services, Func<IServiceProvider, bool> applies)
     {
-        services.TryAddSingleton(provider =>
+        services.AddSingleton(new NameRule(applies));
+        // A second step would take the chosen name for the application's, and add the instance's number again.
+        if (services.Has<SiloFolder>()) return;
+        services.AddSingleton(provider =>
         {
             OrleansRaftSiloOptions options = provider.GetOptions<OrleansRaftSiloOptions>();
             return new SiloFolder(options.DataDirectory, options.StoresData, options.Instance);
         });
         services.Complete<SiloOptions>((silo, provider) =>
         {
-            if (!applies(provider)) return;
+            if (!provider.GetServices<NameRule>().Any(rule => rule.Applies(provider))) return;
             silo.SiloName = provider.GetRequiredService<SiloFolder>()
                 .ChooseName(provider.GetOptions<OrleansRaftSiloOptions>().Name ?? silo.SiloName);
         });
@@ -49,4 +51,6 @@ internal static class OptionServices
     public static void Complete<T>(this IServiceCollection services, Action<T, IServiceProvider> complete)
         where T : class => services.Insert(0, ServiceDescriptor.Singleton<IPostConfigureOptions<T>>(provider =>
             new PostConfigureOptions<T>(Options.DefaultName, options => complete(options, provider))));
+
+    private sealed record NameRule(Func<IServiceProvider, bool> Applies);
 }
