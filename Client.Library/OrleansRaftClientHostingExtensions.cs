@@ -55,8 +55,7 @@ public static class OrleansRaftClientHostingExtensions
         if (configure is not null) services.Configure(configure);
         if (services.Any(service => service.ServiceType == typeof(ClientSecurity))) return builder;
         services.ReadFirst<OrleansRaftClientSecurityOptions>(builder.Configuration);
-        services.AddSingleton<ClientSecurity>().AddOptions<ClientConnectionOptions>().PostConfigure<ClientSecurity>(
-            (connections, security) => connections.ConfigureConnection(security.Protect));
+        ClientTies.Protect(services.AddSingleton<ClientSecurity>());
         return builder;
     }
 

@@ -31,7 +31,8 @@ internal sealed class ClientSecurity : IDisposable
         if (Tls is not null && token.IsSet && given.TlsSiloNames is null)
             throw new SecuritySettingException(nameof(given.TlsSiloNames), "is missing; list the names in the silos' "
                 + "certificates, so that the token is sent to nobody else");
-        if (Tls is null && !token.IsSet) return;
+        IsPlain = Tls is null && !token.IsSet;
+        if (IsPlain) return;
         _timer = new ReloadTimer(() =>
         {
             Tls?.Refresh(logger);
@@ -41,6 +42,9 @@ internal sealed class ClientSecurity : IDisposable
 
     /// <summary>The client's TLS settings; null if traffic is not encrypted.</summary>
     public ClusterTls? Tls { get; }
+
+    /// <summary>Whether the client has neither TLS nor a token.</summary>
+    public bool IsPlain { get; }
 
     /// <summary>The last failure to connect that may be due to TLS, the token or a restore; null if there was none.</summary>
     public string? Problem => _problem;
