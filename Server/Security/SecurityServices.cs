@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
@@ -19,11 +21,19 @@ internal static class SecurityServices
         services.AddSingleton(provider => new SiloSecurity(
             provider.GetRequiredService<IOptions<OrleansRaftSiloSecurityOptions>>().Value,
             provider.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category)));
-        services.AddSingleton<IPostConfigureOptions<SiloConnectionOptions>, SiloPorts>();
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
         ProtectionReport.AddTo(services);
         services.AddSingleton(new GatewayLoad(CallMemory.HeapBytes / 16, TimeProvider.System));
+        if (ServerTies.Connections.Member is not null) GuardConnections(services);
+        services.AddSingleton(provider => OrleansTie.CheckOf(ServerTies.Of(provider.GetRequiredService<SiloSecurity>(),
+            holdsClients: provider.GetService<BackupSettings>() is { Source: not StoreSource.None }))(provider));
+    }
+
+    /// <summary>The runtime can compile this method only if Orleans has <see cref="ServerTies.Connections"/>.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static void GuardConnections(IServiceCollection services)
+    {
+        services.AddSingleton<IPostConfigureOptions<SiloConnectionOptions>, SiloPorts>();
         GatewayListener.AddTo(services);
-        services.AddSingleton(provider => OrleansTie.CheckOf(ServerTies.Of(provider.GetRequiredService<SiloSecurity>()))(provider));
     }
 }

@@ -10,10 +10,15 @@ internal static class ServerTies
     public static OrleansTie GatewayKey { get; } = new("Orleans.Runtime.Messaging.GatewayConnectionListener, Orleans.Runtime",
         "Object ServicesKey", WithoutIt: "the gateway does not limit its buffers, so clients that overload this silo can fill its memory");
 
+    /// <summary>This class is public, but dotnet/orleans#10074 removes it.</summary>
+    public static OrleansTie Connections { get; } = new("Orleans.Configuration.SiloConnectionOptions, Orleans.Runtime",
+        WithoutIt: "the gateway does not limit large calls, and clients with a token cannot connect");
+
     public static OrleansTie[] All { get; } =
     [
         new("Orleans.Runtime.Messaging.ConnectionPreamble, Orleans.Core", "GrainId NodeIdentity"),
         GatewayKey,
+        Connections,
         new("Orleans.Runtime.IClusterManifestSystemTarget, Orleans.Core", WithoutIt: NoRules),
         new("Orleans.Runtime.IAsyncEnumerableGrainExtension, Orleans.Core.Abstractions", WithoutIt: NoRules),
         new("Orleans.Runtime.ICancellationSourcesExtension, Orleans.Core.Abstractions", WithoutIt: NoRules),
@@ -22,5 +27,7 @@ internal static class ServerTies
     ];
 
     /// <summary>An Orleans with another gateway might bypass TLS and the access rules, so a silo that has either needs every tie.</summary>
-    public static IEnumerable<OrleansTie> Of(SiloSecurity security) => security.IsOpen ? All : All.Select(tie => tie with { WithoutIt = null });
+    /// <param name="holdsClients">Whether the gateway must keep clients out for a while, as in a restore or a standby.</param>
+    public static IEnumerable<OrleansTie> Of(SiloSecurity security, bool holdsClients) =>
+        All.Select(tie => !security.IsOpen || (holdsClients && tie == Connections) ? tie with { WithoutIt = null } : tie);
 }
