@@ -21,7 +21,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
 
     private static BusyFiles Busy => BusyFiles.OfThisSystem;
 
-    public string Describe(string name) => Path.Combine(_root, name);
+    public string Describe(string name) => Path.Combine(_root, name.Replace('/', Path.DirectorySeparatorChar));
 
     public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
         CallAsync<IReadOnlyList<PlacedFile>>(() =>
