@@ -52,5 +52,6 @@ internal static class OptionServices
         where T : class => services.Insert(0, ServiceDescriptor.Singleton<IPostConfigureOptions<T>>(provider =>
             new PostConfigureOptions<T>(Options.DefaultName, options => complete(options, provider))));
 
+    /// <summary>Whether one part of the silo needs the stored name.</summary>
     private sealed record NameRule(Func<IServiceProvider, bool> Applies);
 }

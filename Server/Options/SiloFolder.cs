@@ -71,6 +71,8 @@ internal sealed class SiloFolder
     public string ChooseName(string? configured)
     {
         if (configured is not null) configured += _suffix;
+        // Version 0.4.0 added the suffix twice to a name from Orleans' options.
+        if (configured is not null && _memory is { HasStore: true } && configured + _suffix == _memory.Name) return _memory.Name;
         if (configured is not null && _memory is { HasStore: true } && configured != _memory.Name)
             throw OrleansRaftSiloOptions.Refuse("Name", configured,
                 $"'{_memory.Name}', the silo whose data is in {_path}");

@@ -44,14 +44,15 @@ public sealed class ConfigurationTests : ILoggerProvider, ILogger
 
     /// <summary>Version 0.4.0 added the number twice, and refused the stored name at the next start.</summary>
     [Theory]
-    [InlineData(null)]
-    [InlineData("host-1-1")]
-    public void A_second_copy_without_a_name_gets_its_number_once_or_keeps_its_stored_name(string? stored)
+    [InlineData(null, null)]
+    [InlineData("host-1-1", null)]
+    [InlineData("host-1-1", "host")]
+    public void A_second_copy_without_a_name_gets_its_number_once_or_keeps_its_stored_name(string? stored, string? siloName)
     {
         string state = Path.Combine(Directory.CreateDirectory(Path.Combine(_directory, "instance-1")).FullName, "silo.state");
         if (stored is not null) File.WriteAllText(state, $$"""{"Version":1,"Name":"{{stored}}","HasStore":true}""");
         using IHost silo = Builder([$"OrleansRaft:DataDirectory={_directory}", "OrleansRaft:Instance=1"])
-            .UseOrleans(builder => builder.UseOrleansRaft()).Build();
+            .UseOrleans(builder => builder.UseOrleansRaft().Configure<SiloOptions>(options => options.SiloName = siloName!)).Build();
         Assert.Equal(stored ?? $"{System.Net.Dns.GetHostName()}-1", silo.Services.GetRequiredService<IOptions<SiloOptions>>().Value.SiloName);
     }
 
