@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>A private name of Orleans that this product depends on. Any version of Orleans may change it.</summary>
+/// <summary>A name of Orleans that this product depends on, and that any version may change. Most are private.</summary>
 /// <param name="Type">The type's full name and its assembly.</param>
 /// <param name="Signature">A member, as <c>Type name</c> or <c>Type name(Type, Type)</c>; null if only the type counts.
 /// </param>

@@ -25,15 +25,13 @@ internal static class SecurityServices
         ProtectionReport.AddTo(services);
         services.AddSingleton(new GatewayLoad(CallMemory.HeapBytes / 16, TimeProvider.System));
         if (ServerTies.Connections.Member is not null) GuardConnections(services);
+        if (ServerTies.Sockets.Member is not null) GatewayListener.AddTo(services);
         services.AddSingleton(provider => OrleansTie.CheckOf(ServerTies.Of(provider.GetRequiredService<SiloSecurity>(),
-            holdsClients: provider.GetService<BackupSettings>() is { Source: not StoreSource.None }))(provider));
+            restoresOrFollows: provider.GetService<BackupSettings>() is { Source: not StoreSource.None }))(provider));
     }
 
     /// <summary>The runtime can compile this method only if Orleans has <see cref="ServerTies.Connections"/>.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static void GuardConnections(IServiceCollection services)
-    {
+    private static void GuardConnections(IServiceCollection services) =>
         services.AddSingleton<IPostConfigureOptions<SiloConnectionOptions>, SiloPorts>();
-        GatewayListener.AddTo(services);
-    }
 }

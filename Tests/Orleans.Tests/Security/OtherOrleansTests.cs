@@ -37,6 +37,16 @@ public sealed class OtherOrleansTests : IDisposable
     public Task A_client_with_a_token_does_not_start() => RequireRefusedAsync(
         Start("Client", "--gateways", $"127.0.0.1:{_ports[1]}", "--token-file", WriteToken(), "get", "a"), "ClientConnectionOptions");
 
+    [Fact]
+    public async Task Neither_a_silo_nor_a_client_starts_with_TLS()
+    {
+        using var authority = new TestAuthority();
+        OrleansRaftTlsOptions files = authority.Options("silo-1");
+        string[] tls = ["--tls-cert", files.TlsCert!, "--tls-key", files.TlsKey!, "--tls-ca", authority.Ca];
+        await RequireRefusedAsync(StartSilo(tls), "SiloConnectionOptions");
+        await RequireRefusedAsync(Start("Client", ["--gateways", $"127.0.0.1:{_ports[1]}", .. tls, "get", "a"]), "ClientConnectionOptions");
+    }
+
     public void Dispose() => _folder.Delete(recursive: true);
 
     private static async Task RequireRefusedAsync(ProgramProcess started, string name)

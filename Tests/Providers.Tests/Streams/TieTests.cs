@@ -44,7 +44,7 @@ public sealed class TieTests(SharedCluster cluster)
     public void Only_a_silo_that_is_open_to_everybody_does_without_a_tie_of_the_gateway(string? token, bool doesWithout)
     {
         using var security = new SiloSecurity(new() { AdminToken = token }, new Testing.LogLines());
-        Assert.Equal(doesWithout, ServerTies.Of(security, holdsClients: false).Any(tie => tie.WithoutIt is not null));
+        Assert.Equal(doesWithout, ServerTies.Of(security, restoresOrFollows: false).Any(tie => tie.WithoutIt is not null));
     }
 
     [Fact]
