@@ -104,7 +104,7 @@ public sealed class ScheduledBackupTests : ShellTests
         await BackUpAsync();
 
         string[] listed = await LinesAsync($"backups '{Place}'");
-        Assert.Equal((monday, $"{tuesday.UtcDateTime:s}Z", $"{_record.Good.Moment.UtcDateTime:s}Z", "(4 backups)"),
+        Assert.Equal((monday.Replace(@"\", @"\\"), $"{tuesday.UtcDateTime:s}Z", $"{_record.Good.Moment.UtcDateTime:s}Z", "(4 backups)"),
             (Field(listed[0], "path"), Field(listed[2], "taken"), Field(listed[3], "taken"), listed[4]));
         await ExpectDayAsync("wednesday", $"'{Place}'");
         await ExpectDayAsync("wednesday", $"'{Place}' --at {TimeProvider.System.GetUtcNow().UtcDateTime:O}");

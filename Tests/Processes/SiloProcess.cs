@@ -55,6 +55,12 @@ public sealed class SiloProcess : IDisposable
             lastLines.Enqueue(line.Data);
             if (lastLines.Count > QuotedLines) lastLines.Dequeue();
         };
+        if (OperatingSystem.IsWindows())
+        {
+            // There both readers block a thread of the pool, and starve the silos in this process (dotnet/runtime#81896).
+            ThreadPool.GetMinThreads(out int workers, out int completions);
+            ThreadPool.SetMinThreads(workers + 2, completions);
+        }
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();
         return new SiloProcess(process, name, ready.Task);

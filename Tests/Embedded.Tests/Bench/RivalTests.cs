@@ -73,7 +73,7 @@ public sealed class RivalTests
         new ProcessTimes(ParentId: 7, TimeSpan.FromSeconds(3), TimeSpan.FromSeconds(12)),
         ProcessTimes.Parse("9 (a) b) S 7 9 9 0 -1 4194304 85 0 0 0 100 200 400 800 20 0 1"));
 
-    [Fact]
+    [Testing.UnixFact]
     public async Task A_startup_measurement_fails_unless_the_put_is_acknowledged()
     {
         Assert.NotNull((await StartCommand.PutAsync("cat", "OK\n", default)).FirstLineAfter);

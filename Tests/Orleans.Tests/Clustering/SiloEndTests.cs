@@ -57,7 +57,7 @@ public sealed class SiloEndTests : IAsyncLifetime
         Assert.IsType<RecordingHandler>(own.Get<IFatalErrorHandler>());
     }
 
-    [Theory]
+    [Testing.UnixTheory]
     [InlineData("a")]
     [InlineData("a/seed")]
     public async Task A_silo_stops_when_its_data_is_deleted(string folder)

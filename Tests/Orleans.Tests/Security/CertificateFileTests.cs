@@ -64,7 +64,9 @@ public sealed class CertificateFileTests : IDisposable
         File.Delete(used.TlsCert!);
         RequireEnd(tls, 100);
         int leafEnd = chain.LastIndexOf("-----BEGIN", StringComparison.Ordinal);
-        foreach (int length in (int[])[0, 100, leafEnd, chain.Length - 9])
+        // Windows has stored the intermediate, so there the first certificate alone is complete.
+        int[] lengths = OperatingSystem.IsWindows() ? [0, 100, chain.Length - 9] : [0, 100, leafEnd, chain.Length - 9];
+        foreach (int length in lengths)
         {
             File.WriteAllText(used.TlsCert!, chain[..length]);
             RequireEnd(tls, 100);

@@ -57,7 +57,17 @@ internal sealed class TestAuthority : IDisposable
         return options;
     }
 
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
+    public void Dispose()
+    {
+        Directory.Delete(_directory, recursive: true);
+        if (!OperatingSystem.IsWindows()) return;
+        // There .NET stores the intermediates of each certificate that TLS uses. A user's store also lists the machine's.
+        foreach (StoreLocation location in (StoreLocation[])[StoreLocation.LocalMachine, StoreLocation.CurrentUser])
+        {
+            using var store = new X509Store(StoreName.CertificateAuthority, location, OpenFlags.MaxAllowed);
+            store.Remove(Intermediate);
+        }
+    }
 
     private static X509Certificate2 Create(string name, X509Certificate2? issuer, int days,
         params X509Extension[] extensions)

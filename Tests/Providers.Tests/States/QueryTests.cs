@@ -147,7 +147,7 @@ public sealed class QueryTests(QueryCluster fixture) : IClassFixture<QueryCluste
     public async Task An_empty_listing_names_the_stored_types_apart_from_its_output(string words, string note)
     {
         await WriteAsync(1, due: 5);
-        using var log = new StringWriter();
+        using var log = new StringWriter { NewLine = "\n" };
         Assert.EndsWith("(1 rows)", await SharedCluster.RunAsync(Client.ServiceProvider, "state list ticket --limit 1", log));
         Assert.Equal("(0 rows)", await SharedCluster.RunAsync(Client.ServiceProvider, $"state list {words}", log));
         Assert.Matches(note, $"{log}");
