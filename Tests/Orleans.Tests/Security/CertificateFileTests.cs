@@ -11,13 +11,13 @@ public sealed class CertificateFileTests : IDisposable
     private readonly TestAuthority _authority = new();
     private readonly LoggedLines _log = new();
 
-    [Theory]
+    [Testing.UnixTheory]
     [InlineData(true)]
     [InlineData(false)]
     public void One_file_with_chain_and_key_opens_only_with_its_password(bool isPfx)
     {
         using X509Certificate2 own = _authority.Issue("silo-1");
-        using X509Certificate2 issuer = X509CertificateLoader.LoadCertificate(_authority.Intermediate.RawData);
+        using X509Certificate2 issuer = X509CertificateLoader.LoadCertificate(_authority.Issuer.RawData);
         X509Certificate2Collection chain = [own, issuer];
         var cipher = new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 10);
         string path = _authority.NewPath();
@@ -64,9 +64,7 @@ public sealed class CertificateFileTests : IDisposable
         File.Delete(used.TlsCert!);
         RequireEnd(tls, 100);
         int leafEnd = chain.LastIndexOf("-----BEGIN", StringComparison.Ordinal);
-        // Windows has stored the intermediate, so there the first certificate alone is complete.
-        int[] lengths = OperatingSystem.IsWindows() ? [0, 100, chain.Length - 9] : [0, 100, leafEnd, chain.Length - 9];
-        foreach (int length in lengths)
+        foreach (int length in (int[])[0, 100, leafEnd, chain.Length - 9])
         {
             File.WriteAllText(used.TlsCert!, chain[..length]);
             RequireEnd(tls, 100);
@@ -112,7 +110,7 @@ public sealed class CertificateFileTests : IDisposable
         Assert.Equal(warnings, _log.With("valid only until").Count());
     }
 
-    [Theory]
+    [Testing.UnixTheory]
     [InlineData(1000, 2, "CN=issuer-", 1)]
     [InlineData(2, 1000, "CN=root-", 1)]
     [InlineData(1000, 50, "CN=issuer-", 0)]

@@ -7,14 +7,17 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>A root and an intermediate that issue certificates as files.</summary>
 internal sealed class TestAuthority : IDisposable
 {
+    /// <summary>On Windows, .NET would add an intermediate to the system's store. So there the root issues by itself.</summary>
+    private static readonly bool HasIntermediate = !OperatingSystem.IsWindows();
+
     private static readonly DateTimeOffset Today = new(DateTime.UtcNow.Date);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("certificates-").FullName;
 
     public TestAuthority(int rootDays = 1000, int intermediateDays = 1000)
     {
-        using X509Certificate2 root = Create($"root-{Guid.NewGuid()}", null, rootDays, Authority());
-        Intermediate = Create($"issuer-{Guid.NewGuid()}", root, intermediateDays, Authority());
+        X509Certificate2 root = Create($"root-{Guid.NewGuid()}", null, rootDays, Authority());
+        Issuer = HasIntermediate ? Create($"issuer-{Guid.NewGuid()}", root, intermediateDays, Authority()) : root;
         Ca = Write(root.ExportCertificatePem() + "\n");
 
         static X509Extension Authority() => X509BasicConstraintsExtension.CreateForCertificateAuthority();
@@ -22,7 +25,7 @@ internal sealed class TestAuthority : IDisposable
 
     public string Ca { get; }
 
-    public X509Certificate2 Intermediate { get; }
+    public X509Certificate2 Issuer { get; }
 
     public static DateTimeOffset EndAfter(int days) => Today.AddDays(days);
 
@@ -40,7 +43,7 @@ internal sealed class TestAuthority : IDisposable
     {
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName($"{name}.example");
-        return Create(name, Intermediate, days, names.Build(), new X509EnhancedKeyUsageExtension(
+        return Create(name, Issuer, days, names.Build(), new X509EnhancedKeyUsageExtension(
             onlyUse is null ? [new(TlsCertificates.ServerUse), new(TlsCertificates.ClientUse)] : [new(onlyUse)],
             critical: false));
     }
@@ -51,23 +54,13 @@ internal sealed class TestAuthority : IDisposable
     public T Equip<T>(T options, string name, int days = 100, string? onlyUse = null) where T : OrleansRaftTlsOptions
     {
         using X509Certificate2 issued = Issue(name, days, onlyUse);
-        options.TlsCert = Write($"{issued.ExportCertificatePem()}\n{Intermediate.ExportCertificatePem()}\n");
+        options.TlsCert = Write($"{issued.ExportCertificatePem()}\n" + (HasIntermediate ? $"{Issuer.ExportCertificatePem()}\n" : ""));
         options.TlsKey = Write(issued.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
         (options.TlsCa, options.TlsSiloNames) = (Ca, "silo-*");
         return options;
     }
 
-    public void Dispose()
-    {
-        Directory.Delete(_directory, recursive: true);
-        if (!OperatingSystem.IsWindows()) return;
-        // There .NET stores the intermediates of each certificate that TLS uses. A user's store also lists the machine's.
-        foreach (StoreLocation location in (StoreLocation[])[StoreLocation.LocalMachine, StoreLocation.CurrentUser])
-        {
-            using var store = new X509Store(StoreName.CertificateAuthority, location, OpenFlags.MaxAllowed);
-            store.Remove(Intermediate);
-        }
-    }
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     private static X509Certificate2 Create(string name, X509Certificate2? issuer, int days,
         params X509Extension[] extensions)

@@ -31,7 +31,7 @@ public sealed class LinuxTheoryAttribute : TheoryAttribute
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class UnixFactAttribute : FactAttribute
 {
-    public UnixFactAttribute() => Skip = OperatingSystem.IsWindows() ? "The test needs the files of Unix." : null;
+    public UnixFactAttribute() => Skip = OperatingSystem.IsWindows() ? "The test needs Unix." : null;
 }
 
 /// <inheritdoc cref="UnixFactAttribute"/>
