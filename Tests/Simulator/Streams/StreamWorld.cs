@@ -225,8 +225,16 @@ internal sealed class StreamWorld
         {
             if (!letter.Reason.StartsWith(nameof(SimulatedSubscriber.RefusalException), StringComparison.Ordinal))
                 Violation($"an outage has made a dead letter: {letter}");
-            if (letter.Subscriber == $"{Subscribers[^1].Subscription.Consumer}") await inspector.DiscardAsync(letter);
-            else if (await inspector.ResendAsync(letter)) Count("resent letters");
+            try
+            {
+                if (letter.Subscriber == $"{Subscribers[^1].Subscription.Consumer}") await inspector.DiscardAsync(letter);
+                else if (await inspector.ResendAsync(letter)) Count("resent letters");
+            }
+            catch (ConflictException conflict)
+            {
+                // An outage can use up the time for further attempts. The letter then stays for the next round.
+                Trace.Note(conflict.Message);
+            }
         }
     }
 }
