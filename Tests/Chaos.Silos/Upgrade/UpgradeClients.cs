@@ -23,6 +23,8 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     private int _fillings;
     private int _transactions;
+    private Func<int, Task>? _awaitAnswers;
+    private volatile bool _isAtFullSpeed;
 
     private IKeyValueStore Store => host.Services.GetRequiredService<IKeyValueStore>();
 
@@ -31,16 +33,16 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     public static async Task<UpgradeClients> StartAsync(ReleasedPrograms released, string gateways) =>
         new(await ConnectAsync(gateways), ShellProcess.Start(released.Kv, ["--gateways", gateways]), gateways, released);
 
-    /// <summary>Keeps both clients busy during some work, and checks every answer that they got.</summary>
+    /// <summary>Lets both clients call during some work, and checks every answer that they got.</summary>
     public async Task LoadWhileAsync(Func<Task> work)
     {
         ClusterStatus status = await Administration.GetStatusAsync();
         var few = new HistoryLoad(Store, HistoryLoadOptions.For(status, "W", "X", "Y", "x", "z") with { Clients = 4 });
-        // After their first answers, these callers rest between bursts. Otherwise the history would be huge.
         var many = new HistoryLoad(Store, HistoryLoadOptions.Busy(status));
-        Task working = few.RunWhileAsync(1_000, _ => many.RunWhileAsync(1_000, async answeredAsync =>
+        Task working = few.RunWhileAsync(1_000, fewAnsweredAsync => many.RunWhileAsync(1_000, async answeredAsync =>
         {
-            await answeredAsync(1_000);
+            _awaitAnswers = fewAnsweredAsync;
+            await Task.WhenAll(answeredAsync(1_000), fewAnsweredAsync(1));
             await work();
         }));
         Task<int> appending = AppendUntilAsync(working);
@@ -49,6 +51,21 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         RequireAllAnswered(many, "many");
         Assert.Equal(await appending, (await AskOldKvAsync("get appended"))?.Length);
         Console.WriteLine($"  kv of {released.Version}: {await appending} appends, each applied once");
+    }
+
+    /// <summary>
+    /// Keeps calls of both clients in flight during a step, if there is a load. At other times the callers rest between bursts,
+    /// or they would starve a starting silo on a small machine.
+    /// </summary>
+    public async Task<T> AtFullSpeedAsync<T>(Func<Task<T>> step)
+    {
+        if (_awaitAnswers is null) return await step();
+        _isAtFullSpeed = true;
+        await _awaitAnswers(20);
+        Task<T> stepping = step();
+        while (!stepping.IsCompleted) await _awaitAnswers(20);
+        _isAtFullSpeed = false;
+        return await stepping;
     }
 
     /// <summary>
@@ -179,9 +196,9 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     private async Task<int> AppendUntilAsync(Task end)
     {
-        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         int count = 0;
-        for (; !end.IsCompleted && await pace.WaitForNextTickAsync(); count++)
+        for (; !end.IsCompleted && (_isAtFullSpeed || await pace.WaitForNextTickAsync()); count++)
         {
             string? answer = await AskOldKvAsync("append appended x");
             Assert.True(answer == "OK", $"kv of {released.Version} answered: {answer ?? oldKv.Errors}");

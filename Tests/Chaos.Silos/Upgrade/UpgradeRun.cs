@@ -38,18 +38,18 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
     {
         await InitDatabaseAsync(_current);
         _silos.KeepFormats(!released.HasRanges);
-        await UpgradeAsync(_current, s_all);
+        await UpgradeAsync(clients, _current, s_all);
         if (released is { HasRanges: true, HasNewestFormats: false }) await clients.WaitForHeldFormatsAsync();
         await clients.FillAsync();
         await clients.RequireReleasedCommandsAsync();
-        await UpgradeAsync(released.Silo, s_all, "--back");
+        await UpgradeAsync(clients, released.Silo, s_all, "--back");
         await clients.FillAsync();
 
         _silos.KeepFormats(false);
-        await UpgradeAsync(_current, [0, 1]);
+        await UpgradeAsync(clients, _current, [0, 1]);
         await clients.FillAsync();
         await clients.RequireReleasedCommandsAsync();
-        await UpgradeAsync(_current, [2]);
+        await UpgradeAsync(clients, _current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FillAsync();
         await clients.FinishUpgradeAsync();
@@ -62,24 +62,24 @@ internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, st
     private async Task UpgradeSpareSiloLastAsync(UpgradeClients clients)
     {
         // A free slot goes to the silo whose name sorts first. So the last silo holds no slot after its restart.
-        await UpgradeAsync(released.Silo, [2], "--allow-pause");
-        await UpgradeAsync(_current, [0, 1], "--allow-pause");
+        await UpgradeAsync(clients, released.Silo, [2], "--allow-pause");
+        await UpgradeAsync(clients, _current, [0, 1], "--allow-pause");
         await clients.FillAsync();
         Assert.NotEqual(SiloCluster.NameOf(2), await clients.FindHostOfOnlySlotAsync());
         await clients.RequireReleasedCommandsAsync();
-        await UpgradeAsync(_current, [2]);
+        await UpgradeAsync(clients, _current, [2]);
         await clients.WaitForNewCommandsAsync();
         await clients.FinishUpgradeAsync();
     }
 
-    private async Task UpgradeAsync(string program, int[] silos, params string[] options)
+    private async Task UpgradeAsync(UpgradeClients clients, string program, int[] silos, params string[] options)
     {
         string version = program == _current ? typeof(UpgradeRun).Assembly.GetName().Version!.ToString(3)
             : released.Version;
         Console.WriteLine($"  deploy/upgrade to {version}");
         Assert.Equal(0, await _silos.RunScriptAsync(silos, ["--version", version, .. options], async silo =>
         {
-            Assert.Equal(0, await _silos.Cluster.TerminateAsync(silo));
+            Assert.Equal(0, await clients.AtFullSpeedAsync(() => _silos.Cluster.TerminateAsync(silo)));
             if (kind == UpgradeCase.Disks && silo == 0)
             {
                 await using FileStream copy = File.Create(_olderCopy);
