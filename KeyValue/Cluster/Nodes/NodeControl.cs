@@ -147,7 +147,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
                 if (Own is not { } replica || await ReadPageAsync(replica, family, start, limit: 0) is not { } page)
                     return null;
                 rows.AddRange(page.Rows);
-                start = page.HasMore ? [.. rows[^1].Key.Span, 0] : null;
+                start = page.HasMore ? KeyRange.NextKey(rows[^1].Key.Span) : null;
             }
         }
         return rows;

@@ -82,7 +82,7 @@ internal sealed record ReplicaRemains(GroupCopy Copy, GroupState State, Term Ter
         while (true)
         {
             var scan = new ReadBatchWriter();
-            scan.AddScan(ColumnFamily.Default, rows.Count == 0 ? [] : [.. rows[^1].Key, 0], [], 0, reverse: false);
+            scan.AddScan(ColumnFamily.Default, rows.Count == 0 ? [] : KeyRange.NextKey(rows[^1].Key), [], 0, reverse: false);
             var answers = new AnswerBatchWriter();
             State.Read(scan.ToArray(), answers, isStale: true);
             OperationAnswer page = OperationAnswer.ReadAll(answers.ToArray())[0];

@@ -22,7 +22,7 @@ internal static class NeighbourRead
             : one.Key.AsSpan().SequenceCompareTo(other.Key));
         ColumnFamily family = keys[0].Family;
         int last = keys.FindLastIndex(key => key.Family == family), seeks = 1;
-        using IRowCursor? cursor = (saved with { Clip = saved.Clip.Below([.. keys[last].Key, 0]) }).Cursor(family);
+        using IRowCursor? cursor = (saved with { Clip = saved.Clip.Below(KeyRange.NextKey(keys[last].Key)) }).Cursor(family);
         var stored = new ByteBuffer(512);
         bool found = cursor?.SeekAtOrAfter(keys[0].Key) == true;
         for (int i = 0; i <= last; i++)
