@@ -10,16 +10,19 @@ namespace Orleans.Raft.Providers.Tests.Generated;
 [Trait(Tier.Name, Tier.All)]
 public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper output)
 {
-    private const int PairsInAssembly = 100;
+    private const int PairsInAssembly = 100, PairsInTest = 200, MostPairs = 5000;
 
     private readonly List<string> _faults = [];
     private int _agreed, _refused, _notTolerated;
 
-    [Fact]
-    public async Task A_read_gives_what_the_binary_serializer_gives_and_changes_no_shared_object()
+    /// <summary>One test for all pairs of a thorough run would take so long that the suite seems to hang.</summary>
+    public static TheoryData<int> Parts => [.. Enumerable.Range(0, Effort.Of(1, thorough: MostPairs / PairsInTest))];
+
+    [Theory, MemberData(nameof(Parts))]
+    public async Task A_read_gives_what_the_binary_serializer_gives_and_changes_no_shared_object(int part)
     {
         IEnumerable<int> seeds = Environment.GetEnvironmentVariable("ORLEANS_RAFT_PAIRS")?.Split(',').Select(int.Parse)
-            ?? Enumerable.Range(0, Effort.Of(200, 5000)).Select(number => unchecked((Effort.Seed * 5000) + number));
+            ?? Enumerable.Range(part * PairsInTest, PairsInTest).Select(number => unchecked((Effort.Seed * MostPairs) + number));
         foreach (ClassPair[] pairs in seeds.Select(seed => new ClassPair(seed)).Chunk(PairsInAssembly))
         {
             string name = $"AppOf{pairs[0].Namespace}";
