@@ -125,6 +125,13 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_renamed_list_is_not_dropped_for_a_number_that_would_be_rounded()
+    {
+        await SaveOtherAsync(typeof(Box<>), (0, "Prices"));
+        await Assert.ThrowsAsync<JsonSerializationException>(() => ReadAsync<Box<List<long>>>("""{"Prices":[1,19.99]}"""));
+    }
+
+    [Fact]
     public async Task A_write_stores_the_names_first_and_keeps_those_of_other_builds()
     {
         string service = cluster.Silo.GetCluster().ServiceId;

@@ -47,6 +47,11 @@ internal abstract class JsonRewriter(StateReader reader)
     {
     }
 
+    /// <summary>Gets a value of one token, unless it is a member of an object.</summary>
+    protected virtual void VisitToken(StoredValue value, Type declared)
+    {
+    }
+
     protected virtual void VisitKey(StoredValue pair, Type? key)
     {
     }
@@ -59,7 +64,12 @@ internal abstract class JsonRewriter(StateReader reader)
     private void Visit(StoredValue value, JsonContract? declared)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (value.IsOneToken || declared is null or JsonLinqContract) return;
+        if (declared is null or JsonLinqContract) return;
+        if (value.IsOneToken)
+        {
+            VisitToken(value, declared.UnderlyingType);
+            return;
+        }
         JsonContract? contract = value["$type"]?.Text is { } type ? Codecs.Classes.ContractOf(type) : declared;
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
@@ -77,7 +87,8 @@ internal abstract class JsonRewriter(StateReader reader)
                 && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true })) Visit(part, contract);
             // The items of $pairs name their own classes.
             else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
-            else if (contract is JsonDictionaryContract pairs)
+            // The name of the dictionary's class is none of its values.
+            else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type", IsOneToken: true })
             {
                 VisitKey(part, pairs.DictionaryKeyType);
                 Visit(part, ContractOf(pairs.DictionaryValueType));

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling;
@@ -5,7 +6,8 @@ using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Gives members, keys and types their present names in JSON that Json.NET is to read.</summary>
+/// <summary>Gives members, keys and types their present names in JSON that Json.NET is to read. Refuses
+/// <see cref="LossyNumbers"/>.</summary>
 internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
 {
     /// <returns>Null if the JSON needs no change.</returns>
@@ -26,8 +28,19 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     protected override void VisitChangedType(StoredValue name, Type present) =>
         Replace(name, new TypeName(present, Codecs.Json.Settings).Text);
 
+    protected override void VisitToken(StoredValue value, Type declared)
+    {
+        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
+        bool isLossy = value.Text is { } text
+            ? LossyNumbers.ChangesText(text, type, Codecs.Json.Settings.Culture)
+            : value.Kind == JsonTokenType.Number && LossyNumbers.ChangesNumber(value.Bytes, type);
+        if (isLossy) throw new LossyNumberException(value.Name, type);
+    }
+
     protected override void VisitKey(StoredValue pair, Type? key)
     {
+        if (key is not null && LossyNumbers.ChangesText(pair.Name!, key, CultureInfo.InvariantCulture))
+            throw new LossyNumberException(pair.Name, key);
         if (key is { IsEnum: true } && !pair.Name!.StartsWith('$')) SetName(pair, Reader.Names.PresentKeyOf(key, pair.Name));
     }
 
@@ -36,12 +49,15 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     {
         foreach ((JsonProperty member, StoredMember found) in members)
         {
-            if (found.Value is not { } value || found.Name == member.PropertyName) continue;
-            if (!Fits(value, member))
+            if (found.Value is not { } value) continue;
+            bool isRenamed = found.Name != member.PropertyName;
+            if (isRenamed && !Fits(value, member))
             {
                 Codecs.Log.Drops(owner.CreatedType, found.Name);
                 continue;
             }
+            if (PlainTypeOf(member, owner) is { } type) VisitToken(value, type);
+            if (!isRenamed) continue;
             // Of two values with one name, Json.NET keeps the last.
             if (stored[member.PropertyName!] is { } getter && getter.Start > value.Start) Remove(stored, getter);
             SetName(value, member.PropertyName!);
@@ -54,6 +70,16 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
 
         bool IsZero(JsonProperty member, StoredMember found) => found.Value?.Kind != JsonTokenType.Null
             && (found.IsZero ?? Reader.Names.WasZero(Codecs.Classes.NamesOf(owner), member));
+    }
+
+    /// <summary>The type as which Json.NET reads a member's value; null if a converter reads it, or nothing takes it.</summary>
+    private Type? PlainTypeOf(JsonProperty member, JsonObjectContract owner)
+    {
+        JsonProperty? taker = owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!)
+            ?? (member.ValueProvider is StateMember { CanAssign: false } ? null : member);
+        return taker is null || (taker.Converter ?? member.Converter ?? owner.ItemConverter) is not null
+            ? null
+            : Codecs.Classes.ContractOf(taker.PropertyType!)?.UnderlyingType;
     }
 
     /// <summary>A value beside the name counts, unless Json.NET may skip it.</summary>

@@ -103,9 +103,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         ref Utf8JsonReader json, Codec declared, object? existing, JsonConverter? converter = null)
     {
         int start = OffsetOf(ref json);
-        bool hasMembers = converter is null && json.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
         json.Skip();
-        return hasMembers
+        return converter is null
             ? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing)
             : codecs.Json.Read(TextFrom(start, ref json).Span, declared.Type, this, converter, existing);
     }

@@ -1,0 +1,77 @@
+using System.Numerics;
+using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
+using Orleans.Raft.Orleans.Tests;
+using Orleans.Raft.Providers.Tests.Shapes;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>A member's type has changed since its value was stored. With an own resolver, Json.NET reads the whole state.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class ChangedTypeTests(SharedCluster cluster)
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_value_that_would_become_another_number_fails_the_read(bool hasOwnResolver)
+    {
+        JsonSilo silo = NewSilo(hasOwnResolver);
+        Refused<long>("19.99");
+        Refused<uint?>("0.5");
+        Refused<BigInteger>("19.99");
+        Refused<DayOfWeek>("4294967297");
+        Refused<Dictionary<decimal, int>>("""{"1,5":1}""");
+        Assert.ThrowsAny<JsonException>(() => Read<byte>(silo, "0.5"));
+        Assert.ThrowsAny<JsonException>(() => Read<short>(silo, "0.5"));
+        Assert.ThrowsAny<JsonException>(() => Read<int?>(silo, "0.5"));
+        Assert.ThrowsAny<JsonException>(() => Read<DayOfWeek>(silo, "0.5"));
+        Refused<long>("1E-40");
+        Refused<long>("9007199254740993.0");
+        Refused<bool>("7");
+        Refused<float>("1E+300");
+        Refused<decimal>("\"1,5\"");
+        Refused<List<long>>("""{"$id":"2","$values":[1,2.5]}""");
+        Refused<Dictionary<string, ulong>>("""{"a":2.5}""");
+
+        void Refused<T>(string value) =>
+            Assert.Contains("does not fit", Assert.ThrowsAny<JsonSerializationException>(() => Read<T>(silo, value)).Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_value_that_fits_is_converted(bool hasOwnResolver)
+    {
+        JsonSilo silo = NewSilo(hasOwnResolver);
+        Assert.Equal(20, Read<long>(silo, "20.00"));
+        Assert.Equal(1_000_000_000_000_000, Read<long>(silo, "1E+15"));
+        Assert.Equal(7, Read<int>(silo, "\"007\""));
+        Assert.True(Read<bool>(silo, "1"));
+        Assert.Equal(float.MaxValue, silo.Copy(new Box<float> { Value = float.MaxValue }).Value);
+        Assert.Equal(1.5m, silo.Copy(new Box<Dictionary<string, decimal>> { Value = new() { ["a"] = 1.5m } }).Value!["a"]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_converter_alone_decides_what_fits(bool hasOwnResolver) =>
+        Assert.Equal(1999, Read<long>(NewSilo(hasOwnResolver, new Cents()), "19.99"));
+
+    private static T? Read<T>(JsonSilo silo, string value) => silo.Read<Box<T>>($$"""{"Value":{{value}}}""").Value;
+
+    private JsonSilo NewSilo(bool hasOwnResolver, params JsonConverter[] converters) => new(cluster.Silo, settings =>
+    {
+        settings.ContractResolver = hasOwnResolver ? new OwnResolver() : null;
+        settings.Converters = [.. settings.Converters, .. converters];
+    });
+
+    private sealed class OwnResolver : DefaultContractResolver;
+
+    private sealed class Cents : JsonConverter<long>
+    {
+        public override void WriteJson(JsonWriter writer, long value, JsonSerializer serializer) => writer.WriteValue(value / 100m);
+
+        public override long ReadJson(JsonReader reader, Type objectType, long existingValue, bool hasExistingValue, JsonSerializer serializer) =>
+            (long)Math.Round((double)reader.Value! * 100);
+    }
+}
