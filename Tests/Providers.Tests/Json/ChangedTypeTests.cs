@@ -21,10 +21,15 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<BigInteger>("19.99");
         Refused<DayOfWeek>("4294967297");
         Refused<Dictionary<decimal, int>>("""{"1,5":1}""");
-        Assert.ThrowsAny<JsonException>(() => Read<byte>(silo, "0.5"));
-        Assert.ThrowsAny<JsonException>(() => Read<short>(silo, "0.5"));
-        Assert.ThrowsAny<JsonException>(() => Read<int?>(silo, "0.5"));
-        Assert.ThrowsAny<JsonException>(() => Read<DayOfWeek>(silo, "0.5"));
+        Refused<byte>("256");
+        Refused<short>("0.5");
+        Refused<int?>("1.0");
+        Refused<ulong>("-1");
+        Refused<DayOfWeek>("0.5");
+        Refused<decimal>("1E+300");
+        Refused<float>("\"1E+300\"");
+        Refused<double>($"1{new string('0', 310)}");
+        Refused<Price>("""{"amount":19.99}""");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
         Refused<bool>("7");
@@ -46,6 +51,9 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Assert.Equal(20, Read<long>(silo, "20.00"));
         Assert.Equal(1_000_000_000_000_000, Read<long>(silo, "1E+15"));
         Assert.Equal(7, Read<int>(silo, "\"007\""));
+        Assert.Equal(float.NegativeInfinity, Read<float>(silo, "\"-Infinity\""));
+        Assert.Equal(ulong.MaxValue, Read<ulong>(silo, "18446744073709551615"));
+        Assert.Equal(1, Read<Dictionary<long, byte>>(silo, """{"$id":"300","-5":1}""")![-5]);
         Assert.True(Read<bool>(silo, "1"));
         Assert.Equal(float.MaxValue, silo.Copy(new Box<float> { Value = float.MaxValue }).Value);
         Assert.Equal(1.5m, silo.Copy(new Box<Dictionary<string, decimal>> { Value = new() { ["a"] = 1.5m } }).Value!["a"]);
@@ -57,6 +65,15 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     public void A_converter_alone_decides_what_fits(bool hasOwnResolver) =>
         Assert.Equal(1999, Read<long>(NewSilo(hasOwnResolver, new Cents()), "19.99"));
 
+    [Fact]
+    public void An_error_handler_decides_about_a_number_that_does_not_fit()
+    {
+        var silo = new JsonSilo(cluster.Silo, settings => settings.Error = (_, error) => error.ErrorContext.Handled = true);
+        Box<long> read = silo.Read<Box<long>>("""{"Value":19.99,"Number":3}""");
+        Assert.Equal((0, 3), (read.Value, read.Number));
+        Assert.Equal([5], Read<Dictionary<int, int>>(silo, """{"3000000000":1,"5":1}""")!.Keys);
+    }
+
     private static T? Read<T>(JsonSilo silo, string value) => silo.Read<Box<T>>($$"""{"Value":{{value}}}""").Value;
 
     private JsonSilo NewSilo(bool hasOwnResolver, params JsonConverter[] converters) => new(cluster.Silo, settings =>
@@ -64,6 +81,11 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         settings.ContractResolver = hasOwnResolver ? new OwnResolver() : null;
         settings.Converters = [.. settings.Converters, .. converters];
     });
+
+    public sealed class Price(long amount)
+    {
+        public long Whole { get; } = amount;
+    }
 
     private sealed class OwnResolver : DefaultContractResolver;
 

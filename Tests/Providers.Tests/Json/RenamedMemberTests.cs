@@ -124,11 +124,23 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
             first => Assert.Contains("'Gone'", first), next => Assert.Contains("'Label'", next));
     }
 
-    [Fact]
-    public async Task A_renamed_list_is_not_dropped_for_a_number_that_would_be_rounded()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_renamed_member_is_not_dropped_for_a_number_that_does_not_fit(bool hasOwnResolver)
     {
-        await SaveOtherAsync(typeof(Box<>), (0, "Prices"));
-        await Assert.ThrowsAsync<JsonSerializationException>(() => ReadAsync<Box<List<long>>>("""{"Prices":[1,19.99]}"""));
+        var silo = new JsonSilo(
+            cluster.Silo, settings => settings.ContractResolver = hasOwnResolver ? new OwnResolver() : null, _silo.Service);
+        await SaveOtherAsync(typeof(Box<>), (0, "Price"));
+        Refused<int>("19.99");
+        Refused<int>("3000000000");
+        Refused<long>("\"NaN\"");
+        Refused<Dictionary<int, int>>("""{"3000000000":1}""");
+        Refused<List<int>>("[1,19.99]");
+        Refused<List<long>>("[1,19.99]");
+
+        void Refused<T>(string value) => Assert.Contains("does not fit",
+            Assert.ThrowsAny<JsonSerializationException>(() => silo.Read<Box<T>>($$"""{"Price":{{value}}}""")).Message);
     }
 
     [Fact]

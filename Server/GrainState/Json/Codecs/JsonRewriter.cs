@@ -87,8 +87,8 @@ internal abstract class JsonRewriter(StateReader reader)
                 && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true })) Visit(part, contract);
             // The items of $pairs name their own classes.
             else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
-            // The name of the dictionary's class is none of its values.
-            else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type", IsOneToken: true })
+            // The dictionary's class and id are none of its values.
+            else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type" or "$id" or "$ref", IsOneToken: true })
             {
                 VisitKey(part, pairs.DictionaryKeyType);
                 Visit(part, ContractOf(pairs.DictionaryValueType));

@@ -30,9 +30,9 @@ internal static class LeafCodecs
             TypeCode.UInt32 => Integer<uint>(codecs, (ref json, out value) => json.TryGetUInt32(out value)),
             TypeCode.Int64 => Integer<long>(codecs, (ref json, out value) => json.TryGetInt64(out value)),
             TypeCode.UInt64 => Integer<ulong>(codecs, (ref json, out value) => json.TryGetUInt64(out value)),
-            // TryGetSingle gives infinity for a number that is too large.
+            // These two give infinity for a number that is too large.
             TypeCode.Single => Real<float>(codecs, (ref json, out value) => json.TryGetSingle(out value) && float.IsFinite(value)),
-            TypeCode.Double => Real<double>(codecs, (ref json, out value) => json.TryGetDouble(out value)),
+            TypeCode.Double => Real<double>(codecs, (ref json, out value) => json.TryGetDouble(out value) && double.IsFinite(value)),
             // Json.NET adds ".0" to a whole decimal, which changes its scale. It reads both forms.
             TypeCode.Decimal => Integer<decimal>(codecs, (ref json, out value) => json.TryGetDecimal(out value)),
             _ => OfText(type, codecs),

@@ -5,27 +5,58 @@ using Newtonsoft.Json;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Finds the stored values that Json.NET would silently turn into another number after a member's type has changed.</summary>
+/// <summary>Refuses a stored number that does not fit its member's present type.</summary>
+/// <remarks>Json.NET would read 19.99 as the long 20. As an int it refuses 19.99, but just as it refuses "x", which a renamed member
+/// drops.</remarks>
 internal static class LossyNumbers
 {
-    public static bool ChangesNumber(ReadOnlySpan<byte> digits, Type type) => Type.GetTypeCode(type) switch
+    public static void CheckNumber(ReadOnlySpan<byte> digits, Type type, string? name)
     {
-        _ when type.IsEnum => IsInteger(digits) && !Enum.TryParse(type, Encoding.UTF8.GetString(digits), out _),
-        TypeCode.Boolean => RealOf(digits) is not (0 or 1),
-        TypeCode.Single => !float.IsFinite((float)RealOf(digits)),
-        // For byte, short and int, Json.NET itself refuses a fraction.
-        TypeCode.SByte or TypeCode.UInt16 or TypeCode.UInt32 or TypeCode.Int64 or TypeCode.UInt64 => IsRounded(digits),
-        _ => type == typeof(BigInteger) && IsRounded(digits),
+        if (!Fits(digits, type)) throw new LossyNumberException(name, type);
+    }
+
+    /// <summary>Json.NET would read "1,5" as 15, and "1E+300" as an infinite float.</summary>
+    public static void CheckText(string text, Type type, CultureInfo culture, string? name)
+    {
+        if (type.IsEnum || Type.GetTypeCode(type) is < TypeCode.SByte or > TypeCode.Decimal
+            || !double.TryParse(text, culture, out _)) return;
+        bool fits = double.TryParse(text, NumberStyles.Float, culture, out double real) && Type.GetTypeCode(type) switch
+        {
+            // "NaN" and "Infinity" have no digit.
+            TypeCode.Single => float.IsFinite((float)real) || !text.Any(char.IsAsciiDigit),
+            TypeCode.Double => double.IsFinite(real) || !text.Any(char.IsAsciiDigit),
+            TypeCode.Decimal => decimal.TryParse(text, NumberStyles.Float, culture, out _),
+            _ => Fits(Encoding.UTF8.GetBytes(text), type),
+        };
+        if (!fits) throw new LossyNumberException(name, type);
+    }
+
+    public static void CheckKey(string key, Type type) => CheckText(key, type, CultureInfo.InvariantCulture, key);
+
+    private static bool Fits(ReadOnlySpan<byte> digits, Type type) => Type.GetTypeCode(type) switch
+    {
+        _ when type.IsEnum => Enum.TryParse(type, Encoding.UTF8.GetString(digits), out _),
+        TypeCode.Boolean => RealOf(digits) is 0 or 1,
+        TypeCode.Single => float.IsFinite((float)RealOf(digits)),
+        TypeCode.Double => double.IsFinite(RealOf(digits)),
+        TypeCode.Decimal => decimal.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out _),
+        // For these three, Json.NET refuses even 1.0.
+        TypeCode.Byte => IsInteger(digits) && Fits<byte>(digits),
+        TypeCode.Int16 => IsInteger(digits) && Fits<short>(digits),
+        TypeCode.Int32 => IsInteger(digits) && Fits<int>(digits),
+        TypeCode.SByte => Fits<sbyte>(digits),
+        TypeCode.UInt16 => Fits<ushort>(digits),
+        TypeCode.UInt32 => Fits<uint>(digits),
+        TypeCode.Int64 => Fits<long>(digits),
+        TypeCode.UInt64 => Fits<ulong>(digits),
+        // Int128 bounds the work for a large exponent.
+        _ => type != typeof(BigInteger) || IsInteger(digits) || Fits<Int128>(digits),
     };
 
-    /// <summary>Json.NET ignores separators of thousands wherever they stand, so it reads "1,5" as 15.</summary>
-    public static bool ChangesText(string text, Type type, CultureInfo culture) =>
-        Type.GetTypeCode(type) is TypeCode.Single or TypeCode.Double or TypeCode.Decimal
-        && text.Contains(culture.NumberFormat.NumberGroupSeparator, StringComparison.Ordinal);
-
     /// <summary>Json.NET reads a number with a point or an exponent as a double, which has fewer digits than a long.</summary>
-    private static bool IsRounded(ReadOnlySpan<byte> digits) => !IsInteger(digits)
-        && !(Int128.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out Int128 whole) && whole == (Int128)RealOf(digits));
+    private static bool Fits<T>(ReadOnlySpan<byte> digits) where T : struct, IBinaryInteger<T> =>
+        T.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out T whole)
+        && (IsInteger(digits) || Int128.CreateChecked(whole) == (Int128)RealOf(digits));
 
     private static bool IsInteger(ReadOnlySpan<byte> digits) => !digits.ContainsAny(".eE"u8);
 

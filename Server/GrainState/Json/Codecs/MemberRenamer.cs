@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling;
@@ -10,6 +9,9 @@ namespace Orleans.Raft.Server;
 /// <see cref="LossyNumbers"/>.</summary>
 internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
 {
+    // If so, the error's text replaces a number that does not fit. Json.NET refuses that, and lets the handler decide.
+    private bool _hasErrorHandler = reader.Codecs.Json.HasErrorHandler;
+
     /// <returns>Null if the JSON needs no change.</returns>
     public byte[]? Rename(ReadOnlyMemory<byte> text, Type declared)
     {
@@ -31,33 +33,47 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     protected override void VisitToken(StoredValue value, Type declared)
     {
         Type type = Nullable.GetUnderlyingType(declared) ?? declared;
-        bool isLossy = value.Text is { } text
-            ? LossyNumbers.ChangesText(text, type, Codecs.Json.Settings.Culture)
-            : value.Kind == JsonTokenType.Number && LossyNumbers.ChangesNumber(value.Bytes, type);
-        if (isLossy) throw new LossyNumberException(value.Name, type);
+        try
+        {
+            if (value.Text is { } text) LossyNumbers.CheckText(text, type, Codecs.Json.Settings.Culture, value.Name);
+            else if (value.Kind == JsonTokenType.Number) LossyNumbers.CheckNumber(value.Bytes, type, value.Name);
+        }
+        catch (LossyNumberException failure) when (_hasErrorHandler)
+        {
+            Replace(value, failure.Message);
+        }
     }
 
     protected override void VisitKey(StoredValue pair, Type? key)
     {
-        if (key is not null && LossyNumbers.ChangesText(pair.Name!, key, CultureInfo.InvariantCulture))
-            throw new LossyNumberException(pair.Name, key);
+        try
+        {
+            if (key is not null) LossyNumbers.CheckKey(pair.Name!, key);
+        }
+        catch (LossyNumberException failure) when (_hasErrorHandler)
+        {
+            SetName(pair, failure.Message);
+        }
         if (key is { IsEnum: true } && !pair.Name!.StartsWith('$')) SetName(pair, Reader.Names.PresentKeyOf(key, pair.Name));
     }
 
     protected override void VisitObject(
         StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
     {
+        _hasErrorHandler |= owner.OnErrorCallbacks.Count > 0;
+        // A constructor's parameter need not have a member.
+        foreach (StoredValue part in stored.Parts.Where(part => owner.Properties.GetClosestMatchProperty(part.Name!) is null))
+            if (owner.CreatorParameters.GetClosestMatchProperty(part.Name!) is { } parameter) CheckMember(part, parameter, owner);
         foreach ((JsonProperty member, StoredMember found) in members)
         {
             if (found.Value is not { } value) continue;
-            bool isRenamed = found.Name != member.PropertyName;
-            if (isRenamed && !Fits(value, member))
+            CheckMember(value, member, owner);
+            if (found.Name == member.PropertyName) continue;
+            if (!Fits(value, member))
             {
                 Codecs.Log.Drops(owner.CreatedType, found.Name);
                 continue;
             }
-            if (PlainTypeOf(member, owner) is { } type) VisitToken(value, type);
-            if (!isRenamed) continue;
             // Of two values with one name, Json.NET keeps the last.
             if (stored[member.PropertyName!] is { } getter && getter.Start > value.Start) Remove(stored, getter);
             SetName(value, member.PropertyName!);
@@ -72,14 +88,13 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
             && (found.IsZero ?? Reader.Names.WasZero(Codecs.Classes.NamesOf(owner), member));
     }
 
-    /// <summary>The type as which Json.NET reads a member's value; null if a converter reads it, or nothing takes it.</summary>
-    private Type? PlainTypeOf(JsonProperty member, JsonObjectContract owner)
+    /// <summary>Checks a member's value, unless a converter reads it or nothing takes it.</summary>
+    private void CheckMember(StoredValue value, JsonProperty member, JsonObjectContract owner)
     {
         JsonProperty? taker = owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!)
             ?? (member.ValueProvider is StateMember { CanAssign: false } ? null : member);
-        return taker is null || (taker.Converter ?? member.Converter ?? owner.ItemConverter) is not null
-            ? null
-            : Codecs.Classes.ContractOf(taker.PropertyType!)?.UnderlyingType;
+        if (taker is { Ignored: false } && (taker.Converter ?? member.Converter ?? owner.ItemConverter) is null
+            && Codecs.Classes.ContractOf(taker.PropertyType!) is { } contract) VisitToken(value, contract.UnderlyingType);
     }
 
     /// <summary>A value beside the name counts, unless Json.NET may skip it.</summary>

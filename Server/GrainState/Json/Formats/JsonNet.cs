@@ -40,6 +40,8 @@ internal sealed class JsonNet
     /// <summary>The settings for reading, with <see cref="JsonConvert.DefaultSettings"/> applied.</summary>
     public JsonSerializer Settings { get; }
 
+    public bool HasErrorHandler => _reads.Error is not null;
+
     /// <summary>Whether the settings are Orleans' own, apart from converters and names. The codecs know no
     /// others.</summary>
     public bool IsUsual => Settings is
