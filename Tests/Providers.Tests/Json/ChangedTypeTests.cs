@@ -29,6 +29,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<decimal>("1E+300");
         Refused<float>("\"1E+300\"");
         Refused<double>($"1{new string('0', 310)}");
+        Refused<long>("\"20.0\"");
         Refused<Price>("""{"amount":19.99}""");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
@@ -54,6 +55,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Assert.Equal(float.NegativeInfinity, Read<float>(silo, "\"-Infinity\""));
         Assert.Equal(ulong.MaxValue, Read<ulong>(silo, "18446744073709551615"));
         Assert.Equal(1, Read<Dictionary<long, byte>>(silo, """{"$id":"300","-5":1}""")![-5]);
+        Assert.Equal(19.99m, silo.Copy(new Fee(1) { Amount = 19.99m }).Amount);
         Assert.True(Read<bool>(silo, "1"));
         Assert.Equal(float.MaxValue, silo.Copy(new Box<float> { Value = float.MaxValue }).Value);
         Assert.Equal(1.5m, silo.Copy(new Box<Dictionary<string, decimal>> { Value = new() { ["a"] = 1.5m } }).Value!["a"]);
@@ -85,6 +87,16 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     public sealed class Price(long amount)
     {
         public long Whole { get; } = amount;
+    }
+
+    /// <summary>A read uses the private constructor, so the parameter's type does not count.</summary>
+    public sealed class Fee(int amount)
+    {
+        private Fee() : this(0)
+        {
+        }
+
+        public decimal Amount { get; set; } = amount;
     }
 
     private sealed class OwnResolver : DefaultContractResolver;

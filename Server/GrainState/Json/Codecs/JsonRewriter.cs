@@ -13,6 +13,9 @@ internal abstract class JsonRewriter(StateReader reader)
 
     protected StateCodecs Codecs => reader.Codecs;
 
+    /// <summary>Whether Json.NET would offer an error in the visited value to a handler of the application.</summary>
+    protected bool HasErrorHandler { get; private set; } = reader.Codecs.Json.HasErrorHandler;
+
     /// <returns>Null if nothing is replaced.</returns>
     protected byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared)
     {
@@ -74,8 +77,11 @@ internal abstract class JsonRewriter(StateReader reader)
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
             VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
+        bool outer = HasErrorHandler;
+        HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
         if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner);
         else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
+        HasErrorHandler = outer;
     }
 
     private void VisitItems(StoredValue value, JsonContract contract)

@@ -6,8 +6,8 @@ using Newtonsoft.Json;
 namespace Orleans.Raft.Server;
 
 /// <summary>Refuses a stored number that does not fit its member's present type.</summary>
-/// <remarks>Json.NET would read 19.99 as the long 20. As an int it refuses 19.99, but just as it refuses "x", which a renamed member
-/// drops.</remarks>
+/// <remarks>Json.NET would read 19.99 as the long 20. It refuses 19.99 as an int, but a renamed member takes that
+/// error for the sign of a reused id, and would drop the value.</remarks>
 internal static class LossyNumbers
 {
     public static void CheckNumber(ReadOnlySpan<byte> digits, Type type, string? name)
@@ -26,7 +26,7 @@ internal static class LossyNumbers
             TypeCode.Single => float.IsFinite((float)real) || !text.Any(char.IsAsciiDigit),
             TypeCode.Double => double.IsFinite(real) || !text.Any(char.IsAsciiDigit),
             TypeCode.Decimal => decimal.TryParse(text, NumberStyles.Float, culture, out _),
-            _ => Fits(Encoding.UTF8.GetBytes(text), type),
+            _ => Encoding.UTF8.GetBytes(text) is var digits && IsInteger(digits) && Fits(digits, type),
         };
         if (!fits) throw new LossyNumberException(name, type);
     }

@@ -9,9 +9,6 @@ namespace Orleans.Raft.Server;
 /// <see cref="LossyNumbers"/>.</summary>
 internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
 {
-    // If so, the error's text replaces a number that does not fit. Json.NET refuses that, and lets the handler decide.
-    private bool _hasErrorHandler = reader.Codecs.Json.HasErrorHandler;
-
     /// <returns>Null if the JSON needs no change.</returns>
     public byte[]? Rename(ReadOnlyMemory<byte> text, Type declared)
     {
@@ -38,8 +35,9 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
             if (value.Text is { } text) LossyNumbers.CheckText(text, type, Codecs.Json.Settings.Culture, value.Name);
             else if (value.Kind == JsonTokenType.Number) LossyNumbers.CheckNumber(value.Bytes, type, value.Name);
         }
-        catch (LossyNumberException failure) when (_hasErrorHandler)
+        catch (LossyNumberException failure) when (HasErrorHandler)
         {
+            // Json.NET refuses this text as a number, and lets the handler decide.
             Replace(value, failure.Message);
         }
     }
@@ -50,7 +48,7 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         {
             if (key is not null) LossyNumbers.CheckKey(pair.Name!, key);
         }
-        catch (LossyNumberException failure) when (_hasErrorHandler)
+        catch (LossyNumberException failure) when (HasErrorHandler)
         {
             SetName(pair, failure.Message);
         }
@@ -60,10 +58,9 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     protected override void VisitObject(
         StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
     {
-        _hasErrorHandler |= owner.OnErrorCallbacks.Count > 0;
         // A constructor's parameter need not have a member.
         foreach (StoredValue part in stored.Parts.Where(part => owner.Properties.GetClosestMatchProperty(part.Name!) is null))
-            if (owner.CreatorParameters.GetClosestMatchProperty(part.Name!) is { } parameter) CheckMember(part, parameter, owner);
+            if (ParameterOf(owner, part.Name!) is { } parameter) CheckMember(part, parameter, owner);
         foreach ((JsonProperty member, StoredMember found) in members)
         {
             if (found.Value is not { } value) continue;
@@ -91,11 +88,14 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     /// <summary>Checks a member's value, unless a converter reads it or nothing takes it.</summary>
     private void CheckMember(StoredValue value, JsonProperty member, JsonObjectContract owner)
     {
-        JsonProperty? taker = owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!)
+        JsonProperty? taker = ParameterOf(owner, member.PropertyName!)
             ?? (member.ValueProvider is StateMember { CanAssign: false } ? null : member);
         if (taker is { Ignored: false } && (taker.Converter ?? member.Converter ?? owner.ItemConverter) is null
             && Codecs.Classes.ContractOf(taker.PropertyType!) is { } contract) VisitToken(value, contract.UnderlyingType);
     }
+
+    private static JsonProperty? ParameterOf(JsonObjectContract owner, string name) =>
+        StateContracts.UsesParameters(owner) ? owner.CreatorParameters.GetClosestMatchProperty(name) : null;
 
     /// <summary>A value beside the name counts, unless Json.NET may skip it.</summary>
     private static bool NeedsList(JsonProperty member, StoredMember found) => found.IsListed

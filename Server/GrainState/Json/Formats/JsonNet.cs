@@ -32,6 +32,7 @@ internal sealed class JsonNet
         _reads = Copy(services, reads: true, log.ConstructorThrows);
         ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
         Settings = JsonSerializer.CreateDefault(_reads);
+        HasErrorHandler = (_reads.Error ?? JsonConvert.DefaultSettings?.Invoke()?.Error) is not null;
     }
 
     /// <summary>The classes for the stored names that this build does not have.</summary>
@@ -40,7 +41,7 @@ internal sealed class JsonNet
     /// <summary>The settings for reading, with <see cref="JsonConvert.DefaultSettings"/> applied.</summary>
     public JsonSerializer Settings { get; }
 
-    public bool HasErrorHandler => _reads.Error is not null;
+    public bool HasErrorHandler { get; }
 
     /// <summary>Whether the settings are Orleans' own, apart from converters and names. The codecs know no
     /// others.</summary>
