@@ -1,8 +1,10 @@
 using System.Numerics;
+using System.Runtime.Serialization;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -22,6 +24,8 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<DayOfWeek>("4294967297");
         Refused<Dictionary<decimal, int>>("""{"1,5":1}""");
         Refused<byte>("256");
+        Refused<byte>("0.5");
+        Refused<int?>("0.5");
         Refused<short>("0.5");
         Refused<int?>("1.0");
         Refused<ulong>("-1");
@@ -31,6 +35,9 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<double>($"1{new string('0', 310)}");
         Refused<long>("\"20.0\"");
         Refused<Price>("""{"amount":19.99}""");
+        Refused<Prices>("""{"Amounts":[19.99]}""");
+        Refused<long>("""19.99,"Other":[NaN,-Infinity,undefined,new Date(5),"é\"NaN"]""");
+        Refused<decimal>("NaN");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
         Refused<bool>("7");
@@ -76,6 +83,18 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Assert.Equal([5], Read<Dictionary<int, int>>(silo, """{"3000000000":1,"5":1}""")!.Keys);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_error_handler_of_a_class_decides_only_within_its_objects(bool hasOwnResolver)
+    {
+        JsonSilo silo = NewSilo(hasOwnResolver);
+        Lenient read = Read<Lenient>(silo, """{"Amount":19.99}""")!;
+        Assert.Equal((0, 1), (read.Amount, read.Errors));
+        Assert.IsType<LossyNumberException>(
+            Record.Exception(() => silo.Read<Box<Lenient>>("""{"Value":{},"Number":0.5}"""))?.GetBaseException());
+    }
+
     private static T? Read<T>(JsonSilo silo, string value) => silo.Read<Box<T>>($$"""{"Value":{{value}}}""").Value;
 
     private JsonSilo NewSilo(bool hasOwnResolver, params JsonConverter[] converters) => new(cluster.Silo, settings =>
@@ -87,6 +106,22 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     public sealed class Price(long amount)
     {
         public long Whole { get; } = amount;
+    }
+
+    public sealed class Prices(List<long> amounts)
+    {
+        public List<double> Amounts { get; } = [.. amounts];
+    }
+
+    /// <summary>Accepts only its first error.</summary>
+    public sealed class Lenient
+    {
+        public long Amount { get; set; }
+
+        public int Errors { get; set; }
+
+        [OnError]
+        internal void Accept(StreamingContext stream, ErrorContext error) => (Errors, error.Handled) = (Errors + 1, Errors == 0);
     }
 
     /// <summary>A read uses the private constructor, so the parameter's type does not count.</summary>

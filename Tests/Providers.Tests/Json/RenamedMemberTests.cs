@@ -136,11 +136,29 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Refused<int>("3000000000");
         Refused<long>("\"NaN\"");
         Refused<Dictionary<int, int>>("""{"3000000000":1}""");
+        Refused<decimal>("-Infinity");
+        Refused<ChangedTypeTests.Lenient>("""{"Errors":1,"Amount":19.99}""");
         Refused<List<int>>("[1,19.99]");
         Refused<List<long>>("[1,19.99]");
 
         void Refused<T>(string value) => Assert.Contains("does not fit",
             Assert.ThrowsAny<JsonSerializationException>(() => silo.Read<Box<T>>($$"""{"Price":{{value}}}""")).Message);
+    }
+
+    [Fact]
+    public async Task An_error_handler_can_refuse_the_loss_of_a_renamed_number()
+    {
+        var silo = new JsonSilo(cluster.Silo, settings => settings.Error = (_, _) => { }, _silo.Service);
+        await SaveOtherAsync(typeof(Box<>), (0, "Price"));
+        Assert.Contains("does not fit", Assert.ThrowsAny<JsonException>(() => silo.Read<Box<int>>("""{"Price":19.99}""")).Message);
+    }
+
+    [Fact]
+    public async Task A_renamed_member_keeps_a_value_that_standard_JSON_lacks()
+    {
+        await SaveOtherAsync(typeof(Box<>), (0, "Price"));
+        Assert.Equal(double.NegativeInfinity, _silo.Read<Box<double>>("""{"Price":-Infinity}""").Value);
+        Assert.Equal([double.NaN, "NaN"], _silo.Read<Box<object[]>>("""{"Price":[NaN,"NaN"]}""").Value!);
     }
 
     [Fact]

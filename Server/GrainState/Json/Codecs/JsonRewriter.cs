@@ -8,6 +8,7 @@ namespace Orleans.Raft.Server;
 internal abstract class JsonRewriter(StateReader reader)
 {
     private readonly List<(int Start, int End, byte[] Text)> _edits = [];
+    private ReadOnlyMemory<byte> _text;
 
     protected StateReader Reader => reader;
 
@@ -19,7 +20,8 @@ internal abstract class JsonRewriter(StateReader reader)
     /// <returns>Null if nothing is replaced.</returns>
     protected byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared)
     {
-        if (ContractOf(declared) is { } contract) Visit(StoredValue.Parse(text), contract);
+        _text = text;
+        if (ContractOf(declared) is { } contract) Visit(StoredValue.ParseWithSymbols(text), contract);
         if (_edits is []) return null;
         (var output, int done) = (new JsonOutput(), 0);
         foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(edit => edit.Start))
@@ -33,6 +35,12 @@ internal abstract class JsonRewriter(StateReader reader)
         output.Add(text.Span[done..]);
         return output.Written.ToArray();
     }
+
+    protected static JsonProperty? ParameterOf(JsonObjectContract owner, string name) =>
+        StateContracts.UsesParameters(owner) ? owner.CreatorParameters.GetClosestMatchProperty(name) : null;
+
+    /// <summary>The value's stored bytes, without the digits of <see cref="StoredValue.ParseWithSymbols"/>.</summary>
+    protected ReadOnlySpan<byte> OriginalOf(StoredValue value) => _text.Span[value.Start..value.End];
 
     protected void Replace(int start, int end, byte[] text) => _edits.Add((start, end, text));
 
@@ -112,7 +120,11 @@ internal abstract class JsonRewriter(StateReader reader)
             JsonProperty? member = members.LastOrDefault(one => one.Value.Value == part).Key
                 ?? owner.Properties.GetClosestMatchProperty(part.Name!)
                 ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!);
-            if (member is { Ignored: false, Converter: null, ItemConverter: null }) Visit(part, ContractOf(member.PropertyType));
+            if (member is not { Ignored: false, Converter: null, ItemConverter: null }) continue;
+            // Without a $type, Json.NET converts the value to a narrower parameter's type.
+            if (part["$type"] is null && ParameterOf(owner, member.PropertyName!) is { Converter: null, ItemConverter: null } parameter
+                && !member.PropertyType!.IsAssignableTo(parameter.PropertyType)) member = parameter;
+            Visit(part, ContractOf(member.PropertyType));
         }
     }
 }

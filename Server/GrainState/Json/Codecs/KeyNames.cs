@@ -56,7 +56,7 @@ internal sealed class KeyNames<TKey> where TKey : notnull
             return (TKey)(object)large;
         if (typeof(TKey) == typeof(Guid) && Guid.TryParse(name, out Guid id)) return (TKey)(object)id;
         if (_enumKeys.TryGetValue(name, out TKey? key)) return key;
-        LossyNumbers.CheckKey(name, typeof(TKey));
+        if (!LossyNumbers.KeyFits(name, typeof(TKey))) throw new LossyNumberException(name, typeof(TKey));
         using var reader = new JsonTextReader(new StringReader($"{{{JsonConvert.ToString(name)}:0}}"));
         key = _plain.Deserialize<Dictionary<TKey, int>>(reader)!.Keys.First();
         if (MayCache()) _enumKeys[name] = key;

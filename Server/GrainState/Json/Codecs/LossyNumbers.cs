@@ -5,22 +5,17 @@ using Newtonsoft.Json;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Refuses a stored number that does not fit its member's present type.</summary>
+/// <summary>Tells whether a stored number fits its member's present type.</summary>
 /// <remarks>Json.NET would read 19.99 as the long 20. It refuses 19.99 as an int, but a renamed member takes that
 /// error for the sign of a reused id, and would drop the value.</remarks>
 internal static class LossyNumbers
 {
-    public static void CheckNumber(ReadOnlySpan<byte> digits, Type type, string? name)
-    {
-        if (!Fits(digits, type)) throw new LossyNumberException(name, type);
-    }
-
     /// <summary>Json.NET would read "1,5" as 15, and "1E+300" as an infinite float.</summary>
-    public static void CheckText(string text, Type type, CultureInfo culture, string? name)
+    public static bool Fits(string text, Type type, CultureInfo culture)
     {
         if (type.IsEnum || Type.GetTypeCode(type) is < TypeCode.SByte or > TypeCode.Decimal
-            || !double.TryParse(text, culture, out _)) return;
-        bool fits = double.TryParse(text, NumberStyles.Float, culture, out double real) && Type.GetTypeCode(type) switch
+            || !double.TryParse(text, culture, out _)) return true;
+        return double.TryParse(text, NumberStyles.Float, culture, out double real) && Type.GetTypeCode(type) switch
         {
             // "NaN" and "Infinity" have no digit.
             TypeCode.Single => float.IsFinite((float)real) || !text.Any(char.IsAsciiDigit),
@@ -28,12 +23,11 @@ internal static class LossyNumbers
             TypeCode.Decimal => decimal.TryParse(text, NumberStyles.Float, culture, out _),
             _ => Encoding.UTF8.GetBytes(text) is var digits && IsInteger(digits) && Fits(digits, type),
         };
-        if (!fits) throw new LossyNumberException(name, type);
     }
 
-    public static void CheckKey(string key, Type type) => CheckText(key, type, CultureInfo.InvariantCulture, key);
+    public static bool KeyFits(string key, Type type) => Fits(key, type, CultureInfo.InvariantCulture);
 
-    private static bool Fits(ReadOnlySpan<byte> digits, Type type) => Type.GetTypeCode(type) switch
+    public static bool Fits(ReadOnlySpan<byte> digits, Type type) => Type.GetTypeCode(type) switch
     {
         _ when type.IsEnum => Enum.TryParse(type, Encoding.UTF8.GetString(digits), out _),
         TypeCode.Boolean => RealOf(digits) is 0 or 1,
@@ -65,5 +59,11 @@ internal static class LossyNumbers
 
 /// <param name="name">The value's stored name, if it has one.</param>
 internal sealed class LossyNumberException(string? name, Type type) : JsonSerializationException(
-    $"The stored {(name is null ? "value" : $"'{name}'")} does not fit a {type}. If a member's type has changed, change it back, "
-    + "and add a member with a new name and [Id].");
+    $"The stored {(name is null ? "value" : $"'{name}'")} does not fit a {type}. {Advice}")
+{
+    private const string Advice = "If a member's type has changed, change it back, and add a member with a new name and [Id].";
+
+    /// <summary>If an error handler declines the loss, Json.NET throws an exception of its own, which quotes this one's message.</summary>
+    public static bool HasCaused(Exception? failure) =>
+        failure is not null && (failure.Message.Contains(Advice, StringComparison.Ordinal) || HasCaused(failure.InnerException));
+}

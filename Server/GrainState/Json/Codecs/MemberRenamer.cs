@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling;
@@ -27,31 +28,11 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     protected override void VisitChangedType(StoredValue name, Type present) =>
         Replace(name, new TypeName(present, Codecs.Json.Settings).Text);
 
-    protected override void VisitToken(StoredValue value, Type declared)
-    {
-        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
-        try
-        {
-            if (value.Text is { } text) LossyNumbers.CheckText(text, type, Codecs.Json.Settings.Culture, value.Name);
-            else if (value.Kind == JsonTokenType.Number) LossyNumbers.CheckNumber(value.Bytes, type, value.Name);
-        }
-        catch (LossyNumberException failure) when (HasErrorHandler)
-        {
-            // Json.NET refuses this text as a number, and lets the handler decide.
-            Replace(value, failure.Message);
-        }
-    }
+    protected override void VisitToken(StoredValue value, Type declared) => RefuseIfLossy(value, declared);
 
     protected override void VisitKey(StoredValue pair, Type? key)
     {
-        try
-        {
-            if (key is not null) LossyNumbers.CheckKey(pair.Name!, key);
-        }
-        catch (LossyNumberException failure) when (HasErrorHandler)
-        {
-            SetName(pair, failure.Message);
-        }
+        if (key is not null && !LossyNumbers.KeyFits(pair.Name!, key)) SetName(pair, ThrowOrMakeUnreadable(pair.Name, key));
         if (key is { IsEnum: true } && !pair.Name!.StartsWith('$')) SetName(pair, Reader.Names.PresentKeyOf(key, pair.Name));
     }
 
@@ -59,14 +40,15 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
     {
         // A constructor's parameter need not have a member.
-        foreach (StoredValue part in stored.Parts.Where(part => owner.Properties.GetClosestMatchProperty(part.Name!) is null))
-            if (ParameterOf(owner, part.Name!) is { } parameter) CheckMember(part, parameter, owner);
+        foreach (StoredValue part in stored.Parts)
+            if (ParameterOf(owner, part.Name!) is { } parameter && owner.Properties.GetClosestMatchProperty(part.Name!) is null)
+                RefuseIfLossy(part, parameter, owner);
         foreach ((JsonProperty member, StoredMember found) in members)
         {
             if (found.Value is not { } value) continue;
-            CheckMember(value, member, owner);
+            bool isRefused = RefuseIfLossy(value, member, owner);
             if (found.Name == member.PropertyName) continue;
-            if (!Fits(value, member))
+            if (!isRefused && !CanRead(value, member))
             {
                 Codecs.Log.Drops(owner.CreatedType, found.Name);
                 continue;
@@ -86,16 +68,33 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     }
 
     /// <summary>Checks a member's value, unless a converter reads it or nothing takes it.</summary>
-    private void CheckMember(StoredValue value, JsonProperty member, JsonObjectContract owner)
+    private bool RefuseIfLossy(StoredValue value, JsonProperty member, JsonObjectContract owner)
     {
         JsonProperty? taker = ParameterOf(owner, member.PropertyName!)
             ?? (member.ValueProvider is StateMember { CanAssign: false } ? null : member);
-        if (taker is { Ignored: false } && (taker.Converter ?? member.Converter ?? owner.ItemConverter) is null
-            && Codecs.Classes.ContractOf(taker.PropertyType!) is { } contract) VisitToken(value, contract.UnderlyingType);
+        return taker is { Ignored: false } && (taker.Converter ?? member.Converter ?? owner.ItemConverter) is null
+            && Codecs.Classes.ContractOf(taker.PropertyType!) is { } contract && RefuseIfLossy(value, contract.UnderlyingType);
     }
 
-    private static JsonProperty? ParameterOf(JsonObjectContract owner, string name) =>
-        StateContracts.UsesParameters(owner) ? owner.CreatorParameters.GetClosestMatchProperty(name) : null;
+    /// <returns>Whether the value is refused, and an error handler is to decide.</returns>
+    private bool RefuseIfLossy(StoredValue value, Type declared)
+    {
+        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
+        bool isSymbol = value.Kind == JsonTokenType.Number && !OriginalOf(value).SequenceEqual(value.Bytes);
+        bool fits = (isSymbol ? Encoding.UTF8.GetString(OriginalOf(value)) : value.Text) is { } text
+            ? LossyNumbers.Fits(text, type, Codecs.Json.Settings.Culture)
+            : value.Kind != JsonTokenType.Number || LossyNumbers.Fits(value.Bytes, type);
+        if (!fits) Replace(value, ThrowOrMakeUnreadable(value.Name, type));
+        return !fits;
+    }
+
+    /// <summary>Throws, unless there is an error handler.</summary>
+    /// <returns>A text that Json.NET cannot read as a number, so that it asks the handler.</returns>
+    private string ThrowOrMakeUnreadable(string? name, Type type)
+    {
+        var failure = new LossyNumberException(name, type);
+        return HasErrorHandler ? failure.Message : throw failure;
+    }
 
     /// <summary>A value beside the name counts, unless Json.NET may skip it.</summary>
     private static bool NeedsList(JsonProperty member, StoredMember found) => found.IsListed
@@ -106,9 +105,9 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         Replace(member.NameStart, member.Start, [.. JsonOutput.Quote(name), (byte)':']);
 
     /// <summary>False if the id now belongs to a member of another type.</summary>
-    private bool Fits(StoredValue value, JsonProperty member) => value.IsOneToken
+    private bool CanRead(StoredValue value, JsonProperty member) => value.IsOneToken
         ? ApplicationCode.FailureOf(
-            () => Codecs.Json.Read(value.Bytes, member.PropertyType!, converter: member.Converter)) is null
+            () => Codecs.Json.Read(OriginalOf(value), member.PropertyType!, converter: member.Converter)) is null
         : member.Converter is not null || value["$type"]?.Text is not { } name
             || Codecs.Classes.ContractOf(name)?.UnderlyingType is not { } stored
             || stored.IsAssignableTo(member.PropertyType) || StoredClasses.MayBecome(stored, member.PropertyType!);

@@ -196,7 +196,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         catch (Newtonsoft.Json.JsonException failure) when (
             failure.GetBaseException() is not MissingClassException && (mayHaveOtherType || failure.Source != NamesMember))
         {
-            if (!mayHaveOtherType || failure.GetBaseException() is LossyNumberException)
+            if (!mayHaveOtherType || LossyNumberException.HasCaused(failure))
                 throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}", failure)
                 { Source = NamesMember };
             reader.Codecs.Log.Drops(codec.Type, found.Name!);

@@ -1,10 +1,12 @@
+using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>A value in a state's JSON, with its offsets. Its parts are parsed on demand, which a usual read avoids.
 /// </summary>
-internal sealed class StoredValue
+internal sealed partial class StoredValue
 {
     private readonly ReadOnlyMemory<byte> _state;
 
@@ -48,6 +50,25 @@ internal sealed class StoredValue
         Utf8JsonReader json = StateReader.Open(state.Span[offset..]);
         return new(state, offset, ref json);
     }
+
+    /// <summary>Also takes what Json.NET can write beyond the standard, such as a bare <c>NaN</c>. In <see cref="Bytes"/>, each
+    /// such symbol appears as a number of the same length.</summary>
+    public static StoredValue ParseWithSymbols(ReadOnlyMemory<byte> state)
+    {
+        try
+        {
+            return Parse(state);
+        }
+        catch (JsonException)
+        {
+            // Latin-1 keeps the offsets. Strings are matched only to be skipped.
+            return Parse(Encoding.Latin1.GetBytes(StringOrSymbol().Replace(
+                Encoding.Latin1.GetString(state.Span), found => found.Value is ['"', ..] ? found.Value : new('1', found.Length))));
+        }
+    }
+
+    [GeneratedRegex("""(?>"(?:[^"\\]+|\\.)*"?)|NaN|Infinity|undefined|new \w+\([^()"]*\)""")]
+    private static partial Regex StringOrSymbol();
 
     private List<StoredValue> ParseParts()
     {
