@@ -13,6 +13,9 @@ internal sealed partial class ServingDriver(
     BackupSettings settings, KvClient client, RestoreAgreement agreement, IServingHost host, ILogger logger)
     : IAsyncDisposable
 {
+    /// <summary>A survey visits every replica, so a silo with thousands must survey less often.</summary>
+    private static readonly TimeSpan SurveyPausePerReplica = TimeSpan.FromMicroseconds(100);
+
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new(), _ending = new();
     private readonly Exception?[] _failures = new Exception?[Enum.GetValues<ServingWork>().Length];
@@ -35,7 +38,7 @@ internal sealed partial class ServingDriver(
     /// <summary>The work runs on the caller's scheduler.</summary>
     public void Start() => _loops =
     [
-        RepeatAsync(ServingWork.Survey, 20, async _ => Report(await host.SurveyAsync())),
+        RepeatAsync(ServingWork.Survey, 20, SurveyAsync),
         RepeatAsync(ServingWork.Decide, 500, DecideAsync),
         RepeatAsync(ServingWork.Prove, 250, ProveAsync),
         RepeatAsync(ServingWork.Follow, 1000, FollowAloneAsync),
@@ -99,6 +102,12 @@ internal sealed partial class ServingDriver(
 
     private void Wake() =>
         Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    private async Task SurveyAsync(CancellationToken token)
+    {
+        Report(await host.SurveyAsync());
+        await Task.Delay(host.Replicas.Count() * SurveyPausePerReplica, client.Time, token);
+    }
 
     private async Task RepeatAsync(ServingWork work, int periodMilliseconds, Func<CancellationToken, Task> run)
     {

@@ -202,7 +202,7 @@ public sealed class SiloNode : IAsyncDisposable
         _ticking = Task.Run(TickAsync, CancellationToken.None);
         // Slots need the thread pool for their database and their messages anyway.
         if (Options.Slots is not null) return;
-        var spare = new SpareThread(_store!, _loop, Options.Replica.HeartbeatInterval);
+        var spare = new SpareThread(_store!, _loop, Serving, Options.Replica.HeartbeatInterval);
         _ticking = Task.WhenAll(_ticking, spare.RunAsync(_stopping.Token));
     }
 

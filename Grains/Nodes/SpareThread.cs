@@ -8,18 +8,23 @@ namespace Orleans.Raft.Grains;
 /// all calls of an overloaded application, so groups would lose their leaders and writes would time out.
 /// </summary>
 /// <remarks>Orleans' messages still need the pool, and so does a direct link whose socket is full.</remarks>
-internal sealed class SpareThread(StoreNode store, NodeLoop loop, TimeSpan heartbeatInterval)
+/// <param name="serving">Completes once all groups of the node have had a leader.</param>
+internal sealed class SpareThread(StoreNode store, NodeLoop loop, Task serving, TimeSpan heartbeatInterval)
 {
     private readonly TimeSpan _period = TimeSpan.FromMilliseconds(Math.Max(1, heartbeatInterval.TotalMilliseconds / 2));
     private readonly object _signal = new();
     private bool _hasTasks;
 
+    /// <summary>In a start with thousands of groups, the store itself fills the pool. More turns would prolong that start.</summary>
+    private bool IsElectingAtStart => !serving.IsCompleted && store.HasWaitingElections;
+
     public Task RunAsync(CancellationToken stopping) => Task.Factory.StartNew(() =>
     {
         while (!stopping.IsCancellationRequested)
         {
-            store.SendOverdueHeartbeats();
-            if (loop.IsStarved) RunLoop();
+            bool helps = !IsElectingAtStart;
+            if (helps) store.SendOverdueHeartbeats();
+            if (helps && loop.IsStarved) RunLoop();
             else stopping.WaitHandle.WaitOne(_period);
         }
     }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);

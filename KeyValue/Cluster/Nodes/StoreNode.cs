@@ -184,6 +184,8 @@ public sealed partial class StoreNode : IAsyncDisposable
     /// <summary>Why writes fail or will soon fail for lack of disk space or memory; null if there is room.</summary>
     public string? WhyShortOfSpace => Space.Problem ?? EngineLacksSpace ?? Space.Warning;
 
+    internal bool HasWaitingElections => _replicas.Elections.IsCrowded;
+
     /// <summary>
     /// Ticks the node and its awake replicas, except those that the host ticks itself. The host calls this at least a
     /// few times per heartbeat interval.
