@@ -37,6 +37,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<Price>("""{"amount":19.99}""");
         Refused<Prices>("""{"Amounts":[19.99]}""");
         Refused<long>("""19.99,"Other":[NaN,-Infinity,undefined,new Date(5),"é\"NaN"]""");
+        Refused<Counts>("""{"Amounts":[19.99]}""");
         Refused<decimal>("NaN");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
@@ -111,6 +112,11 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     public sealed class Prices(List<long> amounts)
     {
         public List<double> Amounts { get; } = [.. amounts];
+    }
+
+    public sealed class Counts(List<double> amounts)
+    {
+        public List<long> Amounts { get; } = [.. amounts.Select(amount => (long)amount)];
     }
 
     /// <summary>Accepts only its first error.</summary>

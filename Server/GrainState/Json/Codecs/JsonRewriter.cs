@@ -26,7 +26,7 @@ internal abstract class JsonRewriter(StateReader reader)
         (var output, int done) = (new JsonOutput(), 0);
         foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(edit => edit.Start))
         {
-            // The edit lies in a member that is removed.
+            // The edit lies in a part that is already removed or replaced.
             if (start < done) continue;
             output.Add(text.Span[done..start]);
             output.Add(replacement);
@@ -39,7 +39,7 @@ internal abstract class JsonRewriter(StateReader reader)
     protected static JsonProperty? ParameterOf(JsonObjectContract owner, string name) =>
         StateContracts.UsesParameters(owner) ? owner.CreatorParameters.GetClosestMatchProperty(name) : null;
 
-    /// <summary>The value's stored bytes, without the digits of <see cref="StoredValue.ParseWithSymbols"/>.</summary>
+    /// <summary>The bytes as stored, before symbols such as <c>NaN</c> were masked.</summary>
     protected ReadOnlySpan<byte> OriginalOf(StoredValue value) => _text.Span[value.Start..value.End];
 
     protected void Replace(int start, int end, byte[] text) => _edits.Add((start, end, text));
@@ -72,10 +72,10 @@ internal abstract class JsonRewriter(StateReader reader)
 
     private JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
 
-    private void Visit(StoredValue value, JsonContract? declared)
+    private void Visit(StoredValue value, JsonContract? declared, bool skipsObjects = false)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (declared is null or JsonLinqContract) return;
+        if (declared is null or JsonLinqContract || (skipsObjects && declared is JsonObjectContract)) return;
         if (value.IsOneToken)
         {
             VisitToken(value, declared.UnderlyingType);
@@ -88,24 +88,25 @@ internal abstract class JsonRewriter(StateReader reader)
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
         if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner);
-        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
+        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract, skipsObjects);
         HasErrorHandler = outer;
     }
 
-    private void VisitItems(StoredValue value, JsonContract contract)
+    private void VisitItems(StoredValue value, JsonContract contract, bool skipsObjects)
     {
         var list = contract as JsonArrayContract;
         foreach (StoredValue part in value.Parts)
         {
             if (part.Kind == JsonTokenType.StartArray
-                && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true })) Visit(part, contract);
+                && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true }))
+                Visit(part, contract, skipsObjects);
             // The items of $pairs name their own classes.
-            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
+            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType), skipsObjects);
             // The dictionary's class and id are none of its values.
             else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type" or "$id" or "$ref", IsOneToken: true })
             {
                 VisitKey(part, pairs.DictionaryKeyType);
-                Visit(part, ContractOf(pairs.DictionaryValueType));
+                Visit(part, ContractOf(pairs.DictionaryValueType), skipsObjects);
             }
         }
     }
@@ -121,10 +122,11 @@ internal abstract class JsonRewriter(StateReader reader)
                 ?? owner.Properties.GetClosestMatchProperty(part.Name!)
                 ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!);
             if (member is not { Ignored: false, Converter: null, ItemConverter: null }) continue;
-            // Without a $type, Json.NET converts the value to a narrower parameter's type.
-            if (part["$type"] is null && ParameterOf(owner, member.PropertyName!) is { Converter: null, ItemConverter: null } parameter
-                && !member.PropertyType!.IsAssignableTo(parameter.PropertyType)) member = parameter;
             Visit(part, ContractOf(member.PropertyType));
+            // Without a $type, Json.NET converts a collection's items to those of the constructor's parameter.
+            if (ParameterOf(owner, member.PropertyName!) is { Converter: null, ItemConverter: null } parameter
+                && part["$type"] is null && !member.PropertyType!.IsAssignableTo(parameter.PropertyType))
+                Visit(part, ContractOf(parameter.PropertyType), skipsObjects: true);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
@@ -48,6 +49,7 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
             if (found.Value is not { } value) continue;
             bool isRefused = RefuseIfLossy(value, member, owner);
             if (found.Name == member.PropertyName) continue;
+            // A refused value is renamed too, so that the error handler sees it.
             if (!isRefused && !CanRead(value, member))
             {
                 Codecs.Log.Drops(owner.CreatedType, found.Name);
@@ -82,7 +84,7 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         Type type = Nullable.GetUnderlyingType(declared) ?? declared;
         bool isSymbol = value.Kind == JsonTokenType.Number && !OriginalOf(value).SequenceEqual(value.Bytes);
         bool fits = (isSymbol ? Encoding.UTF8.GetString(OriginalOf(value)) : value.Text) is { } text
-            ? LossyNumbers.Fits(text, type, Codecs.Json.Settings.Culture)
+            ? LossyNumbers.Fits(text, type, isSymbol ? CultureInfo.InvariantCulture : Codecs.Json.Settings.Culture)
             : value.Kind != JsonTokenType.Number || LossyNumbers.Fits(value.Bytes, type);
         if (!fits) Replace(value, ThrowOrMakeUnreadable(value.Name, type));
         return !fits;

@@ -45,8 +45,8 @@ internal sealed class JsonNet
 
     /// <summary>Whether the settings are Orleans' own, apart from converters and names. The codecs know no
     /// others.</summary>
-    /// <remarks>A handler in <see cref="JsonConvert.DefaultSettings"/> must not count: released codecs ran beside one, and
-    /// only the codecs read all that they wrote.</remarks>
+    /// <remarks>A handler in <see cref="JsonConvert.DefaultSettings"/> does not count. Earlier releases used the codecs
+    /// with such a handler, and Json.NET cannot read all that they wrote.</remarks>
     public bool IsUsual => Settings is
     {
         ContractResolver: StateContracts { IsUsual: true }, TypeNameHandling: TypeNameHandling.All,
