@@ -11,12 +11,18 @@ namespace Orleans.Raft.Grains;
 /// <param name="serving">Completes once all groups of the node have had a leader.</param>
 internal sealed class SpareThread(StoreNode store, NodeLoop loop, Task serving, TimeSpan heartbeatInterval)
 {
+    /// <summary>If groups still lack leaders after this time, an outage is the likely cause, and the others need help.</summary>
+    private static readonly TimeSpan LongestStart = TimeSpan.FromMinutes(3);
+
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly TimeSpan _period = TimeSpan.FromMilliseconds(Math.Max(1, heartbeatInterval.TotalMilliseconds / 2));
     private readonly object _signal = new();
     private bool _hasTasks;
 
-    /// <summary>In a start with thousands of groups, the store itself fills the pool. More turns would prolong that start.</summary>
-    private bool IsElectingAtStart => !serving.IsCompleted && store.HasWaitingElections;
+    /// <summary>In a start with thousands of groups, the store itself fills the pool. More heartbeats and turns would
+    /// prolong that start.</summary>
+    private bool IsElectingAtStart =>
+        !serving.IsCompleted && Stopwatch.GetElapsedTime(_startedAt) < LongestStart && store.HasWaitingElections;
 
     public Task RunAsync(CancellationToken stopping) => Task.Factory.StartNew(() =>
     {
