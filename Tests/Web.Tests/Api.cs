@@ -47,7 +47,8 @@ public sealed class Api(string address, HttpMessageHandler? handler = null) : ID
             message.Content!.Headers.ContentType = new MediaTypeHeaderValue("application/json");
         foreach (string[] header in headers.Select(line => line.Split(": ", 2)))
             Assert.True(message.Headers.TryAddWithoutValidation(header[0], header[1]));
-        return _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead);
+        // xUnit's thread may end with the next await. Wine can then complete that thread's pending read with no bytes.
+        return Task.Run(() => _http.SendAsync(message, HttpCompletionOption.ResponseHeadersRead));
     }
 
     public void Dispose() => _http.Dispose();
