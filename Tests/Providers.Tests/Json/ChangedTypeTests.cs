@@ -37,7 +37,10 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<Price>("""{"amount":19.99}""");
         Refused<Prices>("""{"Amounts":[19.99]}""");
         Refused<long>("""19.99,"Other":[NaN,-Infinity,undefined,new Date(5),"é\"NaN"]""");
-        Refused<Counts>("""{"Amounts":[19.99]}""");
+        Refused<Order>("""{"Price":{"Amount":19.99}}""");
+        Refused<Till>("""{"Counts":{"Amounts":[19.99]}}""");
+        Refused<Till>("""{"Spare":{"Amount":19.99}}""");
+        Refused<Till>("""{"Any":{"Value":19.99}}""");
         Refused<decimal>("NaN");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
@@ -74,6 +77,16 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     [InlineData(true)]
     public void A_converter_alone_decides_what_fits(bool hasOwnResolver) =>
         Assert.Equal(1999, Read<long>(NewSilo(hasOwnResolver, new Cents()), "19.99"));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_parameter_does_not_count_if_its_object_is_filled_or_skipped(bool hasOwnResolver)
+    {
+        JsonSilo silo = NewSilo(hasOwnResolver);
+        Assert.Equal(19.99m, Read<Till>(silo, """{"Cash":{"Amount":19.99},"Half":{"Amount":9.995}}""")!.Cash.Amount);
+        if (hasOwnResolver) Assert.Equal(19.99m, silo.Copy(new Till { Cash = { Amount = 19.99m } }).Cash.Amount);
+    }
 
     [Fact]
     public void An_error_handler_decides_about_a_number_that_does_not_fit()
@@ -116,7 +129,31 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
 
     public sealed class Counts(List<double> amounts)
     {
-        public List<long> Amounts { get; } = [.. amounts.Select(amount => (long)amount)];
+        public List<long> Amounts { get; set; } = [.. amounts.Select(amount => (long)amount)];
+    }
+
+    public sealed class Cash(long amount)
+    {
+        public decimal Amount { get; set; } = amount;
+    }
+
+    public sealed class Order(Price price)
+    {
+        public Fee Price { get; } = new(0) { Amount = price.Whole };
+    }
+
+    /// <summary>A read fills the objects that the constructor has made.</summary>
+    public sealed class Till
+    {
+        public Cash Cash { get; } = new(1);
+
+        public Cash? Spare { get; private set; }
+
+        public Cash Half => new(0) { Amount = Cash.Amount / 2 };
+
+        public Counts Counts { get; } = new([]);
+
+        public object Any { get; } = new Box<long>();
     }
 
     /// <summary>Accepts only its first error.</summary>

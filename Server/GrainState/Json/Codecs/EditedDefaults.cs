@@ -26,8 +26,15 @@ internal sealed class EditedDefaults(StateReader reader) : JsonRewriter(reader)
         return edit.Rewrite(state, declared);
     }
 
-    protected override void VisitObject(
-        StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
+    protected override IEnumerable<(StoredValue, JsonProperty?)> VisitObject(
+        StoredValue stored, JsonObjectContract owner, bool isConstructed)
+    {
+        Dictionary<JsonProperty, StoredMember> members = Reader.Names.Match(stored, owner);
+        FixList(stored, members);
+        return NestedParts(stored, owner, members);
+    }
+
+    private void FixList(StoredValue stored, Dictionary<JsonProperty, StoredMember> members)
     {
         ILookup<bool?, string> byIsDefault = members
             .Where(one => one is { Key.ValueProvider: StateMember { CanAssign: true }, Value.Value: not null })

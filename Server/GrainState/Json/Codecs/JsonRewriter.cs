@@ -1,6 +1,9 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Newtonsoft.Json.Serialization;
 using JsonTokenType = System.Text.Json.JsonTokenType;
+using ObjectCreationHandling = Newtonsoft.Json.ObjectCreationHandling;
 
 namespace Orleans.Raft.Server;
 
@@ -17,11 +20,13 @@ internal abstract class JsonRewriter(StateReader reader)
     /// <summary>Whether Json.NET would offer an error in the visited value to a handler of the application.</summary>
     protected bool HasErrorHandler { get; private set; } = reader.Codecs.Json.HasErrorHandler;
 
+    /// <param name="parsed">The text, if it has been parsed already.</param>
+    /// <param name="existing">The object that Json.NET is to fill.</param>
     /// <returns>Null if nothing is replaced.</returns>
-    protected byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared)
+    public byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared, StoredValue? parsed = null, object? existing = null)
     {
         _text = text;
-        if (ContractOf(declared) is { } contract) Visit(StoredValue.ParseWithSymbols(text), contract);
+        if (ContractOf(declared) is { } contract) Visit(parsed ?? StoredValue.ParseWithSymbols(text), contract, existing);
         if (_edits is []) return null;
         (var output, int done) = (new JsonOutput(), 0);
         foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(edit => edit.Start))
@@ -36,15 +41,25 @@ internal abstract class JsonRewriter(StateReader reader)
         return output.Written.ToArray();
     }
 
-    protected static JsonProperty? ParameterOf(JsonObjectContract owner, string name) =>
-        StateContracts.UsesParameters(owner) ? owner.CreatorParameters.GetClosestMatchProperty(name) : null;
-
     /// <summary>The bytes as stored, before symbols such as <c>NaN</c> were masked.</summary>
     protected ReadOnlySpan<byte> OriginalOf(StoredValue value) => _text.Span[value.Start..value.End];
+
+    /// <summary>Whether the value is a number that the type cannot hold.</summary>
+    protected bool IsLossy(StoredValue value, Type declared)
+    {
+        Type type = Nullable.GetUnderlyingType(declared) ?? declared;
+        bool isSymbol = value.Kind == JsonTokenType.Number && !OriginalOf(value).SequenceEqual(value.Bytes);
+        return (isSymbol ? Encoding.UTF8.GetString(OriginalOf(value)) : value.Text) is { } text
+            ? !LossyNumbers.Fits(text, type, isSymbol ? CultureInfo.InvariantCulture : Codecs.Json.Settings.Culture)
+            : value.Kind == JsonTokenType.Number && !LossyNumbers.Fits(value.Bytes, type);
+    }
 
     protected void Replace(int start, int end, byte[] text) => _edits.Add((start, end, text));
 
     protected void Replace(StoredValue value, string text) => Replace(value.Start, value.End, JsonOutput.Quote(text));
+
+    protected void SetName(StoredValue member, string name) =>
+        Replace(member.NameStart, member.Start, [.. JsonOutput.Quote(name), (byte)':']);
 
     /// <summary>Removes one of an object's several members, with a comma.</summary>
     protected void Remove(StoredValue owner, StoredValue member)
@@ -58,7 +73,6 @@ internal abstract class JsonRewriter(StateReader reader)
     {
     }
 
-    /// <summary>Gets a value of one token, unless it is a member of an object.</summary>
     protected virtual void VisitToken(StoredValue value, Type declared)
     {
     }
@@ -67,66 +81,73 @@ internal abstract class JsonRewriter(StateReader reader)
     {
     }
 
-    protected abstract void VisitObject(
-        StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members);
+    /// <param name="isConstructed">Whether Json.NET passes stored values to a constructor.</param>
+    /// <returns>The parts to visit next, each with the member or parameter that takes it.</returns>
+    protected abstract IEnumerable<(StoredValue Part, JsonProperty? Taker)> VisitObject(
+        StoredValue stored, JsonObjectContract owner, bool isConstructed);
 
-    private JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
+    /// <summary>Pairs each nested object or list with its member. The stored names come from the member's type, not
+    /// from a parameter's.</summary>
+    protected static IEnumerable<(StoredValue, JsonProperty?)> NestedParts(
+        StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members) =>
+        stored.Parts.Where(part => !part.IsOneToken).Select(part => (part,
+            members.LastOrDefault(one => one.Value.Value == part).Key
+            ?? owner.Properties.GetClosestMatchProperty(part.Name!)
+            ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!)));
 
-    private void Visit(StoredValue value, JsonContract? declared, bool skipsObjects = false)
+    protected JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
+
+    private void Visit(StoredValue value, JsonContract? declared, object? existing = null)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (declared is null or JsonLinqContract || (skipsObjects && declared is JsonObjectContract)) return;
+        if (declared is null or JsonLinqContract) return;
         if (value.IsOneToken)
         {
             VisitToken(value, declared.UnderlyingType);
             return;
         }
-        JsonContract? contract = value["$type"]?.Text is { } type ? Codecs.Classes.ContractOf(type) : declared;
+        JsonContract? contract = value["$type"]?.Text is { } type ? Codecs.Classes.ContractOf(type)
+            : existing is null ? declared : ContractOf(existing.GetType());
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
             VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
-        if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner);
-        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract, skipsObjects);
+        if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject)
+            VisitMembers(value, owner, owner.UnderlyingType.IsInstanceOfType(existing) ? existing : null);
+        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
         HasErrorHandler = outer;
     }
 
-    private void VisitItems(StoredValue value, JsonContract contract, bool skipsObjects)
+    private void VisitItems(StoredValue value, JsonContract contract)
     {
         var list = contract as JsonArrayContract;
         foreach (StoredValue part in value.Parts)
         {
             if (part.Kind == JsonTokenType.StartArray
                 && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true }))
-                Visit(part, contract, skipsObjects);
+                Visit(part, contract);
             // The items of $pairs name their own classes.
-            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType), skipsObjects);
+            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
             // The dictionary's class and id are none of its values.
             else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type" or "$id" or "$ref", IsOneToken: true })
             {
                 VisitKey(part, pairs.DictionaryKeyType);
-                Visit(part, ContractOf(pairs.DictionaryValueType), skipsObjects);
+                Visit(part, ContractOf(pairs.DictionaryValueType));
             }
         }
     }
 
-    private void VisitMembers(StoredValue value, JsonObjectContract owner)
+    private void VisitMembers(StoredValue value, JsonObjectContract owner, object? existing)
     {
         if (owner.CreatedType == typeof(object) || value["$ref"] is not null) return;
-        Dictionary<JsonProperty, StoredMember> members = reader.Names.Match(value, owner);
-        VisitObject(value, owner, members);
-        foreach (StoredValue part in value.Parts.Where(part => !part.IsOneToken && owner.ItemConverter is null))
+        bool isConstructed = existing is null && StateContracts.UsesParameters(owner) && owner.CreatorParameters.Count > 0;
+        foreach ((StoredValue part, JsonProperty? taker) in VisitObject(value, owner, isConstructed))
         {
-            JsonProperty? member = members.LastOrDefault(one => one.Value.Value == part).Key
-                ?? owner.Properties.GetClosestMatchProperty(part.Name!)
-                ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!);
-            if (member is not { Ignored: false, Converter: null, ItemConverter: null }) continue;
-            Visit(part, ContractOf(member.PropertyType));
-            // Without a $type, Json.NET converts a collection's items to those of the constructor's parameter.
-            if (ParameterOf(owner, member.PropertyName!) is { Converter: null, ItemConverter: null } parameter
-                && part["$type"] is null && !member.PropertyType!.IsAssignableTo(parameter.PropertyType))
-                Visit(part, ContractOf(parameter.PropertyType), skipsObjects: true);
+            if (taker is not { Ignored: false, Converter: null, ItemConverter: null } || owner.ItemConverter is not null) continue;
+            bool mayFill = !isConstructed
+                && (taker.ObjectCreationHandling ?? Codecs.Json.Settings.ObjectCreationHandling) != ObjectCreationHandling.Replace;
+            Visit(part, ContractOf(taker.PropertyType), mayFill ? (taker.ValueProvider as StateMember)?.PeekFilled(existing) : null);
         }
     }
 }

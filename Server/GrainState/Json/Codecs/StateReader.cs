@@ -42,7 +42,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     public object? Read(Type declared)
     {
-        if (!codecs.IsCompiled) return ReadRenamed(stored, declared);
+        if (!codecs.IsCompiled) return ReadRewritten(stored, declared);
         try
         {
             _exact = ExactValues.Find(stored.Span);
@@ -54,7 +54,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         catch (JsonException)
         {
             // Json.NET accepts more, such as names without quotes.
-            return ReadRenamed(stored, declared);
+            return ReadRewritten(stored, declared);
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         int depth = json.CurrentDepth;
         object? read = ReadObject(ref json, declared, new ValueHead(start, 0, exact), existing);
         while (json.CurrentDepth > depth) json.Read();
-        return Track(read ?? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing), start);
+        return Track(read ?? ReadRewritten(TextFrom(start, ref json), declared.Type, this, existing), start);
     }
 
     /// <summary>Reads a value that was skipped.</summary>
@@ -105,7 +105,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         int start = OffsetOf(ref json);
         json.Skip();
         return converter is null
-            ? ReadRenamed(TextFrom(start, ref json), declared.Type, this, existing)
+            ? ReadRewritten(TextFrom(start, ref json), declared.Type, this, existing)
             : codecs.Json.Read(TextFrom(start, ref json).Span, declared.Type, this, converter, existing);
     }
 
@@ -205,9 +205,22 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         return value;
     }
 
-    private object? ReadRenamed(
-        ReadOnlyMemory<byte> text, Type declared, IReferenceResolver? references = null, object? existing = null) =>
-        codecs.Json.Read(new MemberRenamer(this).Rename(text, declared) ?? text.Span, declared, references, existing: existing);
+    private object? ReadRewritten(
+        ReadOnlyMemory<byte> text, Type declared, IReferenceResolver? references = null, object? existing = null)
+    {
+        try
+        {
+            StoredValue? parsed = codecs.Classes.ContractOf(declared) is null ? null : StoredValue.ParseWithSymbols(text);
+            if (new MemberRenamer(this).Rewrite(text, declared, parsed, existing) is { } renamed) (text, parsed) = (renamed, null);
+            text = new NumberCheck(this).Rewrite(text, declared, parsed, existing) ?? text;
+        }
+        catch (JsonException failure)
+        {
+            // Json.NET accepts more, such as names without quotes, and reports what it does not accept.
+            if (text.Span.Contains((byte)'{')) codecs.Log.CannotRename(declared, failure.Message);
+        }
+        return codecs.Json.Read(text.Span, declared, references, existing: existing);
+    }
 
     /// <summary>Takes <c>$id</c> and <c>$type</c> only once, so a dictionary can have such keys.</summary>
     /// <returns>Null if Json.NET is to read the value. The reader may then be anywhere inside it.</returns>

@@ -17,6 +17,7 @@ internal sealed partial class ObjectMaker
     private readonly ObjectConstructor<object>? _override;
     private readonly MethodInvoker? _constructor;
     private readonly Action<Type, Exception>? _warn;
+    private readonly Lazy<object?> _sample;
     private readonly bool _needsTwin, _onlyStores;
 
     /// <param name="warn">Hears of a constructor that throws. Null for a trial, where it decides, as in 0.4.0.</param>
@@ -37,6 +38,7 @@ internal sealed partial class ObjectMaker
         _needsTwin = members.Except(_parameters)
             .Any(member => member!.MayFill && (hasUnserialized || (member.CanAssign && !member.IsPlainCollection)));
         HasIds = members.Any(member => member.IsSerialized);
+        _sample = new(() => ApplicationCode.ResultOf(() => UsesParameters ? Construct(Begin(), NewArguments()) : Begin()));
         if (!UsesParameters || _type.IsValueType || _type.IsAbstract) return;
         ConstructorInfo? constructor = _override is null ? _type.GetConstructors()[0]
             : Array.Find(_type.GetConstructors(StateContracts.Declared), one => one.IsDefined(typeof(JsonConstructorAttribute)));
@@ -53,6 +55,9 @@ internal sealed partial class ObjectMaker
     public bool HasIds { get; }
 
     public bool HasUnstoredObjects { get; }
+
+    /// <summary>An instance that is never read into. It shows the initial objects. Null if the constructor throws.</summary>
+    public object? Sample => _sample.Value;
 
     private bool IsTrial => _warn is null;
 

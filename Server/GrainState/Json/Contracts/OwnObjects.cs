@@ -30,7 +30,7 @@ internal static class OwnObjects
     public static bool Has(object value) => s_own.TryGetValue(value, out _);
 
     /// <summary>Only one member gets each object.</summary>
-    public static bool TryTake(object value) => Has(value) && IsMutable(value) && s_own.Remove(value);
+    public static bool TryTake(object value) => s_own.Remove(value);
 
     /// <summary>Finds the fields that hold an object, also inside the holder's own objects.</summary>
     public static IEnumerable<(object, FieldInfo)> HoldersOf(object value, object holder, FieldInfo[] fields, int depth = 0) =>

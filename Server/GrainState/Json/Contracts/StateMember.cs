@@ -16,6 +16,7 @@ internal sealed class StateMember : IValueProvider
     private readonly Action<object, object?>? _assign;
     private readonly bool _setterHasCode;
     private readonly object? _zero;
+    private readonly FieldInfo? _filledField;
 
     /// <param name="isConverted">Whether a converter reads the member's value.</param>
     /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
@@ -44,6 +45,7 @@ internal sealed class StateMember : IValueProvider
         if (!WasAlwaysAssigned && (isTrial || !IsSerialized || !MemberIds.IsMarked(Type))) _assign = null;
         _setterHasCode = _assign is not null && !usesField && setter?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
         MayFill = property.Readable && !Type.IsValueType && Type != typeof(string) && (!property.Writable || !canCreate);
+        if (MayFill) _filledField = Field ?? Array.Find(MemberIds.FieldsOf(owner), field => MemberIds.IsBehind(field, name));
         IsPlainCollection = !isConverted
             && (Type.IsArray || Type.Namespace is "System.Collections.Generic" or "System.Collections.Immutable");
         if (Type is not { IsValueType: true, IsByRefLike: false, ContainsGenericParameters: false }) return;
@@ -77,6 +79,9 @@ internal sealed class StateMember : IValueProvider
     /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
     public bool MayFill { get; }
 
+    /// <summary>Whether a getter can show an object that no other member stores.</summary>
+    public bool MayKeep => MayFill && Maker.PrivateFields is not [];
+
     /// <summary>Whether a new value is as good as the initial one, unless another field refers to that.</summary>
     public bool IsPlainCollection { get; }
 
@@ -92,12 +97,19 @@ internal sealed class StateMember : IValueProvider
     /// <summary>The object that the stored value is read into: the instance's own, or an empty collection with the
     /// comparer of the initial one. Null if the reader makes one.</summary>
     public object? InitialOf(object target) => Type.IsValueType || Get(target) is not { } initial ? null
-        : MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type) && OwnObjects.TryTake(initial) ? initial
+        : Fills(initial) && OwnObjects.TryTake(initial) ? initial
         : Comparers.EmptyLike(initial);
+
+    /// <summary>The own object that <see cref="InitialOf"/> would take; null if there is none.</summary>
+    /// <remarks>It calls no getter, which might fail or cache its result while the other members lack their values.</remarks>
+    /// <param name="target">Null stands for a new instance.</param>
+    public object? PeekFilled(object? target) =>
+        _filledField is not null && (target ?? Maker.Sample) is var holder && _filledField.DeclaringType!.IsInstanceOfType(holder)
+        && _filledField.GetValue(holder) is { } initial && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
 
     /// <summary>The object that a getter shows, if the instance keeps it where no other member stores it.</summary>
     public object? KeptBy(object target) =>
-        MayFill && Maker.PrivateFields is not [] && Get(target) is { } shown && OwnObjects.IsMutable(shown)
+        MayKeep && Get(target) is { } shown && OwnObjects.IsMutable(shown)
         && (OwnObjects.Has(shown) || OwnObjects.HoldersOf(shown, target, Maker.PrivateFields).Any()) ? shown : null;
 
     public void Set(object target, object? value)
@@ -151,6 +163,9 @@ internal sealed class StateMember : IValueProvider
         if (IsHidden && value is not (null or ValueType or string)) s_hidden.TryAdd(value, null);
         Set(target, value);
     }
+
+    private bool Fills(object initial) => MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type)
+        && OwnObjects.Has(initial) && OwnObjects.IsMutable(initial);
 
     private static bool HaveSameItems(object? one, object? other) =>
         (one, other) is (IEnumerable first and not ValueType, IEnumerable second and not ValueType)
