@@ -1,8 +1,13 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Adding groups where the load and the data are.</content>
 internal sealed partial class AdministrationServer
 {
+    /// <summary>After this time another group is split instead, so that one stuck group cannot hold up the growth.</summary>
+    private static readonly TimeSpan SlowestSplit = TimeSpan.FromMinutes(1);
+
     private AdministrationAnswer Grow(GrowGroupsRequest request)
     {
         GroupEntry[] groups = [.. Groups()];
@@ -11,17 +16,21 @@ internal sealed partial class AdministrationServer
         if (have >= request.Target) return Done($"{have} groups");
         AdministrationAnswer progress = UnderWay($"{have} of {request.Target} groups");
         if (registry.IsListening(now)) return progress;
-        // Count the splits already requested. Otherwise a retry before the next decision could pick additional groups.
-        int underWay = registry.Splitting(now).Count + splits.Count;
-        int missing = request.Target - have - underWay;
+        // The groups in a gap have been split off, and cannot be counted until they report.
+        if (!registry.CoversAllKeys()) return UnderWay($"{progress.Text}; waiting for a new group's leader");
+        // Count the splits already requested. Otherwise a retry could pick additional groups.
+        HashSet<GroupId> underWay = [.. registry.Splitting(now), .. splits.Keys,
+            .. groups.Where(group => now - group.SplitOrderedAt < SlowestSplit).Select(group => group.Descriptor.Group)];
         (GroupEntry Group, byte[]? Key, bool MustWait)[] next = FindHeaviest(groups);
-        if (next is [] && registry.CoversAllKeys()) next = [.. DivideEmpty(groups)];
+        if (next is []) next = [.. DivideEmpty(groups)];
         foreach ((GroupEntry group, byte[]? key, bool mustWait) in next)
         {
-            if (missing <= 0) break;
-            if (!mustWait && Obstacle(group) is null && splits.TryAdd(group.Descriptor.Group, key)) missing--;
+            GroupId id = group.Descriptor.Group;
+            // An overdue order is repeated. Both orders name the same range version, so at most one succeeds.
+            bool isWanted = have + underWay.Count < request.Target || underWay.Contains(id);
+            if (isWanted && !mustWait && Obstacle(group) is null && splits.TryAdd(id, key)) underWay.Add(id);
         }
-        return underWay > 0 || next is not [] || !registry.CoversAllKeys()
+        return underWay.Count > 0 || next is not []
             ? progress
             : Refused($"There are {have} groups, and none of them can be divided: they hold at most one key, and their "
                 + "ranges have no key in the middle.");

@@ -25,6 +25,9 @@ internal sealed class GroupEntry(GroupDescriptor descriptor)
     /// <summary>The node of the last learner that the controller gave up on; null if there was none.</summary>
     public NodeName? GaveUpOn { get; set; }
 
+    /// <summary>When a split of the present range was first ordered.</summary>
+    public TimeSpan? SplitOrderedAt { get; set; }
+
     public PlannedMove? Move { get; set; }
 
     /// <summary>When its range or its replicas changed last, as far as this controller has heard.</summary>

@@ -29,7 +29,11 @@ internal sealed class GroupTable
     public void Set(GroupEntry entry, GroupDescriptor descriptor)
     {
         if (!HasRangeOf(descriptor)) _layout = null;
-        if (entry.Descriptor.RangeVersion != descriptor.RangeVersion) entry.Load.Restart();
+        if (entry.Descriptor.RangeVersion != descriptor.RangeVersion)
+        {
+            entry.Load.Restart();
+            entry.SplitOrderedAt = null;
+        }
         entry.Descriptor = descriptor;
         _entries[descriptor.Group] = entry;
     }

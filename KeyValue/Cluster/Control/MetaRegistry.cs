@@ -35,7 +35,12 @@ internal sealed partial class MetaRegistry
             _groups.Set(new GroupEntry(group) { ChangedAt = now }, group);
             NoteLearner(Groups[group.Group], now);
         }
-        foreach ((GroupId child, GroupId parent) in state.Splits) _splitting[child] = (parent, now);
+        foreach ((GroupId child, GroupId parent) in state.Splits)
+        {
+            _splitting[child] = (parent, now);
+            // With a gap, the parent may have been split already.
+            if (!Groups.ContainsKey(child) && CoversAllKeys()) Groups.GetValueOrDefault(parent)?.SplitOrderedAt = now;
+        }
         foreach ((GroupId group, PlannedMove move) in state.Moves)
             if (Groups.TryGetValue(group, out GroupEntry? entry)) entry.Move = move;
         LoadMerges(state);
@@ -134,6 +139,7 @@ internal sealed partial class MetaRegistry
     public void NoteSplit(GroupId parent, GroupId child, TimeSpan now)
     {
         _splitting[child] = (parent, now);
+        Groups[parent].SplitOrderedAt ??= now;
         _unwritten.Add(MetaRows.PutSplit(child, parent));
     }
 

@@ -99,6 +99,38 @@ public sealed class AdministrationServerTests
     }
 
     [Fact]
+    public void A_slow_split_adds_no_extra_groups()
+    {
+        Begin(nodes: 3);
+        _registry.NoteSplit(Second, new GroupId(3), _now);
+        _now += Seconds(6);
+        Heard(1, 2, 3);
+        Require(UnderWay, "2 of 3 groups", new GrowGroupsRequest(3));
+        Assert.Equal([Second], _splits.Keys);
+        _splits.Clear();
+
+        Report(1, "", "m", 1, bytes: 9000);
+        Serve(new GrowGroupsRequest(3));
+        Assert.Empty(_splits);
+
+        // The split has happened, but the new group has no leader yet.
+        Report(_registry.Groups[Second].Descriptor with { End = Bytes.Of("t"), RangeVersion = 2 });
+        Require(UnderWay, "2 of 3 groups; waiting", new GrowGroupsRequest(3));
+        Assert.Empty(_splits);
+    }
+
+    [Fact]
+    public void Another_group_is_split_instead_of_one_that_is_stuck()
+    {
+        Begin(nodes: 3);
+        _registry.NoteSplit(Second, new GroupId(3), _now);
+        _now += Seconds(60);
+        Heard(1, 2, 3);
+        Serve(new GrowGroupsRequest(3));
+        Assert.Equal([First], _splits.Keys);
+    }
+
+    [Fact]
     public void A_move_is_planned_once_and_wrong_ones_are_refused()
     {
         Begin(nodes: 5);
