@@ -41,6 +41,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<Till>("""{"Counts":{"Amounts":[19.99]}}""");
         Refused<Till>("""{"Spare":{"Amount":19.99}}""");
         Refused<Till>("""{"Any":{"Value":19.99}}""");
+        if (hasOwnResolver) Refused<Cart>("""{"First":{"$id":"2","Value":19.99},"Lines":[{"$ref":"2"}]}""");
         Refused<decimal>("NaN");
         Refused<long>("1E-40");
         Refused<long>("9007199254740993.0");
@@ -142,16 +143,23 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         public Fee Price { get; } = new(0) { Amount = price.Whole };
     }
 
+    public sealed record Cart(List<Box<long>> Lines)
+    {
+        public Box<long> First => Lines[0];
+    }
+
     /// <summary>A read fills the objects that the constructor has made.</summary>
     public sealed class Till
     {
+        private readonly Counts _byDay = new([]);
+
         public Cash Cash { get; } = new(1);
 
         public Cash? Spare { get; private set; }
 
         public Cash Half => new(0) { Amount = Cash.Amount / 2 };
 
-        public Counts Counts { get; } = new([]);
+        public Counts Counts => _byDay;
 
         public object Any { get; } = new Box<long>();
     }

@@ -97,7 +97,8 @@ internal abstract class JsonRewriter(StateReader reader)
 
     protected JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
 
-    private void Visit(StoredValue value, JsonContract? declared, object? existing = null)
+    /// <param name="isIndirect">Whether Json.NET fills an object that only a getter can show, or else skips the value.</param>
+    private void Visit(StoredValue value, JsonContract? declared, object? existing = null, bool isIndirect = false)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         if (declared is null or JsonLinqContract) return;
@@ -114,7 +115,7 @@ internal abstract class JsonRewriter(StateReader reader)
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
         if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject)
-            VisitMembers(value, owner, owner.UnderlyingType.IsInstanceOfType(existing) ? existing : null);
+            VisitMembers(value, owner, owner.UnderlyingType.IsInstanceOfType(existing) ? existing : null, isIndirect);
         else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
         HasErrorHandler = outer;
     }
@@ -138,16 +139,17 @@ internal abstract class JsonRewriter(StateReader reader)
         }
     }
 
-    private void VisitMembers(StoredValue value, JsonObjectContract owner, object? existing)
+    private void VisitMembers(StoredValue value, JsonObjectContract owner, object? existing, bool isIndirect)
     {
         if (owner.CreatedType == typeof(object) || value["$ref"] is not null) return;
-        bool isConstructed = existing is null && StateContracts.UsesParameters(owner) && owner.CreatorParameters.Count > 0;
+        bool isConstructed = existing is null && !isIndirect && StateContracts.UsesParameters(owner) && owner.CreatorParameters.Count > 0;
         foreach ((StoredValue part, JsonProperty? taker) in VisitObject(value, owner, isConstructed))
         {
             if (taker is not { Ignored: false, Converter: null, ItemConverter: null } || owner.ItemConverter is not null) continue;
-            bool mayFill = !isConstructed
+            bool mayFill = !isConstructed && !part.IsOneToken
                 && (taker.ObjectCreationHandling ?? Codecs.Json.Settings.ObjectCreationHandling) != ObjectCreationHandling.Replace;
-            Visit(part, ContractOf(taker.PropertyType), mayFill ? (taker.ValueProvider as StateMember)?.PeekFilled(existing) : null);
+            StateMember? filled = mayFill ? taker.ValueProvider as StateMember : null;
+            Visit(part, ContractOf(taker.PropertyType), filled?.PeekFilled(existing), filled is { IsIndirect: true });
         }
     }
 }

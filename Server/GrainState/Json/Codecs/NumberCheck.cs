@@ -19,14 +19,15 @@ internal sealed class NumberCheck(StateReader reader) : JsonRewriter(reader)
         StoredValue stored, JsonObjectContract owner, bool isConstructed)
     {
         // Of two values with one name, Json.NET keeps the last.
-        return Enumerable.Reverse(stored.Parts).Select(part => (part, Taker: TakerOf(part.Name!))).DistinctBy(one => one.Taker);
+        return Enumerable.Reverse(stored.Parts).Select(part => (part, Taker: TakerOf(part))).DistinctBy(one => one.Taker);
 
-        JsonProperty? TakerOf(string name)
+        JsonProperty? TakerOf(StoredValue part)
         {
-            if (isConstructed && owner.CreatorParameters.GetClosestMatchProperty(name) is { } parameter) return parameter;
-            JsonProperty? named = owner.Properties.GetClosestMatchProperty(name);
+            if (isConstructed && owner.CreatorParameters.GetClosestMatchProperty(part.Name!) is { } parameter) return parameter;
+            JsonProperty? named = owner.Properties.GetClosestMatchProperty(part.Name!);
+            // Before a constructor, Json.NET reads computed objects too, and another member may refer to them.
             bool isSkipped = named?.ValueProvider is StateMember { CanAssign: false, MayKeep: false } getter
-                && (!isConstructed || getter.Maker.ParameterOf(getter) < 0);
+                && (!isConstructed || (part.IsOneToken && getter.Maker.ParameterOf(getter) < 0));
             return isSkipped ? null : named;
         }
     }

@@ -38,7 +38,7 @@ internal sealed partial class ObjectMaker
         _needsTwin = members.Except(_parameters)
             .Any(member => member!.MayFill && (hasUnserialized || (member.CanAssign && !member.IsPlainCollection)));
         HasIds = members.Any(member => member.IsSerialized);
-        _sample = new(() => ApplicationCode.ResultOf(() => UsesParameters ? Construct(Begin(), NewArguments()) : Begin()));
+        _sample = new(() => ApplicationCode.ResultOf(() => UsesParameters ? Construct(Begin(), []) : Begin()));
         if (!UsesParameters || _type.IsValueType || _type.IsAbstract) return;
         ConstructorInfo? constructor = _override is null ? _type.GetConstructors()[0]
             : Array.Find(_type.GetConstructors(StateContracts.Declared), one => one.IsDefined(typeof(JsonConstructorAttribute)));
@@ -56,8 +56,9 @@ internal sealed partial class ObjectMaker
 
     public bool HasUnstoredObjects { get; }
 
-    /// <summary>An instance that is never read into. It shows the initial objects. Null if the constructor throws.</summary>
-    public object? Sample => _sample.Value;
+    /// <summary>An instance that is never read into. It shows the initial objects. Null if the constructor throws, or needs
+    /// arguments.</summary>
+    public object? Sample => _parameters is [] ? _sample.Value : null;
 
     private bool IsTrial => _warn is null;
 

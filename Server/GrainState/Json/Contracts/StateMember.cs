@@ -82,6 +82,9 @@ internal sealed class StateMember : IValueProvider
     /// <summary>Whether a getter can show an object that no other member stores.</summary>
     public bool MayKeep => MayFill && Maker.PrivateFields is not [];
 
+    /// <summary>Whether the member is a getter with no field of its name. Its object is computed, or kept elsewhere.</summary>
+    public bool IsIndirect => !CanAssign && _filledField is null;
+
     /// <summary>Whether a new value is as good as the initial one, unless another field refers to that.</summary>
     public bool IsPlainCollection { get; }
 
