@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Adding groups where the load and the data are.</content>
 internal sealed partial class AdministrationServer
 {
-    /// <summary>After this time another group is split instead, so that one stuck group cannot hold up the growth.</summary>
+    /// <summary>After this time a split no longer counts, and another heavy group may be split instead.</summary>
     private static readonly TimeSpan SlowestSplit = TimeSpan.FromMinutes(1);
 
     private AdministrationAnswer Grow(GrowGroupsRequest request)
@@ -14,6 +14,9 @@ internal sealed partial class AdministrationServer
         int have = groups.Length;
         if (request.Target > PlacementOptions.MaxGroups) return Refused(TooMany());
         if (have >= request.Target) return Done($"{have} groups");
+        // An order that failed long ago must not shorten the wait for a new one.
+        foreach (GroupEntry group in groups)
+            if (!request.IsRepeat && now - group.SplitOrderedAt >= SlowestSplit) group.SplitOrderedAt = null;
         AdministrationAnswer progress = UnderWay($"{have} of {request.Target} groups");
         if (registry.IsListening(now)) return progress;
         // The groups in a gap have been split off, and cannot be counted until they report.

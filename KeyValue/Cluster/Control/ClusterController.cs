@@ -77,6 +77,9 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (ActiveRegistry() is { } registry)
             {
                 ulong before = registry.Revision;
+                // A repeated request must not divide the range that the first one has left.
+                foreach (GroupDescriptor told in report.Groups.Select(group => group.Descriptor))
+                    if (told.RangeVersion > registry.Groups.GetValueOrDefault(told.Group)?.Descriptor.RangeVersion) _askedSplits.Remove(told.Group);
                 if (!registry.Take(from, report, node.Now)) return;
                 foreach (FormationNode joining in report.Joining) Join(registry, joining);
                 Levels.Raise(registry);

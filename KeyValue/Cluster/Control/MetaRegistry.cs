@@ -38,7 +38,7 @@ internal sealed partial class MetaRegistry
         foreach ((GroupId child, GroupId parent) in state.Splits)
         {
             _splitting[child] = (parent, now);
-            // With a gap, the parent may have been split already.
+            // With a gap, the parent may have been split already, and must not count again.
             if (!Groups.ContainsKey(child) && CoversAllKeys()) Groups.GetValueOrDefault(parent)?.SplitOrderedAt = now;
         }
         foreach ((GroupId group, PlannedMove move) in state.Moves)
