@@ -12,12 +12,12 @@ public static class Ports
     private static readonly ConcurrentBag<Socket> s_reservations = [];
 
     /// <summary>A free TCP port that no other caller gets while this process runs. It lies below the ports that the
-    /// system gives to outgoing connections.</summary>
+    /// system gives to outgoing connections, and below those of Orleans' test clusters, which ignore the reservations.</summary>
     public static int FreePort()
     {
         while (true)
         {
-            var endpoint = new IPEndPoint(IPAddress.Loopback, Random.Shared.Next(12_000, 30_000));
+            var endpoint = new IPEndPoint(IPAddress.Loopback, Random.Shared.Next(12_000, 22_300));
             var reservation = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
             try
             {
