@@ -1,4 +1,7 @@
+using System.Reflection;
 using System.Text.RegularExpressions;
+using Newtonsoft.Json;
+using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 
@@ -43,6 +46,12 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
     private static string Describe(object?[] values, string letters) =>
         Values.Describe(values, letters, letters == "N" ? null : new(ReferenceEqualityComparer.Instance));
 
+    private static bool MayShowIgnoredMember(Type owner, string getter) => new[] { owner, owner.BaseType! }
+        .SelectMany(type => type.GetMembers(StateContracts.Declared))
+        .Where(member => member.IsDefined(typeof(IdAttribute)) && member.IsDefined(typeof(JsonIgnoreAttribute)))
+        .Select(member => (member as FieldInfo)?.FieldType ?? ((PropertyInfo)member).PropertyType)
+        .Any(type => type.IsAssignableTo(owner.GetProperty(getter)?.PropertyType));
+
     private async Task CheckAsync(ClassPair pair, Release[] releases)
     {
         var random = new Random(pair.Seed);
@@ -78,8 +87,9 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         }) is { } failure)
         {
             _refused++;
-            // The getter of a field that Json.NET ignores is stored, but a constructor that throws cannot take its value.
-            if (Regex.IsMatch(failure.Message, @"Only the constructor of \S+ can set 'X\d+'")) return null;
+            // A getter may store a member that Json.NET ignores, and a constructor that throws cannot take that value.
+            if (Regex.Match(failure.Message, @"Only the constructor of (\S+) can set '(\w+)'") is { Success: true, Groups: var names }
+                && MayShowIgnoredMember(to.ResolveType(names[1].Value), names[2].Value)) return null;
             return pair.IsLeftToJsonNet && Regex.IsMatch(failure.Message, @"'[^' ]*([ABNXabnxj]\d+|State)\b")
                 ? null
                 : $"{failure.Message} {failure.GetBaseException()}";
