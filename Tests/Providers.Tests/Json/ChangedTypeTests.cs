@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.Serialization;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Linq;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
@@ -41,6 +42,15 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<Till>("""{"Counts":{"Amounts":[19.99]}}""");
         Refused<Till>("""{"Spare":{"Amount":19.99}}""");
         Refused<Till>("""{"Any":{"Value":19.99}}""");
+        Refused<Safe>("""{"Cash":{"Amount":19.99}}""");
+        Refused<Safe>("""{"Price":{"Amount":19.99}}""");
+        Refused<Safe>("""{"Drawer":{"Counts":{"Amounts":[19.99]}}}""");
+        Refused<Safe>("""{"Drawer":{"Cash":{"Amount":19.99}}}""");
+        Refused<Safe>("""{"Any":{"Value":19.99}}""");
+        Refused<Account>("""{"Opening":{"Amount":1},"Current":{"Amount":19.99}}""");
+        Refused<Shop>("""{"Safe":{"Any":{"Value":19.99}}}""");
+        Refused<Box<long>>("""{"Value":19.99,"$type":"Gone"}""");
+        Refused<Parcel>("""{"Plain":{"$type":"Gone","Value":19.99}}""");
         if (hasOwnResolver) Refused<Cart>("""{"First":{"$id":"2","Value":19.99},"Lines":[{"$ref":"2"}]}""");
         Refused<decimal>("NaN");
         Refused<long>("1E-40");
@@ -86,7 +96,18 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     {
         JsonSilo silo = NewSilo(hasOwnResolver);
         Assert.Equal(19.99m, Read<Till>(silo, """{"Cash":{"Amount":19.99},"Half":{"Amount":9.995}}""")!.Cash.Amount);
+        Assert.Equal(19.99m, Read<Safe>(silo, """{"Spare":{"Amount":19.99},"Preview":{"Cash":{"Amount":19.99}}}""")!.Spare.Amount);
+        Assert.Equal("""{"Amount":0.5}""", Read<Shop>(silo, """{"Half":{"Amount":0.5}}""")!.Rest["Half"].ToString(Formatting.None));
         if (hasOwnResolver) Assert.Equal(19.99m, silo.Copy(new Till { Cash = { Amount = 19.99m } }).Cash.Amount);
+    }
+
+    [Fact]
+    public void Numbers_are_checked_if_the_settings_ignore_type_names()
+    {
+        var silo = new JsonSilo(cluster.Silo, settings => settings.TypeNameHandling = TypeNameHandling.None);
+        Assert.Throws<LossyNumberException>(() => Read<Box<long>>(silo, """{"$type":"Gone","Value":19.99}"""));
+        string stored = silo.Write(new Parcel { Content = new Box<long> { Value = 777 } });
+        Assert.Throws<LossyNumberException>(() => silo.Read<Parcel>(stored.Replace("777", "19.99")));
     }
 
     [Fact]
@@ -96,6 +117,9 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Box<long> read = silo.Read<Box<long>>("""{"Value":19.99,"Number":3}""");
         Assert.Equal((0, 3), (read.Value, read.Number));
         Assert.Equal([5], Read<Dictionary<int, int>>(silo, """{"3000000000":1,"5":1}""")!.Keys);
+        Account account = Read<Account>(silo, """{"Opening":{"Amount":0.5},"Current":{"Amount":19.99}}""")!;
+        Assert.Equal(0.5m, account.Opening.Amount);
+        Assert.Same(account.Opening, account.Current);
     }
 
     [Theory]
@@ -162,6 +186,71 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         public Counts Counts => _byDay;
 
         public object Any { get; } = new Box<long>();
+    }
+
+    /// <summary>No field has its getter's name, and two objects are made on first use.</summary>
+    public sealed class Safe
+    {
+        private readonly Drawer _top = Drawer.ForCounts();
+        private readonly Lazy<Tag> _tag = new(() => new(1));
+        private readonly Box<long> _box = new();
+        private readonly Cash _reserve = new(1);
+        private Cash? _content;
+
+        public Cash Cash => _content ??= new(1);
+
+        public Tag Price => _tag.Value;
+
+        public Drawer Drawer => _top;
+
+        public object Any => _box;
+
+        public Cash Spare => _reserve;
+
+        public Till Preview => new() { Cash = { Amount = Spare.Amount } };
+    }
+
+    /// <summary>Only the first member gets the initial object.</summary>
+    public sealed class Account
+    {
+        public Account() => Opening = Current = new(1);
+
+        public Cash Opening { get; private set; }
+
+        public Cash Current { get; private set; }
+    }
+
+    public sealed class Tag(long amount)
+    {
+        public double Amount { get; set; } = amount;
+    }
+
+    public sealed class Drawer
+    {
+        public Cash? Cash { get; private set; } = new(1);
+
+        public Counts? Counts { get; private set; }
+
+        public static Drawer ForCounts() => new() { Cash = null, Counts = new([]) };
+    }
+
+    public sealed class Parcel
+    {
+        [JsonProperty(TypeNameHandling = TypeNameHandling.Auto)]
+        public object? Content { get; set; }
+
+        [JsonProperty(TypeNameHandling = TypeNameHandling.None)]
+        public Box<long>? Plain { get; set; }
+    }
+
+    public sealed class Shop
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JToken> Rest { get; } = [];
+
+        public Safe Safe { get; } = new();
+
+        public Cash Half => new(0) { Amount = Safe.Spare.Amount / 2 };
     }
 
     /// <summary>Accepts only its first error.</summary>

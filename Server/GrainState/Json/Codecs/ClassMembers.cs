@@ -14,7 +14,7 @@ internal sealed class ClassMembers
         foreach ((int index, MemberCodec member) in All.Index()) member.Index = index;
         Former = codecs.Classes.NamesOf(contract);
         InOrderOfAssignment = [.. All.OrderBy(member => (!member.Access.CanAssign, member.Access.IsFacade))];
-        _unserialized = [.. contract.Properties.Select(member => member.PropertyName!).Except([.. Former.Present, "$defaults"])];
+        _unserialized = [.. contract.Properties.Select(member => member.PropertyName!).Except([.. Former.Present, "$defaults", ConstructorGuard.Name])];
     }
 
     /// <summary>In the order in which they are written.</summary>

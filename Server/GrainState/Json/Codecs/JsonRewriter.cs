@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Newtonsoft.Json.Serialization;
 using JsonTokenType = System.Text.Json.JsonTokenType;
+using MetadataPropertyHandling = Newtonsoft.Json.MetadataPropertyHandling;
 using ObjectCreationHandling = Newtonsoft.Json.ObjectCreationHandling;
+using TypeNameHandling = Newtonsoft.Json.TypeNameHandling;
 
 namespace Orleans.Raft.Server;
 
@@ -26,7 +28,7 @@ internal abstract class JsonRewriter(StateReader reader)
     public byte[]? Rewrite(ReadOnlyMemory<byte> text, Type declared, StoredValue? parsed = null, object? existing = null)
     {
         _text = text;
-        if (ContractOf(declared) is { } contract) Visit(parsed ?? StoredValue.ParseWithSymbols(text), contract, existing);
+        if (ContractOf(declared) is { } contract) Visit(parsed ?? StoredValue.ParseWithSymbols(text), contract, new Place(Existing: existing));
         if (_edits is []) return null;
         (var output, int done) = (new JsonOutput(), 0);
         foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(edit => edit.Start))
@@ -86,6 +88,16 @@ internal abstract class JsonRewriter(StateReader reader)
     protected abstract IEnumerable<(StoredValue Part, JsonProperty? Taker)> VisitObject(
         StoredValue stored, JsonObjectContract owner, bool isConstructed);
 
+    /// <summary>Gets an object that was visited by its members, but whose values may go to a constructor instead.</summary>
+    protected virtual void VisitIfConstructed(StoredValue stored, JsonObjectContract owner, Place place)
+    {
+    }
+
+    /// <summary>Gets a value that names no class, with each object that its getter might show.</summary>
+    protected virtual void VisitIfShown(StoredValue stored, Place place, IEnumerable<object> candidates)
+    {
+    }
+
     /// <summary>Pairs each nested object or list with its member. The stored names come from the member's type, not
     /// from a parameter's.</summary>
     protected static IEnumerable<(StoredValue, JsonProperty?)> NestedParts(
@@ -95,10 +107,19 @@ internal abstract class JsonRewriter(StateReader reader)
             ?? owner.Properties.GetClosestMatchProperty(part.Name!)
             ?? owner.CreatorParameters.GetClosestMatchProperty(part.Name!)));
 
+    /// <summary>The value's <c>$type</c>, if Json.NET heeds it.</summary>
+    /// <param name="handling">What attributes say; null leaves it to the settings.</param>
+    protected string? TypeNameOf(StoredValue value, TypeNameHandling? handling) =>
+        value["$type"] is { } name && (handling ?? Codecs.Json.Settings.TypeNameHandling) != TypeNameHandling.None
+        && Codecs.Json.Settings.MetadataPropertyHandling switch
+        {
+            MetadataPropertyHandling.Default => value.Parts.Find(part => part.Name != "$id") == name,
+            var other => other == MetadataPropertyHandling.ReadAhead,
+        } ? name.Text : null;
+
     protected JsonContract? ContractOf(Type? type) => Codecs.Classes.ContractOf(type ?? typeof(object));
 
-    /// <param name="isIndirect">Whether Json.NET fills an object that only a getter can show, or else skips the value.</param>
-    private void Visit(StoredValue value, JsonContract? declared, object? existing = null, bool isIndirect = false)
+    protected void Visit(StoredValue value, JsonContract? declared, Place place)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         if (declared is null or JsonLinqContract) return;
@@ -107,49 +128,73 @@ internal abstract class JsonRewriter(StateReader reader)
             VisitToken(value, declared.UnderlyingType);
             return;
         }
-        JsonContract? contract = value["$type"]?.Text is { } type ? Codecs.Classes.ContractOf(type)
-            : existing is null ? declared : ContractOf(existing.GetType());
+        string? type = TypeNameOf(value, place.Types);
+        JsonContract? contract = type is not null ? Codecs.Classes.ContractOf(type)
+            : place.Existing is { } existing ? ContractOf(existing.GetType()) : declared;
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
             VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
-        if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject)
-            VisitMembers(value, owner, owner.UnderlyingType.IsInstanceOfType(existing) ? existing : null, isIndirect);
-        else if (contract is JsonContainerContract { ItemConverter: null }) VisitItems(value, contract);
+        if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner, place);
+        else if (contract is JsonContainerContract { ItemConverter: null } items)
+            VisitItems(value, items, items.ItemTypeNameHandling ?? place.ItemTypes);
         HasErrorHandler = outer;
+        if (place.IsUndecided && (type is null ? declared : contract) is JsonObjectContract made && TakesArguments(made))
+            VisitIfConstructed(value, made, new Place(place.Types, place.ItemTypes));
     }
 
-    private void VisitItems(StoredValue value, JsonContract contract)
+    private static bool TakesArguments(JsonObjectContract owner) => StateContracts.UsesParameters(owner) && owner.CreatorParameters.Count > 0;
+
+    private void VisitItems(StoredValue value, JsonContract contract, TypeNameHandling? types)
     {
         var list = contract as JsonArrayContract;
         foreach (StoredValue part in value.Parts)
         {
             if (part.Kind == JsonTokenType.StartArray
                 && (part.Name is "$values" or "$pairs" || list is { IsMultidimensionalArray: true }))
-                Visit(part, contract);
+                Visit(part, contract, new Place(ItemTypes: types));
             // The items of $pairs name their own classes.
-            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType));
+            else if (part.Name is null) Visit(part, ContractOf(list?.CollectionItemType), new Place(types));
             // The dictionary's class and id are none of its values.
             else if (contract is JsonDictionaryContract pairs && part is not { Name: "$type" or "$id" or "$ref", IsOneToken: true })
             {
                 VisitKey(part, pairs.DictionaryKeyType);
-                Visit(part, ContractOf(pairs.DictionaryValueType));
+                Visit(part, ContractOf(pairs.DictionaryValueType), new Place(types));
             }
         }
     }
 
-    private void VisitMembers(StoredValue value, JsonObjectContract owner, object? existing, bool isIndirect)
+    private void VisitMembers(StoredValue value, JsonObjectContract owner, Place place)
     {
         if (owner.CreatedType == typeof(object) || value["$ref"] is not null) return;
-        bool isConstructed = existing is null && !isIndirect && StateContracts.UsesParameters(owner) && owner.CreatorParameters.Count > 0;
+        object? existing = owner.UnderlyingType.IsInstanceOfType(place.Existing) ? place.Existing : null;
+        bool isConstructed = existing is null && !place.IsUndecided && TakesArguments(owner);
         foreach ((StoredValue part, JsonProperty? taker) in VisitObject(value, owner, isConstructed))
         {
             if (taker is not { Ignored: false, Converter: null, ItemConverter: null } || owner.ItemConverter is not null) continue;
-            bool mayFill = !isConstructed && !part.IsOneToken
-                && (taker.ObjectCreationHandling ?? Codecs.Json.Settings.ObjectCreationHandling) != ObjectCreationHandling.Replace;
-            StateMember? filled = mayFill ? taker.ValueProvider as StateMember : null;
-            Visit(part, ContractOf(taker.PropertyType), filled?.PeekFilled(existing), filled is { IsIndirect: true });
+            var inner = new Place(taker.TypeNameHandling ?? owner.ItemTypeNameHandling ?? place.ItemTypes, taker.ItemTypeNameHandling);
+            bool isReplaced = isConstructed || part.IsOneToken
+                || (taker.ObjectCreationHandling ?? Codecs.Json.Settings.ObjectCreationHandling) == ObjectCreationHandling.Replace;
+            if (!isReplaced && taker.ValueProvider is StateMember { MayFill: true } member)
+                VisitFillable(part, member, existing, inner with { IsUndecided = true });
+            else Visit(part, ContractOf(taker.PropertyType), inner);
         }
     }
+
+    /// <param name="holder">Null stands for a new instance.</param>
+    private void VisitFillable(StoredValue value, StateMember member, object? holder, Place place)
+    {
+        if (ContractOf(member.Type) is not { } declared) return;
+        Visit(value, declared, place with { Existing = member.PeekFilled(holder) });
+        if (TypeNameOf(value, place.Types) is null && value["$ref"] is null) VisitIfShown(value, place, member.PeekShown(holder));
+    }
+
+    /// <summary>What decides how Json.NET reads a value, besides its declared type.</summary>
+    /// <param name="Types">What attributes say about the value's <c>$type</c>.</param>
+    /// <param name="ItemTypes">The same for its parts.</param>
+    /// <param name="Existing">The object that it is expected to fill. That gives the class if the value names none.</param>
+    /// <param name="IsUndecided">Whether only the read will show if it fills an object, constructs one, or skips the value.</param>
+    protected readonly record struct Place(
+        TypeNameHandling? Types = null, TypeNameHandling? ItemTypes = null, object? Existing = null, bool IsUndecided = false);
 }

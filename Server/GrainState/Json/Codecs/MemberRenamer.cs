@@ -59,7 +59,7 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
     private bool CanRead(StoredValue value, JsonProperty member) => value.IsOneToken
         ? ApplicationCode.FailureOf(
             () => Codecs.Json.Read(OriginalOf(value), member.PropertyType!, converter: member.Converter)) is null
-        : member.Converter is not null || value["$type"]?.Text is not { } name
+        : member.Converter is not null || TypeNameOf(value, handling: null) is not { } name
             || Codecs.Classes.ContractOf(name)?.UnderlyingType is not { } stored
             || stored.IsAssignableTo(member.PropertyType) || StoredClasses.MayBecome(stored, member.PropertyType!);
 }

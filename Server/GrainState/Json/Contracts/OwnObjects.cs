@@ -39,6 +39,12 @@ internal static class OwnObjects
             : depth < MaxDepth && Has(part) ? HoldersOf(value, part, MemberIds.FieldsOf(part.GetType()), depth + 1)
             : []);
 
+    /// <summary>The own objects in the fields, and those inside them.</summary>
+    public static IEnumerable<object> Within(object holder, FieldInfo[] fields, int depth = 0) =>
+        (holder is object[] items ? items : fields.Select(field => field.GetValue(holder))).OfType<object>()
+        .Where(part => depth < MaxDepth && Has(part))
+        .SelectMany(part => Within(part, MemberIds.FieldsOf(part.GetType()), depth + 1).Prepend(part));
+
     public static bool IsMutable(object value) => value switch
     {
         ValueType or string => false,

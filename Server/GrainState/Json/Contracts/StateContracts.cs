@@ -119,6 +119,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     {
         if (contract is { DefaultCreatorNonPublic: true, CreatorParameters.Count: > 0 }
             && settings.ConstructorHandling == ConstructorHandling.Default) contract.DefaultCreator = null;
+        ConstructorGuard.AddTo(contract);
         ObjectMaker maker = Makers.GetOrAdd(contract, new ObjectMaker(contract, members, warn));
         if (maker.UsesParameters) contract.OverrideCreator = maker.ConstructAndAssign;
         else if (contract.DefaultCreator is not null || (warn is not null && !contract.CreatedType.IsAbstract

@@ -82,9 +82,6 @@ internal sealed class StateMember : IValueProvider
     /// <summary>Whether a getter can show an object that no other member stores.</summary>
     public bool MayKeep => MayFill && Maker.PrivateFields is not [];
 
-    /// <summary>Whether the member is a getter with no field of its name. Its object is computed, or kept elsewhere.</summary>
-    public bool IsIndirect => !CanAssign && _filledField is null;
-
     /// <summary>Whether a new value is as good as the initial one, unless another field refers to that.</summary>
     public bool IsPlainCollection { get; }
 
@@ -109,6 +106,12 @@ internal sealed class StateMember : IValueProvider
     public object? PeekFilled(object? target) =>
         _filledField is not null && (target ?? Maker.Sample) is var holder && _filledField.DeclaringType!.IsInstanceOfType(holder)
         && _filledField.GetValue(holder) is { } initial && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
+
+    /// <summary>The own objects that a getter with no field of its name might show.</summary>
+    /// <inheritdoc cref="PeekFilled"/>
+    public IEnumerable<object> PeekShown(object? target) => _filledField is null && MayKeep && (target ?? Maker.Sample) is { } holder
+        ? OwnObjects.Within(holder, Maker.PrivateFields).Where(one => Type.IsInstanceOfType(one) && Fills(one))
+        : [];
 
     /// <summary>The object that a getter shows, if the instance keeps it where no other member stores it.</summary>
     public object? KeptBy(object target) =>

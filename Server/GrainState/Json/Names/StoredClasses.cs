@@ -48,9 +48,6 @@ internal sealed class StoredClasses(JsonSerializer settings, MemberNames names)
     public JsonContract? ContractOf(string name)
     {
         if (_types.TryGetValue(name, out Type? known)) return ContractOf(known);
-        return settings.TypeNameHandling != TypeNameHandling.None
-            && TypeName.TryBind(name, settings) is { ContainsGenericParameters: false } type
-                ? ContractOf(_types[name] = type)
-                : null;
+        return TypeName.TryBind(name, settings) is { ContainsGenericParameters: false } type ? ContractOf(_types[name] = type) : null;
     }
 }
