@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.ObjectModel;
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
@@ -49,6 +50,25 @@ public sealed class ExactValueTests(SharedCluster cluster)
     {
         Assert.Equal(1, _silo.Copy(new Given(null) { Items = { ["a"] = 1 } }).Items["A"]);
         Assert.Equal(2, _silo.Copy(new Priced { Tags = new() { ["a"] = 1, ["A"] = 2 } }).Tags.Count);
+    }
+
+    [Fact]
+    public void A_static_collection_does_not_replace_a_stored_one_with_the_same_items()
+    {
+        const string Stored = """{"Items":[],"Tags":[]}""";
+        (Thrifty one, Thrifty other) = (_silo.Read<Thrifty>(Stored), _silo.Read<Thrifty>(Stored));
+        one.Items.Add(1);
+        one.Tags.Add("a");
+        Assert.Equal((0, 0, true), (other.Items.Count, other.Tags.Count, one.Tags.Contains("A")));
+    }
+
+    [Fact]
+    public void A_copy_that_the_constructor_has_made_keeps_its_view_and_its_subscriber()
+    {
+        Watched read = _silo.Read<Watched>("""{"Items":[],"Events":[1]}""");
+        read.Items.Add(7);
+        read.Events.Add(2);
+        Assert.Equal([7, 2], read.View);
     }
 
     [Fact]
@@ -229,5 +249,35 @@ public sealed class ExactValueTests(SharedCluster cluster)
     {
         [Id(0)]
         public Dictionary<string, int> Items { get; set; } = items ?? new(StringComparer.OrdinalIgnoreCase);
+    }
+
+    public sealed class Watched
+    {
+        public Watched(List<int> items, ObservableCollection<int> events)
+        {
+            (Items, Events) = ([.. items], [.. events]);
+            View = Items.AsReadOnly();
+            Events.CollectionChanged += (_, _) => Items.Add(Events[^1]);
+        }
+
+        public List<int> Items { get; set; }
+
+        public ObservableCollection<int> Events { get; set; }
+
+        [JsonIgnore]
+        public IReadOnlyList<int> View { get; }
+    }
+
+    public sealed class Thrifty(List<int> items, HashSet<string> tags)
+    {
+        private static readonly List<int> s_noItems = [];
+        private static readonly HashSet<string> s_noTags = new(StringComparer.OrdinalIgnoreCase);
+
+        [JsonIgnore]
+        public object Gate { get; } = new();
+
+        public List<int> Items { get; set; } = items is [] ? s_noItems : items;
+
+        public HashSet<string> Tags { get; set; } = tags.Count == 0 ? s_noTags : tags;
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
@@ -83,11 +84,18 @@ internal sealed partial class ObjectMaker
     {
         SavedValues? saved =
             _onlyStores || IsTrial || arguments.All(one => one is null or IConvertible) ? null : new(arguments, begun);
+        // Overwrite keeps a collection for unstored objects, or for its comparer, which no list has.
+        bool mayKeep = saved is not null
+            && Array.Exists(arguments, one => one is IEnumerable and not string && (HasUnstoredObjects || one is not IList));
         // A twin must leave no trace in the arguments. Without one, no initial object is filled.
-        object? twin = _needsTwin && saved?.UndoesAll != false ? Begin() : null;
+        object? twin = (_needsTwin || mayKeep) && saved?.UndoesAll != false ? Begin() : null;
         if (twin is not null) Run(ref twin, arguments, saved);
-        if (Run(ref begun, arguments, saved) is { } failure) Recover(begun, arguments, failure);
-        OwnObjects.Add(begun, twin);
+        Exception? failure = Run(ref begun, arguments, saved);
+        if (failure is not null) Recover(begun, arguments, failure);
+        if (_needsTwin) OwnObjects.Add(begun, twin);
+        if (!mayKeep || (twin is null && failure is null)) return begun;
+        foreach ((StateMember? member, object? value) in _parameters.Zip(arguments))
+            if (value is IEnumerable stored and not string) member?.Unshare(begun, twin, stored);
         return begun;
     }
 

@@ -148,6 +148,18 @@ internal sealed class StateMember : IValueProvider
         Set(target, value);
     }
 
+    /// <summary>Replaces a collection that the twin has too, and that <see cref="Overwrite"/> could take for the constructor's copy.</summary>
+    /// <param name="twin">If null, the collection counts as shared.</param>
+    public void Unshare(object target, object? twin, IEnumerable stored)
+    {
+        if (!CanAssign || !Type.IsInstanceOfType(stored)
+            || ApplicationCode.ResultOf(() => Get(target)) is not { } present || present == stored
+            || (twin is not null && ApplicationCode.ResultOf(() => Get(twin)) != present) || !HaveSameItems(present, stored)) return;
+        if (Comparers.OwnOf(present) is null || Comparers.OwnOf(stored) is not null) Set(target, stored);
+        else if (OwnObjects.IsMutable(present))
+            Set(target, Comparers.EmptyLike(present) is { } copy && OwnObjects.TryRefill(copy, stored) ? copy : stored);
+    }
+
     /// <summary>Whether Json.NET is to read a member that has no setter.</summary>
     public bool ShouldRead(object target) => CanAssign || (KeptBy(target) is { } shown && !s_hidden.TryGetValue(shown, out _));
 
