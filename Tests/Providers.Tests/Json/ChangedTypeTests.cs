@@ -111,6 +111,13 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void Of_two_members_that_share_a_dictionary_one_can_be_widened()
+    {
+        Scores read = NewSilo(hasOwnResolver: false).Read<Scores>("""{"Today":{"$id":"2","a":7},"Total":{"$ref":"2"}}""");
+        Assert.Equal((7, 7L), (read.Today["a"], read.Total["a"]));
+    }
+
+    [Fact]
     public void An_error_handler_decides_about_a_number_that_does_not_fit()
     {
         var silo = new JsonSilo(cluster.Silo, settings => settings.Error = (_, error) => error.ErrorContext.Handled = true);
@@ -233,6 +240,8 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
 
         public static Drawer ForCounts() => new() { Cash = null, Counts = new([]) };
     }
+
+    public sealed record Scores(Dictionary<string, int> Today, Dictionary<string, long> Total);
 
     public sealed class Parcel
     {

@@ -231,7 +231,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (!declared.IsFreeForm && IsAt(ref json, "$id"u8))
         {
             head = head with { Id = ReadId(ref json) };
-            if (_origin > 0 && _objects.TryGetValue(head.Id, out object? known)) return known;
+            if (_origin > 0 && Known(head.Id, declared) is { } known) return known;
             json.Read();
         }
         Codec? codec = declared;
@@ -248,9 +248,14 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     }
 
     /// <summary>The object may have been skipped, as a part of a member that is computed or gone.</summary>
-    private object? Resolve(int id, Codec declared) => _objects.TryGetValue(id, out object? known) ? known
+    private object? Resolve(int id, Codec declared) => Known(id, declared) is { } known ? known
         : (_offsetsById ??= FindIds()).GetValueOrDefault($"{id}") is > 0 and int offset ? ReadAt(offset, declared)
         : null;
+
+    /// <summary>Null if the object must be read. A shared collection is read again for a member whose type was widened.</summary>
+    private object? Known(int id, Codec declared) =>
+        _objects.GetValueOrDefault(id) is var known && known is System.Collections.IEnumerable
+        && !declared.Type.IsInstanceOfType(known) && StoredClasses.MayBecome(known.GetType(), declared.Type) ? null : known;
 
     private Dictionary<string, int> FindIds()
     {
