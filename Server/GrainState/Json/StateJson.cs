@@ -42,7 +42,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     {
         try
         {
-            state = (T?)new StateReader(Codecs, stored, names).Read(typeof(T));
+            state = (T?)KeptCollections.ReadUnshared(() => new StateReader(Codecs, stored, names).Read(typeof(T)));
             // An application's error handler may have caught the request.
             return names.Needed is null;
         }

@@ -47,6 +47,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<Safe>("""{"Drawer":{"Counts":{"Amounts":[19.99]}}}""");
         Refused<Safe>("""{"Drawer":{"Cash":{"Amount":19.99}}}""");
         Refused<Safe>("""{"Any":{"Value":19.99}}""");
+        Refused<Shelf>("""{"Any":{"Value":19.99}}""");
         Refused<Account>("""{"Opening":{"Amount":1},"Current":{"Amount":19.99}}""");
         Refused<Shop>("""{"Safe":{"Any":{"Value":19.99}}}""");
         Refused<Box<long>>("""{"Value":19.99,"$type":"Gone"}""");
@@ -111,10 +112,13 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     }
 
     [Fact]
-    public void Of_two_members_that_share_a_dictionary_one_can_be_widened()
+    public void Of_members_that_share_a_dictionary_some_can_be_widened()
     {
-        Scores read = NewSilo(hasOwnResolver: false).Read<Scores>("""{"Today":{"$id":"2","a":7},"Total":{"$ref":"2"}}""");
+        const string Stored = """{"Today":{"$id":"2","a":7},"Total":{"$ref":"2"},"Best":{"$ref":"2"}}""";
+        Scores read = NewSilo(hasOwnResolver: false).Read<Scores>(Stored);
         Assert.Equal((7, 7L), (read.Today["a"], read.Total["a"]));
+        Assert.Same(read.Total, read.Best);
+        Assert.ThrowsAny<JsonSerializationException>(() => NewSilo(hasOwnResolver: true).Read<Scores>(Stored));
     }
 
     [Fact]
@@ -217,6 +221,13 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         public Till Preview => new() { Cash = { Amount = Spare.Amount } };
     }
 
+    public sealed class Shelf
+    {
+        private readonly Dictionary<string, Box<long>> _boxes = new() { ["top"] = new() };
+
+        public object Any => _boxes["top"];
+    }
+
     /// <summary>Only the first member gets the initial object.</summary>
     public sealed class Account
     {
@@ -241,7 +252,7 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         public static Drawer ForCounts() => new() { Cash = null, Counts = new([]) };
     }
 
-    public sealed record Scores(Dictionary<string, int> Today, Dictionary<string, long> Total);
+    public sealed record Scores(Dictionary<string, int> Today, Dictionary<string, long> Total, Dictionary<string, long> Best);
 
     public sealed class Parcel
     {

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.ObjectModel;
+using System.Runtime.Serialization;
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
@@ -52,14 +53,31 @@ public sealed class ExactValueTests(SharedCluster cluster)
         Assert.Equal(2, _silo.Copy(new Priced { Tags = new() { ["a"] = 1, ["A"] = 2 } }).Tags.Count);
     }
 
-    [Fact]
-    public void A_static_collection_does_not_replace_a_stored_one_with_the_same_items()
+    [Theory]
+    [InlineData("""{"Items":[],"Tags":[]}""")]
+    [InlineData("""{"Items":[],"Tags":[],"Part":{"Items":[],"Tags":[]}}""")]
+    [InlineData("{Items:[],Tags:[],Part:{Items:[],Tags:[]}}")]
+    public void A_static_collection_does_not_replace_a_stored_one_with_the_same_items(string stored)
     {
-        const string Stored = """{"Items":[],"Tags":[]}""";
-        (Thrifty one, Thrifty other) = (_silo.Read<Thrifty>(Stored), _silo.Read<Thrifty>(Stored));
+        (Thrifty one, Thrifty other) = (_silo.Read<Thrifty>(stored), _silo.Read<Thrifty>(stored));
         one.Items.Add(1);
         one.Tags.Add("a");
-        Assert.Equal((0, 0, true), (other.Items.Count, other.Tags.Count, one.Tags.Contains("A")));
+        Assert.Equal((0, 1, true), (other.Items.Count, other.Tags.Count, one.Tags.Contains("A")));
+        Assert.Empty(new Thrifty([], [], null).Tags);
+    }
+
+    [Fact]
+    public void A_static_collection_is_found_after_a_callback_that_needs_its_view()
+    {
+        var read = _silo.Read<Tuple<Watched, Thrifty>>("""{"Item1":{"Items":[],"Events":[]},"Item2":{"Items":[],"Tags":["a"]}}""");
+        Assert.NotSame(new Thrifty([], [], null).Items, read.Item2.Items);
+    }
+
+    [Fact]
+    public void A_constructor_does_not_merge_two_stored_lists()
+    {
+        Doubled read = _silo.Read<Doubled>("""{"First":[],"Second":[]}""");
+        Assert.NotSame(read.First, read.Second);
     }
 
     [Fact]
@@ -266,9 +284,16 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
         [JsonIgnore]
         public IReadOnlyList<int> View { get; }
+
+        [OnDeserialized]
+        internal void CheckView(StreamingContext context)
+        {
+            Items.Add(0);
+            Items.RemoveAt(View.Count - 1);
+        }
     }
 
-    public sealed class Thrifty(List<int> items, HashSet<string> tags)
+    public sealed class Thrifty(List<int> items, HashSet<string> tags, Thrifty? part)
     {
         private static readonly List<int> s_noItems = [];
         private static readonly HashSet<string> s_noTags = new(StringComparer.OrdinalIgnoreCase);
@@ -279,5 +304,20 @@ public sealed class ExactValueTests(SharedCluster cluster)
         public List<int> Items { get; set; } = items is [] ? s_noItems : items;
 
         public HashSet<string> Tags { get; set; } = tags.Count == 0 ? s_noTags : tags;
+
+        public Thrifty? Part { get; set; } = part;
+
+        [OnDeserialized]
+        internal void Mark(StreamingContext context) => Tags.Add("read");
+    }
+
+    public sealed class Doubled(List<int> first, List<int> second)
+    {
+        [JsonIgnore]
+        public object Gate { get; } = new();
+
+        public List<int> First { get; set; } = first;
+
+        public List<int> Second { get; set; } = second is [] ? first : second;
     }
 }

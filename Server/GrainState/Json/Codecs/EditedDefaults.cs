@@ -15,8 +15,12 @@ internal sealed class EditedDefaults(StateReader reader) : JsonRewriter(reader)
     /// <returns>Null if the state needs no change.</returns>
     public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared)
     {
-        var edit = new EditedDefaults(new(codecs, state, new(codecs, mayLoad: false)) { Copies = [] });
-        edit.Reader.Read(declared);
+        var edit = new EditedDefaults(KeptCollections.ReadUnshared(() =>
+        {
+            var whole = new StateReader(codecs, state, new(codecs, mayLoad: false)) { Copies = [] };
+            whole.Read(declared);
+            return whole;
+        }));
         foreach ((int offset, object? value) in edit.Reader.Copies!)
         {
             byte[] copy = codecs.Binary.TryWrite(value, out _) ?? throw new KeyValueArgumentException("BadArgument",

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
@@ -15,9 +16,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 {
     private readonly Dictionary<int, object> _objects = [];
     private readonly HashSet<object> _collections = new(ReferenceEqualityComparer.Instance);
-    private Dictionary<int, object>? _lists;
     private Dictionary<int, ExactValue>? _exact;
     private Dictionary<string, int>? _offsetsById;
+
+    /// <summary>The collections that members may share, by offset. A widened member gets a copy of its type.</summary>
+    private Dictionary<int, List<object>>? _shared;
 
     /// <summary>Where the present <see cref="Utf8JsonReader"/> begins. It is above zero while a skipped value is read.
     /// </summary>
@@ -65,7 +68,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (converter is not null) return ReadByJsonNet(ref json, declared, existing, converter);
         int start = OffsetOf(ref json);
         ExactValue? exact = _exact?.GetValueOrDefault(start);
-        object? value = _lists?.GetValueOrDefault(start)
+        object? value = _shared?.GetValueOrDefault(start)?.FindLast(declared.Type.IsInstanceOfType)
             ?? (exact is { Kind: not ExactKind.Keys } ? ValueOf(exact, declared) : null);
         if (value is not null && declared.Type.IsInstanceOfType(value))
         {
@@ -132,7 +135,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     {
         Add(head, collection);
         _collections.Add(collection);
-        if (_exact is not null) (_lists ??= [])[head.Start] = collection;
+        // Without $exact, only the copy of a collection with an $id is looked up by its offset.
+        if (_exact is null && (_origin == 0 || head.Id == 0)) return;
+        (CollectionsMarshal.GetValueRefOrAddDefault(_shared ??= [], head.Start, out _) ??= []).Add(collection);
     }
 
     /// <summary>Null if the entry cannot be used, for example because its class was renamed. The JSON then

@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
@@ -14,6 +13,7 @@ internal sealed partial class ObjectMaker
     private readonly Type _type;
     private readonly StateMember[] _members;
     private readonly StateMember?[] _parameters;
+    private readonly JsonPropertyCollection _declaredParameters;
     private readonly Func<object>? _create;
     private readonly ObjectConstructor<object>? _override;
     private readonly MethodInvoker? _constructor;
@@ -25,7 +25,7 @@ internal sealed partial class ObjectMaker
     public ObjectMaker(JsonObjectContract contract, StateMember[] members, Action<Type, Exception>? warn)
     {
         (_type, _members, _warn) = (contract.CreatedType, members, warn);
-        (_create, _override) = (contract.DefaultCreator, contract.OverrideCreator);
+        (_create, _override, _declaredParameters) = (contract.DefaultCreator, contract.OverrideCreator, contract.CreatorParameters);
         UsesParameters = StateContracts.UsesParameters(contract);
         // Json.NET matches a parameter to a member's name in JSON, or else to that in C#.
         _parameters = [.. contract.CreatorParameters.Where(_ => UsesParameters).Select(one => one.PropertyName!).Select(name =>
@@ -84,24 +84,25 @@ internal sealed partial class ObjectMaker
     {
         SavedValues? saved =
             _onlyStores || IsTrial || arguments.All(one => one is null or IConvertible) ? null : new(arguments, begun);
-        // Overwrite keeps a collection for unstored objects, or for its comparer, which no list has.
-        bool mayKeep = saved is not null
-            && Array.Exists(arguments, one => one is IEnumerable and not string && (HasUnstoredObjects || one is not IList));
         // A twin must leave no trace in the arguments. Without one, no initial object is filled.
-        object? twin = (_needsTwin || mayKeep) && saved?.UndoesAll != false ? Begin() : null;
+        object? twin = _needsTwin && saved?.UndoesAll != false ? Begin() : null;
         if (twin is not null) Run(ref twin, arguments, saved);
-        Exception? failure = Run(ref begun, arguments, saved);
-        if (failure is not null) Recover(begun, arguments, failure);
-        if (_needsTwin) OwnObjects.Add(begun, twin);
-        if (!mayKeep || (twin is null && failure is null)) return begun;
-        foreach ((StateMember? member, object? value) in _parameters.Zip(arguments))
-            if (value is IEnumerable stored and not string) member?.Unshare(begun, twin, stored);
+        if (Run(ref begun, arguments, saved) is { } failure) Recover(begun, arguments, failure);
+        OwnObjects.Add(begun, twin);
+        if (saved is not null) KeptCollections.Reserve(CollectionsOf(begun).Where(saved.Objects.Contains));
         return begun;
     }
 
     /// <summary>For Json.NET, which does not set the members that it has passed to the constructor.</summary>
     public object ConstructAndAssign(object?[] arguments)
     {
+        // Json.NET does not check the type behind a $ref.
+        foreach ((JsonProperty parameter, StateMember? member, object? value) in _declaredParameters.Zip(_parameters, arguments))
+        {
+            if (value is null or ValueType || parameter.PropertyType!.IsInstanceOfType(value)
+                || member?.Type.IsInstanceOfType(value) == true) continue;
+            throw new JsonSerializationException($"'{parameter.PropertyName}' of {_type} cannot hold the stored {value.GetType()}.");
+        }
         object made = Construct(Begin(), arguments);
         if (IsTrial) return made;
         foreach ((StateMember? member, object? value) in _parameters.Zip(arguments))
@@ -121,6 +122,10 @@ internal sealed partial class ObjectMaker
 
     private bool IsOf(FieldInfo field, Func<StateMember, bool> counts) => _members.Any(member => counts(member)
         && (member.Field?.Equals(field) ?? MemberIds.IsBehind(field, member.Property.UnderlyingName)));
+
+    /// <summary>The collections in the members that the constructor has got.</summary>
+    private IEnumerable<object> CollectionsOf(object target) => _parameters.Where(member => member is { CanAssign: true })
+        .Select(member => ApplicationCode.ResultOf(() => member!.Get(target))).OfType<System.Collections.IEnumerable>();
 
     private object Invoke(object begun, object?[] arguments)
     {

@@ -19,10 +19,6 @@ internal static class OwnObjects
         if (one is null or string || one == twin || one.GetType() != twin?.GetType() || depth > MaxDepth
             || (depth > 0 && one is not ValueType && !s_own.TryAdd(one, null))) return;
         foreach ((object? part, object? other) in PartsOf(one).Zip(PartsOf(twin))) Add(part, other, depth + 1);
-
-        static IEnumerable<object?> PartsOf(object value) => value is Array items
-            ? items.GetType().GetElementType()!.IsPrimitive ? [] : items.Cast<object?>()
-            : from field in MemberIds.FieldsOf(value.GetType()) where !field.FieldType.IsPrimitive select field.GetValue(value);
     }
 
     public static void Add(object value) => s_own.TryAdd(value, null);
@@ -39,11 +35,10 @@ internal static class OwnObjects
             : depth < MaxDepth && Has(part) ? HoldersOf(value, part, MemberIds.FieldsOf(part.GetType()), depth + 1)
             : []);
 
-    /// <summary>The own objects in the fields, and those inside them.</summary>
-    public static IEnumerable<object> Within(object holder, FieldInfo[] fields, int depth = 0) =>
-        (holder is object[] items ? items : fields.Select(field => field.GetValue(holder))).OfType<object>()
-        .Where(part => depth < MaxDepth && Has(part))
-        .SelectMany(part => Within(part, MemberIds.FieldsOf(part.GetType()), depth + 1).Prepend(part));
+    /// <summary>The own objects and structs among the values, and those inside them.</summary>
+    public static IEnumerable<object> Within(IEnumerable<object?> values, int depth = 0) =>
+        values.OfType<object>().Where(part => depth < MaxDepth && (part is ValueType || Has(part)))
+            .SelectMany(part => Within(PartsOf(part), depth + 1).Prepend(part));
 
     public static bool IsMutable(object value) => value switch
     {
@@ -74,6 +69,10 @@ internal static class OwnObjects
         foreach (object? item in items) kind.GetMethod(nameof(IList.Add))!.Invoke(collection, [item]);
         return true;
     }
+
+    private static IEnumerable<object?> PartsOf(object value) => value is Array items
+        ? items.GetType().GetElementType()!.IsPrimitive ? [] : items.Cast<object?>()
+        : from field in MemberIds.FieldsOf(value.GetType()) where !field.FieldType.IsPrimitive select field.GetValue(value);
 
     private static Type? CollectionOf(object value) => Array.Find(value.GetType().GetInterfaces(),
         type => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ICollection<>));

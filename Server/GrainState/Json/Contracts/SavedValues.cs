@@ -16,10 +16,10 @@ internal sealed class SavedValues
     /// <param name="except">An object that is not saved, although the values may refer to it.</param>
     public SavedValues(object?[] values, object? except = null)
     {
-        HashSet<object?> seen = new(ReferenceEqualityComparer.Instance) { except };
+        Objects = new(ReferenceEqualityComparer.Instance) { except };
         for (Stack<object?> open = new(values); open.TryPop(out object? value);)
         {
-            if (value is null or string || (value is not ValueType && !seen.Add(value))) continue;
+            if (value is null or string || (value is not ValueType && !Objects.Add(value))) continue;
             if (value is Array items)
             {
                 _arrays.Add((items, (Array)items.Clone()));
@@ -35,6 +35,9 @@ internal sealed class SavedValues
             }
         }
     }
+
+    /// <summary>The values, and the stored objects inside them.</summary>
+    public HashSet<object?> Objects { get; }
 
     public bool UndoesAll { get; } = true;
 

@@ -110,7 +110,8 @@ internal sealed class StateMember : IValueProvider
     /// <summary>The own objects that a getter with no field of its name might show.</summary>
     /// <inheritdoc cref="PeekFilled"/>
     public IEnumerable<object> PeekShown(object? target) => _filledField is null && MayKeep && (target ?? Maker.Sample) is { } holder
-        ? OwnObjects.Within(holder, Maker.PrivateFields).Where(one => Type.IsInstanceOfType(one) && Fills(one))
+        ? OwnObjects.Within(Maker.PrivateFields.Select(field => field.GetValue(holder)))
+            .Where(one => Type.IsInstanceOfType(one) && Fills(one))
         : [];
 
     /// <summary>The object that a getter shows, if the instance keeps it where no other member stores it.</summary>
@@ -143,21 +144,14 @@ internal sealed class StateMember : IValueProvider
     public void Overwrite(object target, object? value)
     {
         if (!CanAssign || Get(target) is var present && StructValues.HaveSameFields(present, value) && !IsSerialized) return;
-        if (present != value && HaveSameItems(present, value)
-            && (Maker.HasUnstoredObjects || (Comparers.OwnOf(present!) is not null && Comparers.OwnOf(value!) is null))) return;
+        bool isCopy = present != value && HaveSameItems(present, value);
+        if (isCopy && Comparers.OwnOf(present!) is not null && Comparers.OwnOf(value!) is null)
+        {
+            if (!OwnObjects.IsMutable(present!) || KeptCollections.TryKeep(present!, value!)) return;
+            if (Comparers.EmptyLike(present!) is { } own && OwnObjects.TryRefill(own, (IEnumerable)value!)) value = own;
+        }
+        else if (isCopy && Maker.HasUnstoredObjects && KeptCollections.TryKeep(present!, value!)) return;
         Set(target, value);
-    }
-
-    /// <summary>Replaces a collection that the twin has too, and that <see cref="Overwrite"/> could take for the constructor's copy.</summary>
-    /// <param name="twin">If null, the collection counts as shared.</param>
-    public void Unshare(object target, object? twin, IEnumerable stored)
-    {
-        if (!CanAssign || !Type.IsInstanceOfType(stored)
-            || ApplicationCode.ResultOf(() => Get(target)) is not { } present || present == stored
-            || (twin is not null && ApplicationCode.ResultOf(() => Get(twin)) != present) || !HaveSameItems(present, stored)) return;
-        if (Comparers.OwnOf(present) is null || Comparers.OwnOf(stored) is not null) Set(target, stored);
-        else if (OwnObjects.IsMutable(present))
-            Set(target, Comparers.EmptyLike(present) is { } copy && OwnObjects.TryRefill(copy, stored) ? copy : stored);
     }
 
     /// <summary>Whether Json.NET is to read a member that has no setter.</summary>

@@ -1,0 +1,57 @@
+namespace Orleans.Raft.Server;
+
+/// <summary>Decides about candidates: collections that a constructor has put in place of stored ones, with the same items.
+/// Only the instance's own copy is kept.</summary>
+/// <remarks>A read that meets a candidate is repeated. A candidate that two reads meet is static.</remarks>
+internal sealed class KeptCollections
+{
+    /// <summary>Json.NET passes no context to a constructor. Null while a value is read only as a check.</summary>
+    [ThreadStatic]
+    private static KeptCollections? t_current;
+
+    /// <summary>For each candidate, the first read that met it, and the one stored collection that it may replace.</summary>
+    private Dictionary<object, (int Read, object Stored)>? _candidates;
+    private int _read;
+
+    /// <param name="read">Reads a whole state, on this thread.</param>
+    public static T ReadUnshared<T>(Func<T> read)
+    {
+        (KeptCollections? outer, KeptCollections current) = (t_current, new());
+        t_current = current;
+        try
+        {
+            try
+            {
+                T first = read();
+                if (current._candidates is null) return first;
+            }
+            catch (Exception) when (current._candidates is not null)
+            {
+                // A callback may need the constructor's copy. This read meets the remaining candidates, or reports the error.
+                current._read++;
+                read();
+            }
+            current._read++;
+            return read();
+        }
+        finally
+        {
+            t_current = outer;
+        }
+    }
+
+    /// <summary>Keeps these stored values from replacing any other.</summary>
+    public static void Reserve(IEnumerable<object?> stored)
+    {
+        if (t_current is not { _read: > 0 } current) return;
+        foreach (object value in stored.OfType<object>()) current._candidates!.TryAdd(value, (current._read, value));
+    }
+
+    /// <summary>The first read keeps nothing, so that its callbacks cannot change a static collection.</summary>
+    public static bool TryKeep(object candidate, object stored)
+    {
+        if (candidate is string || t_current is not { } current) return true;
+        (current._candidates ??= new(ReferenceEqualityComparer.Instance)).TryAdd(candidate, (current._read, stored));
+        return current._read > 0 && current._candidates[candidate] == (current._read, stored);
+    }
+}
