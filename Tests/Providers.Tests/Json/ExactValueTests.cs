@@ -66,11 +66,24 @@ public sealed class ExactValueTests(SharedCluster cluster)
         Assert.Empty(new Thrifty([], [], null).Tags);
     }
 
-    [Fact]
-    public void A_static_collection_is_found_after_a_callback_that_needs_its_view()
+    [Theory]
+    [InlineData("""{"Item1":{"Items":[],"Events":[]},"Item2":{"Items":[],"Tags":[]}}""")]
+    [InlineData("""{"Item1":{"Items":[],"Events":[],"Part":{"Items":[],"Events":[]}},"Item2":{"Items":[],"Tags":[]}}""")]
+    [InlineData("{Item1:{Items:[],Events:[],Part:{Items:[],Events:[]}},Item2:{Items:[],Tags:[]}}")]
+    public void No_callback_sees_a_detached_view_or_a_static_collection(string stored)
     {
-        var read = _silo.Read<Tuple<Watched, Thrifty>>("""{"Item1":{"Items":[],"Events":[]},"Item2":{"Items":[],"Tags":["a"]}}""");
-        Assert.NotSame(new Thrifty([], [], null).Items, read.Item2.Items);
+        Thrifty thrifty = _silo.Read<Tuple<Watched, Thrifty>>(stored).Item2;
+        Assert.False(Watched.SawDetachedView);
+        Assert.NotSame(new Thrifty([], [], null).Items, thrifty.Items);
+        Assert.Empty(new Thrifty([], [], null).Tags);
+    }
+
+    [Fact]
+    public void Many_copies_cost_one_more_read()
+    {
+        Watched.Checks = 0;
+        _silo.Read<List<Watched>>($"[{string.Join(',', Enumerable.Repeat("""{"Items":[],"Events":[]}""", 100))}]");
+        Assert.Equal(200, Watched.Checks);
     }
 
     [Fact]
@@ -271,12 +284,21 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
     public sealed class Watched
     {
+        private bool _isChecked;
+
         public Watched(List<int> items, ObservableCollection<int> events)
         {
             (Items, Events) = ([.. items], [.. events]);
             View = Items.AsReadOnly();
             Events.CollectionChanged += (_, _) => Items.Add(Events[^1]);
         }
+
+        public static bool SawDetachedView { get; private set; }
+
+        [field: ThreadStatic]
+        public static int Checks { get; set; }
+
+        public Watched? Part { get; set => field = value is { _isChecked: false } ? throw new InvalidOperationException() : value; }
 
         public List<int> Items { get; set; }
 
@@ -288,7 +310,10 @@ public sealed class ExactValueTests(SharedCluster cluster)
         [OnDeserialized]
         internal void CheckView(StreamingContext context)
         {
+            Checks++;
+            _isChecked = true;
             Items.Add(0);
+            if (View.Count != Items.Count) SawDetachedView = true;
             Items.RemoveAt(View.Count - 1);
         }
     }

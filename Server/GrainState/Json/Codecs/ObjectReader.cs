@@ -34,8 +34,9 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         }
         foreach (MemberCodec member in _members.All)
             if (_found[member.Index].Name is null && member.Access.IsSerialized && _members.MayHideFormerName) Match();
-        if (_arguments is not null) Construct();
-        foreach (MemberCodec member in _members.InOrderOfAssignment) Assign(member);
+        object?[]? arguments = _arguments;
+        if (arguments is not null) Construct();
+        foreach (MemberCodec member in _members.InOrderOfAssignment) Assign(member, arguments);
         codec.Call(codec.Contract.OnDeserializedCallbacks, _target);
         return _target;
     }
@@ -151,14 +152,14 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         codec.Call(codec.Contract.OnDeserializingCallbacks, _target);
     }
 
-    private readonly void Assign(MemberCodec member)
+    private readonly void Assign(MemberCodec member, object?[]? arguments = null)
     {
         ref Found found = ref _found[member.Index];
         if (found.Name is null || found.IsAssigned) return;
         if (!member.Access.CanAssign
             && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
         if (!TryReadSkipped(member) || found.IsAssigned) return;
-        if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value);
+        if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value, arguments);
         else member.Access.Set(_target, found.Value);
         found.IsAssigned = true;
         if (!member.Access.IsFacade) return;

@@ -20,17 +20,8 @@ internal sealed class KeptCollections
         t_current = current;
         try
         {
-            try
-            {
-                T first = read();
-                if (current._candidates is null) return first;
-            }
-            catch (Exception) when (current._candidates is not null)
-            {
-                // A callback may need the constructor's copy. This read meets the remaining candidates, or reports the error.
-                current._read++;
-                read();
-            }
+            T first = read();
+            if (current._candidates is null) return first;
             current._read++;
             return read();
         }
@@ -47,11 +38,12 @@ internal sealed class KeptCollections
         foreach (object value in stored.OfType<object>()) current._candidates!.TryAdd(value, (current._read, value));
     }
 
-    /// <summary>The first read keeps nothing, so that its callbacks cannot change a static collection.</summary>
-    public static bool TryKeep(object candidate, object stored)
+    /// <param name="twinHasIt">Finds a static collection in the first read already, before a callback can change it.
+    /// That read keeps all other candidates, because its callbacks may need their views.</param>
+    public static bool TryKeep(object candidate, object stored, Func<bool> twinHasIt)
     {
         if (candidate is string || t_current is not { } current) return true;
         (current._candidates ??= new(ReferenceEqualityComparer.Instance)).TryAdd(candidate, (current._read, stored));
-        return current._read > 0 && current._candidates[candidate] == (current._read, stored);
+        return current._candidates[candidate] == (current._read, stored) && (current._read > 0 || !twinHasIt());
     }
 }

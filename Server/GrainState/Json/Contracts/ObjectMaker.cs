@@ -106,8 +106,17 @@ internal sealed partial class ObjectMaker
         object made = Construct(Begin(), arguments);
         if (IsTrial) return made;
         foreach ((StateMember? member, object? value) in _parameters.Zip(arguments))
-            if (member?.Type.IsInstanceOfType(value) == true) member.Overwrite(made, value);
+            if (member?.Type.IsInstanceOfType(value) == true) member.Overwrite(made, value, arguments);
         return made;
+    }
+
+    /// <summary>Another object, as far as its constructor gets without the arguments in which it could leave a trace.</summary>
+    public object TwinOf(object target, object?[] arguments)
+    {
+        object twin = Begin();
+        object?[] safe = Array.ConvertAll(arguments, one => one != target && new SavedValues([one], target).UndoesAll ? one : null);
+        Run(ref twin, safe, new(safe, target));
+        return twin;
     }
 
     /// <summary>The comparer that a member gets even if the state does not hold it.</summary>

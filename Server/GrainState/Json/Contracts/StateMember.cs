@@ -141,16 +141,17 @@ internal sealed class StateMember : IValueProvider
 
     /// <summary>Sets a member that the constructor has got. A copy with the same items stays, if the class may need it
     /// for its comparer or as the view of a private field.</summary>
-    public void Overwrite(object target, object? value)
+    /// <param name="arguments">The constructor's. Null for an initial object, which the read has not constructed.</param>
+    public void Overwrite(object target, object? value, object?[]? arguments)
     {
         if (!CanAssign || Get(target) is var present && StructValues.HaveSameFields(present, value) && !IsSerialized) return;
         bool isCopy = present != value && HaveSameItems(present, value);
         if (isCopy && Comparers.OwnOf(present!) is not null && Comparers.OwnOf(value!) is null)
         {
-            if (!OwnObjects.IsMutable(present!) || KeptCollections.TryKeep(present!, value!)) return;
+            if (!OwnObjects.IsMutable(present!) || TryKeep(target, present!, value!, arguments)) return;
             if (Comparers.EmptyLike(present!) is { } own && OwnObjects.TryRefill(own, (IEnumerable)value!)) value = own;
         }
-        else if (isCopy && Maker.HasUnstoredObjects && KeptCollections.TryKeep(present!, value!)) return;
+        else if (isCopy && Maker.HasUnstoredObjects && TryKeep(target, present!, value!, arguments)) return;
         Set(target, value);
     }
 
@@ -175,6 +176,12 @@ internal sealed class StateMember : IValueProvider
         if (IsHidden && value is not (null or ValueType or string)) s_hidden.TryAdd(value, null);
         Set(target, value);
     }
+
+    /// <summary>An initial object was compared with its twin when its holder was made.</summary>
+    private bool TryKeep(object target, object copy, object stored, object?[]? arguments) =>
+        KeptCollections.TryKeep(copy, stored, () => arguments is null
+            ? !OwnObjects.Has(copy)
+            : ApplicationCode.ResultOf(() => Get(Maker.TwinOf(target, arguments))) == copy);
 
     private bool Fills(object initial) => MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type)
         && OwnObjects.Has(initial) && OwnObjects.IsMutable(initial);
