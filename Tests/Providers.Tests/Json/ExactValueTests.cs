@@ -70,12 +70,19 @@ public sealed class ExactValueTests(SharedCluster cluster)
     [InlineData("""{"Item1":{"Items":[],"Events":[]},"Item2":{"Items":[],"Tags":[]}}""")]
     [InlineData("""{"Item1":{"Items":[],"Events":[],"Part":{"Items":[],"Events":[]}},"Item2":{"Items":[],"Tags":[]}}""")]
     [InlineData("{Item1:{Items:[],Events:[],Part:{Items:[],Events:[]}},Item2:{Items:[],Tags:[]}}")]
-    public void No_callback_sees_a_detached_view_or_a_static_collection(string stored)
+    public void Callbacks_get_live_views_and_no_static_collection(string stored)
     {
         Thrifty thrifty = _silo.Read<Tuple<Watched, Thrifty>>(stored).Item2;
         Assert.False(Watched.SawDetachedView);
         Assert.NotSame(new Thrifty([], [], null).Items, thrifty.Items);
         Assert.Empty(new Thrifty([], [], null).Tags);
+    }
+
+    [Fact]
+    public void A_callback_may_check_what_the_constructor_did_to_its_arguments()
+    {
+        Parent read = _silo.Read<Parent>("""{"Children":[{"Children":[{"Children":[]}]}]}""");
+        Assert.Same(read, Assert.Single(read.Children).Owner);
     }
 
     [Fact]
@@ -298,6 +305,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
         [field: ThreadStatic]
         public static int Checks { get; set; }
 
+        /// <summary>Fails if a read skips a callback.</summary>
         public Watched? Part { get; set => field = value is { _isChecked: false } ? throw new InvalidOperationException() : value; }
 
         public List<int> Items { get; set; }
@@ -334,6 +342,19 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
         [OnDeserialized]
         internal void Mark(StreamingContext context) => Tags.Add("read");
+    }
+
+    public sealed class Parent
+    {
+        public Parent(List<Parent> children) => (Children = [.. children]).ForEach(child => child.Owner = this);
+
+        public List<Parent> Children { get; set; }
+
+        [JsonIgnore]
+        public Parent? Owner { get; set; }
+
+        [OnDeserialized]
+        internal void CheckOwners(StreamingContext context) => Assert.All(Children, child => Assert.Same(this, child.Owner));
     }
 
     public sealed class Doubled(List<int> first, List<int> second)

@@ -20,8 +20,17 @@ internal sealed class KeptCollections
         t_current = current;
         try
         {
-            T first = read();
-            if (current._candidates is null) return first;
+            try
+            {
+                T first = read();
+                if (current._candidates is null) return first;
+            }
+            catch (Exception) when (current._candidates is not null)
+            {
+                // A callback may have met a twin's traces. This read meets the remaining candidates, or reports the error.
+                current._read++;
+                read();
+            }
             current._read++;
             return read();
         }
@@ -38,8 +47,8 @@ internal sealed class KeptCollections
         foreach (object value in stored.OfType<object>()) current._candidates!.TryAdd(value, (current._read, value));
     }
 
-    /// <param name="twinHasIt">Finds a static collection in the first read already, before a callback can change it.
-    /// That read keeps all other candidates, because its callbacks may need their views.</param>
+    /// <summary>Even the first read keeps a candidate that is not known to be static: callbacks may need its views.</summary>
+    /// <param name="twinHasIt">Asked only in the first read, which is discarded together with the twin's traces.</param>
     public static bool TryKeep(object candidate, object stored, Func<bool> twinHasIt)
     {
         if (candidate is string || t_current is not { } current) return true;

@@ -110,12 +110,12 @@ internal sealed partial class ObjectMaker
         return made;
     }
 
-    /// <summary>Another object, as far as its constructor gets without the arguments in which it could leave a trace.</summary>
+    /// <summary>Another object from the same arguments, which is incomplete if the constructor throws.</summary>
+    /// <remarks>Only for a read that is discarded: the arguments' unstored fields may refer to it afterwards.</remarks>
     public object TwinOf(object target, object?[] arguments)
     {
         object twin = Begin();
-        object?[] safe = Array.ConvertAll(arguments, one => one != target && new SavedValues([one], target).UndoesAll ? one : null);
-        Run(ref twin, safe, new(safe, target));
+        Run(ref twin, arguments, new(arguments, except: target));
         return twin;
     }
 

@@ -177,7 +177,7 @@ internal sealed class StateMember : IValueProvider
         Set(target, value);
     }
 
-    /// <summary>An initial object was compared with its twin when its holder was made.</summary>
+    /// <remarks>An initial object needs no new twin: it was compared with one when its holder was made.</remarks>
     private bool TryKeep(object target, object copy, object stored, object?[]? arguments) =>
         KeptCollections.TryKeep(copy, stored, () => arguments is null
             ? !OwnObjects.Has(copy)
