@@ -79,6 +79,25 @@ public sealed class ExactValueTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void A_callback_that_objects_to_a_twin_exposes_no_static_collection()
+    {
+        _silo.Read<Tuple<Parent, Thrifty>>("""{"Item1":{"Children":[{"Children":[]}]},"Item2":{"Items":[],"Tags":[]}}""");
+        Assert.Empty(new Thrifty([], [], null).Tags);
+    }
+
+    [Fact]
+    public void A_callback_that_always_throws_fails_the_read() => Assert.IsType<Xunit.Sdk.AllException>(
+        Record.Exception(() => _silo.Read<Tuple<Parent, Parent>>(
+            """{"Item1":{"Children":[]},"Item2":{"Children":[null]}}"""))?.GetBaseException());
+
+    [Fact]
+    public void A_setter_may_check_what_a_constructor_did()
+    {
+        Parent read = _silo.Read<Parent>("""{"Children":[],"Friend":{"Children":[{"Children":[]}]}}""").Friend!;
+        Assert.Same(read, read.Children[0].Owner);
+    }
+
+    [Fact]
     public void A_callback_may_check_what_the_constructor_did_to_its_arguments()
     {
         Parent read = _silo.Read<Parent>("""{"Children":[{"Children":[{"Children":[]}]}]}""");
@@ -352,6 +371,8 @@ public sealed class ExactValueTests(SharedCluster cluster)
 
         [JsonIgnore]
         public Parent? Owner { get; set; }
+
+        public Parent? Friend { get; set => (field = value)?.CheckOwners(default); }
 
         [OnDeserialized]
         internal void CheckOwners(StreamingContext context) => Assert.All(Children, child => Assert.Same(this, child.Owner));

@@ -25,9 +25,9 @@ internal sealed class KeptCollections
                 T first = read();
                 if (current._candidates is null) return first;
             }
-            catch (Exception) when (current._candidates is not null)
+            catch (Exception failure) when (current._candidates is not null && failure is not InsufficientExecutionStackException)
             {
-                // A callback may have met a twin's traces. This read meets the remaining candidates, or reports the error.
+                // A twin may have upset a setter. This read meets the other candidates without twins, or reports the error.
                 current._read++;
                 read();
             }
@@ -40,6 +40,9 @@ internal sealed class KeptCollections
         }
     }
 
+    /// <summary>Whether this read will be discarded, and its objects may refer to a twin instead of their holder.</summary>
+    public static bool DiscardsFirstRead => t_current is { _read: 0, _candidates: not null };
+
     /// <summary>Keeps these stored values from replacing any other.</summary>
     public static void Reserve(IEnumerable<object?> stored)
     {
@@ -48,7 +51,7 @@ internal sealed class KeptCollections
     }
 
     /// <summary>Even the first read keeps a candidate that is not known to be static: callbacks may need its views.</summary>
-    /// <param name="twinHasIt">Asked only in the first read, which is discarded together with the twin's traces.</param>
+    /// <param name="twinHasIt">Asked only in the first read, which is discarded together with whatever refers to the twin.</param>
     public static bool TryKeep(object candidate, object stored, Func<bool> twinHasIt)
     {
         if (candidate is string || t_current is not { } current) return true;

@@ -84,7 +84,7 @@ internal sealed partial class ObjectMaker
     {
         SavedValues? saved =
             _onlyStores || IsTrial || arguments.All(one => one is null or IConvertible) ? null : new(arguments, begun);
-        // A twin must leave no trace in the arguments. Without one, no initial object is filled.
+        // This read may be kept, so a twin must leave no trace. Without one, no initial object is filled.
         object? twin = _needsTwin && saved?.UndoesAll != false ? Begin() : null;
         if (twin is not null) Run(ref twin, arguments, saved);
         if (Run(ref begun, arguments, saved) is { } failure) Recover(begun, arguments, failure);

@@ -46,6 +46,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     private JsonContract Adapt(JsonContract contract)
     {
         NoteResolved?.Invoke(contract.UnderlyingType);
+        TolerateTwins(contract.OnDeserializingCallbacks);
+        TolerateTwins(contract.OnDeserializedCallbacks);
         if (contract is JsonObjectContract members) Complete(members);
         if (contract is JsonArrayContract list) ReverseStack(list, contract.UnderlyingType);
         if (contract is JsonArrayContract or JsonDictionaryContract)
@@ -56,6 +58,21 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             });
         }
         return contract;
+    }
+
+    /// <summary>A callback that objects to a twin must not end the search for static collections. The next read reports a
+    /// true error.</summary>
+    private void TolerateTwins(IList<SerializationCallback> callbacks)
+    {
+        if (warn is null) return;
+        foreach ((int i, SerializationCallback callback) in callbacks.ToArray().Index())
+        {
+            callbacks[i] = (target, context) =>
+            {
+                if (KeptCollections.DiscardsFirstRead) ApplicationCode.FailureOf(() => callback(target, context));
+                else callback(target, context);
+            };
+        }
     }
 
     /// <summary>The resolver's cached contracts must not change, because other providers use them too.</summary>
