@@ -42,7 +42,8 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     {
         try
         {
-            state = (T?)KeptCollections.ReadUnshared(() => new StateReader(Codecs, stored, names).Read(typeof(T)));
+            state = (T?)LargeStack.IfNeeded(
+                () => KeptCollections.ReadUnshared(() => new StateReader(Codecs, stored, names).Read(typeof(T))));
             // An application's error handler may have caught the request.
             return names.Needed is null;
         }
@@ -60,7 +61,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         Codecs.Log.LeavesToJsonNet(
             state?.GetType() ?? declared, "the silo has JSON settings or a contract resolver of its own");
         byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
-        return ApplicationCode.FailureOf(() => Codecs.Json.Read(json, declared, isTrial: true)) is { } failure
+        return ApplicationCode.FailureOf(() => Codecs.Json.ReadTrial(json, declared)) is { } failure
             ? throw new ArgumentException($"A {declared} could not be read back, so nothing was written. {failure.Message}")
             : json;
     }

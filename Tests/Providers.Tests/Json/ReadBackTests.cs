@@ -4,6 +4,7 @@ using Newtonsoft.Json;
 using Newtonsoft.Json.Converters;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Providers.Tests.Shapes;
+using Orleans.Raft.Server;
 using JsonSerializer = Newtonsoft.Json.JsonSerializer;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -20,9 +21,27 @@ public sealed class ReadBackTests(SharedCluster cluster)
     {
         Assert.Equal(_silo.WriteOld(Chain(1000)), _silo.Write(_silo.Copy(Chain(1000))));
         Assert.Contains("Node.Next", Assert.Throws<ArgumentException>(() => _silo.Write(Chain(1001))).Message);
+    }
 
-        static Node Chain(int length) =>
-            Enumerable.Range(1, length - 1).Aggregate(new Node(), (next, _) => new() { Next = next });
+    [Theory]
+    [InlineData("\"Next\"", false)]
+    [InlineData("\"Next\"", true)]
+    [InlineData("Next", false)]
+    [InlineData("Next", true)]
+    public void A_deep_state_reads_whole_on_a_small_stack(string name, bool ignoresErrors)
+    {
+        JsonSilo silo = ignoresErrors ? new(cluster.Silo, one => one.Error = (_, error) => error.ErrorContext.Handled = true) : _silo;
+        string stored = _silo.Write(Chain(1000));
+        // Only Json.NET reads a name without quotes.
+        Node read = LargeStack.RunOnThread(() => silo.Read<Node>(stored.Replace("\"Next\"", name)), stackBytes: 256 << 10);
+        Assert.Equal(stored, _silo.Write(silo.Copy(read)));
+    }
+
+    [Fact]
+    public void An_error_deep_in_a_state_does_not_overflow_the_stack()
+    {
+        string stored = $"{string.Concat(Enumerable.Repeat("{Next:", 999))}true{new string('}', 999)}";
+        Assert.Throws<JsonSerializationException>(() => _silo.Read<Node>(stored));
     }
 
     [Fact]
@@ -121,6 +140,9 @@ public sealed class ReadBackTests(SharedCluster cluster)
         Assert.Contains("VALUE", Assert.Throws<ArgumentException>(
             () => silo.Write(new Box<Dictionary<Cell, int>> { Value = new() { [new(1, 2)] = 3 } })).Message);
     }
+
+    private static Node Chain(int length) =>
+        Enumerable.Range(1, length - 1).Aggregate(new Node(), (next, _) => new() { Next = next });
 
     public sealed class Unmarked
     {

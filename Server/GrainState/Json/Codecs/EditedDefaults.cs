@@ -13,7 +13,7 @@ internal sealed class EditedDefaults(StateReader reader) : JsonRewriter(reader)
 {
     /// <param name="state">Well-formed JSON, which the class has just read.</param>
     /// <returns>Null if the state needs no change.</returns>
-    public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared)
+    public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared) => LargeStack.IfNeeded(() =>
     {
         var edit = new EditedDefaults(KeptCollections.ReadUnshared(() =>
         {
@@ -28,7 +28,7 @@ internal sealed class EditedDefaults(StateReader reader) : JsonRewriter(reader)
             edit.Replace(StoredValue.Parse(state, offset), Convert.ToBase64String(copy));
         }
         return edit.Rewrite(state, declared);
-    }
+    });
 
     protected override IEnumerable<(StoredValue, JsonProperty?)> VisitObject(
         StoredValue stored, JsonObjectContract owner, bool isConstructed)

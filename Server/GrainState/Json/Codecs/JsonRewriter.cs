@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Newtonsoft.Json.Serialization;
 using JsonTokenType = System.Text.Json.JsonTokenType;
@@ -121,7 +120,7 @@ internal abstract class JsonRewriter(StateReader reader)
 
     protected void Visit(StoredValue value, JsonContract? declared, Place place)
     {
-        RuntimeHelpers.EnsureSufficientExecutionStack();
+        LargeStack.EnsureRoom();
         if (declared is null or JsonLinqContract) return;
         if (value.IsOneToken)
         {

@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Newtonsoft.Json.Serialization;
@@ -80,8 +79,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             return declared.TryReadPlain(ref json, out object? plain)
                 ? plain
                 : ReadByJsonNet(ref json, declared, existing);
-        RuntimeHelpers.EnsureSufficientExecutionStack();
         int depth = json.CurrentDepth;
+        LargeStack.EnsureRoom(depth);
         object? read = ReadObject(ref json, declared, new ValueHead(start, 0, exact), existing);
         while (json.CurrentDepth > depth) json.Read();
         return Track(read ?? ReadRewritten(TextFrom(start, ref json), declared.Type, this, existing), start);
@@ -145,7 +144,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <exception cref="InvalidDataException">The JSON alone would give other keys or another type.</exception>
     public object? ValueOf(ExactValue exact, Codec declared)
     {
-        RuntimeHelpers.EnsureSufficientExecutionStack();
+        LargeStack.EnsureRoom();
         if (exact.Kind == ExactKind.Same)
             return exact.SameAs > 0 && exact.SameAs < exact.Offset ? ReadAt(exact.SameAs, declared) : null;
         try

@@ -13,7 +13,7 @@ internal sealed class Trial
     {
         (_codecs, _value, _declared) = (codecs, value, declared);
         Exception? failure = ApplicationCode.FailureOf(
-            () => _copy = codecs.Json.Read(_json = codecs.Json.Write(value, declared), declared, isTrial: true));
+            () => _copy = codecs.Json.ReadTrial(_json = codecs.Json.Write(value, declared), declared));
         Failure = failure?.InnerException is { } inner ? $"{failure.Message} {inner.Message}" : failure?.Message;
     }
 

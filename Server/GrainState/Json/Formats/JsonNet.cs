@@ -14,7 +14,7 @@ namespace Orleans.Raft.Server;
 /// codec.</summary>
 internal sealed class JsonNet
 {
-    /// <summary>How deep objects and collections may be nested. Reading them must fit on any thread's stack.</summary>
+    /// <summary>How deep objects and collections may be nested.</summary>
     public const int MaxNesting = 1000;
 
     /// <summary>Twice <see cref="MaxNesting"/> and more, because a list takes two levels of JSON.</summary>
@@ -85,6 +85,7 @@ internal sealed class JsonNet
     public object? Read(ReadOnlySpan<byte> json, Type declared, IReferenceResolver? references = null,
         JsonConverter? converter = null, object? existing = null, bool isTrial = false)
     {
+        LargeStack.EnsureRoom(DepthOf(json));
         string text = Encoding.UTF8.GetString(json);
         if (string.IsNullOrWhiteSpace(text)) return null;
         JsonSerializer serializer = Create(isTrial ? _trials : _reads, references);
@@ -105,6 +106,9 @@ internal sealed class JsonNet
         return holder.Value;
     }
 
+    /// <summary>Reads what was just written, as a check.</summary>
+    public object? ReadTrial(byte[] json, Type declared) => LargeStack.IfNeeded(() => Read(json, declared, isTrial: true));
+
     /// <summary>Json.NET uses the contract of a nullable type only for a member or an item.</summary>
     private byte[] WriteNullable(object? value, Type declared, IReferenceResolver? references)
     {
@@ -113,6 +117,21 @@ internal sealed class JsonNet
         byte[] json = Write(one, one.GetType(), references);
         ReadOnlySpan<byte> start = "\"$values\":["u8;
         return json[(json.AsSpan().IndexOf(start) + start.Length)..^"]}".Length];
+    }
+
+    private static int DepthOf(ReadOnlySpan<byte> json)
+    {
+        (int depth, int deepest, int quote) = (0, 0, 0);
+        for (int i = 0; i < json.Length; i++)
+        {
+            char next = (char)json[i];
+            if (next == '\\') i++;
+            else if (quote != 0) quote = next == quote ? 0 : quote;
+            else if (next is '"' or '\'') quote = next;
+            else if (next is '{' or '[') deepest = Math.Max(deepest, ++depth);
+            else if (next is '}' or ']') depth--;
+        }
+        return deepest;
     }
 
     private static JsonSerializer Create(JsonSerializerSettings settings, IReferenceResolver? references)
