@@ -38,9 +38,11 @@ internal static class LargeStack
     public static T RunOnThread<T>(Func<T> work, int stackBytes)
     {
         (T result, ExceptionDispatchInfo? failed) = (default!, null);
+#pragma warning disable RS0030 // Only a thread can choose its stack. The caller waits, so the order of events stays the same.
         var thread = new Thread(Run, stackBytes) { IsBackground = true, Name = "Deep state" };
         thread.Start();
         thread.Join();
+#pragma warning restore RS0030
         failed?.Throw();
         return result;
 
