@@ -14,6 +14,7 @@ internal sealed class LogIndex
 
     // For each listing under way: the files that have come or gone since it began, about which it may be wrong.
     private readonly List<HashSet<string>> _listings = [];
+    private readonly HashSet<long> _breaks = [];
     private bool? _isWhole;
 
     /// <summary>The latest position that has a file; -1 if there is none.</summary>
@@ -24,7 +25,8 @@ internal sealed class LogIndex
     {
         get
         {
-            lock (_lock) return _isWhole ??= FindWay(Tip, null, FilesAt)?.TrueForAll(IsUsable) ?? false;
+            lock (_lock)
+                return _isWhole ??= FindWay(Tip, null, FilesAt)?.TrueForAll(file => IsUsable(file) && !_breaks.Contains(file.From)) ?? false;
         }
     }
 
@@ -66,6 +68,13 @@ internal sealed class LogIndex
     public void Suspect(LogFile file)
     {
         lock (_lock) _suspects.Add(file.File.Name);
+    }
+
+    /// <summary>The files after a position do not build on it, as when a slow shipper has replaced a lost segment. Each file is
+    /// sound, but only a new full backup makes the log whole.</summary>
+    public void NoteBreak(long position)
+    {
+        lock (_lock) _isWhole = _breaks.Add(position) ? null : _isWhole;
     }
 
     public bool IsUsable(LogFile file)

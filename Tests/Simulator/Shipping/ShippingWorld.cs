@@ -26,6 +26,7 @@ internal sealed class ShippingWorld
     private readonly ContinuousBackup?[] _backups = new ContinuousBackup?[3];
     private readonly SimulatedStandby _standby;
     private readonly Dictionary<string, int> _work = AllWork.ToDictionary(name => name, _ => 0);
+    private readonly List<LogFile> _lost = [];
     private readonly int _longestCalm;
     private TimeSpan? _faultAt;
     private string _awaited = "the end";
@@ -124,7 +125,23 @@ internal sealed class ShippingWorld
     private void LoseSegment()
     {
         string[] segments = [.. _destination.Files.Keys.Where(name => name.Contains("/seconds/", StringComparison.Ordinal))];
-        if (segments is [.., var lost, _, _] && _destination.Files.Remove(lost)) _work["damaged files"]++;
+        if (segments is not [.., var lost, _, _]) return;
+        _destination.Files.Remove(lost);
+        _lost.Add(LogFile.Of(new PlacedFile(lost, _destination.Archive[lost].Length))!);
+        _work["damaged files"]++;
+    }
+
+    /// <summary>Leaves out what a slow shipper has put in place of a lost segment, because no later one builds on that.</summary>
+    private async Task<SegmentLog> OpenWithoutStraysAsync(SortedDictionary<string, byte[]> files)
+    {
+        (SegmentLog log, SegmentLog archive) = ((await ShippedCuts.OpenAsync(files))!, (await ShippedCuts.OpenAsync(_destination.Archive))!);
+        foreach (LogFile lost in _lost)
+        {
+            Guid original = (await archive.OpenAsync(lost, default)).Head.Id;
+            foreach (LogFile file in log.Index.Where(file => file.To == lost.To && log.Index.IsUsable(file)))
+                if ((await log.OpenAsync(file, default)).Head.Id != original) log.Index.Exclude(file);
+        }
+        return log;
     }
 
     private async Task SwitchAsync(Ending ending, TimeSpan end, Running<bool> chain)
@@ -144,13 +161,13 @@ internal sealed class ShippingWorld
         await WaitAsync("the chain", () => Task.FromResult(chain.HasEnded));
 
         _awaited = "nothing";
-        SegmentLog archive = (await ShippedCuts.OpenAsync(_destination.Archive))!;
+        SegmentLog archive = await OpenWithoutStraysAsync(_destination.Archive);
         BackupRow[] restored = await _cuts.RestoreAsync(archive, LogFile.PositionIn(record.Cut!.Value)!.Value);
         _cuts.CompareStandby(rows, restored);
         if (ending != Ending.Failover && !(_chain.FindSteps(rows) >= _chain.Acknowledged)) _violation("the standby lacks acknowledged writes");
         if (restored.Any(row => row.Version >= version)) _violation($"the promoted standby repeats the version {version}");
         await _cuts.CheckAsync(archive);
-        await _cuts.CheckAsync((await ShippedCuts.OpenAsync(_destination.Files))!);
+        await _cuts.CheckAsync(await OpenWithoutStraysAsync(_destination.Files));
         (_work[ending.ToString()], _work["restored cuts"], _work["quiet groups"]) = (1, _cuts.Restores, _cuts.QuietGroups);
         _work["removed files"] = _destination.Archive.Count - _destination.Files.Count - _work["damaged files"];
     }
