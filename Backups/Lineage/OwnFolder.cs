@@ -27,12 +27,14 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         string folder = StoredBackup.FolderOf(store), address = place.Describe(folder);
         bool isThere = await place.FindAsync(folder + Anchor, token) is not null;
         bool isMissing = !isThere && await place.FindAsync(folder + Unconfirmed, token) is not null;
+        bool isAnchored = isThere;
         if (!isThere && !isMissing)
         {
             LineageStatus? known = (await BackupRecords.Lineage.ReadAsync(client, token)).Record;
             if (known?.Origin is { } origin && !origin.Ancestors.Contains(store))
                 await new LineageFiles(place, store).ChangeAsync(record => record with { Origin = record.Origin ?? origin }, token);
-            isThere = await StoreFamily.HasBackupsAsync(place, folder, token);
+            bool hasBackups = await StoreFamily.HasBackupsAsync(place, folder, token);
+            isThere = hasBackups && (known?.Folder != address || !known.IsAnchored || await HasSeveralCutsAsync(folder, token));
             // The second look excludes a folder that has returned meanwhile.
             isMissing = !isThere && known?.Folder == address && !faults.Has(FaultPoint.EmptyMountTrusted)
                 && await place.FindAsync(folder + Anchor, token) is null;
@@ -40,15 +42,18 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             {
                 if (isThere || isMissing)
                     await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), AnchorOf(seeds), token);
+                isAnchored = isThere;
             }
-            catch (Exception failure) when (isThere && failure is IOException or UnauthorizedAccessException)
+            catch (Exception failure) when (hasBackups && failure is IOException or UnauthorizedAccessException)
             {
                 // In a full destination, the caller must still make room and notice a promotion. The next call tries again.
+                isAnchored = isMissing;
             }
         }
         await LineageStatus.ChangeAsync(client, status => status with
         {
             Folder = isThere || isMissing ? address : null,
+            IsAnchored = isAnchored,
             Missing = !isMissing ? null : $"the earlier backups in '{address}' have vanished, so it may be an empty mount "
                 + $"point; mount it again, or confirm the new folder by deleting '{place.Describe(folder + Unconfirmed)}'",
         }, token);
@@ -107,6 +112,13 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             StoreTransaction write = BackupRecords.Schedule.Put(new StoreTransaction(client), new(BackupRecords.NewId(client)));
             await BackupRecords.Lineage.Put(BackupRecords.Schedule.Require(write, stored), status).CommitAsync(token);
         }
+    }
+
+    /// <summary>One cut proves nothing: it may have been under way when the volume was unmounted.</summary>
+    private async Task<bool> HasSeveralCutsAsync(string folder, CancellationToken token)
+    {
+        IReadOnlyList<PlacedFile> files = await place.ListAsync(folder, isDeep: true, token);
+        return new BackupCatalog(files).All.Count + files.Select(LogFile.Of).OfType<LogFile>().DistinctBy(file => file.To).Count() > 1;
     }
 
     /// <param name="explains">For a file that cannot be read: whether it may be this store's, given one that is.</param>

@@ -182,6 +182,10 @@ internal sealed record LineageStatus
     /// <summary>The address of the store's folder, once that has had a backup.</summary>
     public string? Folder { get; init; }
 
+    /// <summary>Whether <see cref="Folder"/> has had an anchor, and no loss of it has been marked there since.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsAnchored { get; init; }
+
     /// <summary>Says that this folder has vanished.</summary>
     public string? Missing { get; init; }
 

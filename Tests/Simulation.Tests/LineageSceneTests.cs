@@ -145,12 +145,29 @@ public sealed class LineageSceneTests
         Assert.Contains("a recovery or older disks", Problem(older));
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_folder_that_has_lost_its_anchor_is_a_mount_point_if_it_has_only_the_last_backup(int backups, bool isMissing)
+    {
+        Region first = Start(Scheduled with { Every = TimeSpan.FromSeconds(5) });
+        _world.Root.RunFor(TimeSpan.FromSeconds(20));
+        first.Silos.ForEach(silo => silo.Kill());
+        Remove($"{first.Store:N}/lineage/");
+        _world.Share.Files.Keys.Where(name => StoreFamily.IsBackup(new(name, 0))).SkipLast(backups).ToList().ForEach(Remove);
+        using var place = new SimulatedPlace(_world.Share.Files, (_, _) => { });
+        var folder = new OwnFolder(first.Client, place, () => null, "", default);
+        Assert.Equal(isMissing, first.Cluster.Run(() => folder.IsMissingAsync(first.Store!.Value, default)));
+    }
+
     [Fact]
     public void A_full_destination_fails_no_check_of_its_folder_and_a_restore_names_the_way_out()
     {
         Region first = Start(Scheduled);
         first.Silos.ForEach(silo => silo.Kill());
+        // Version 0.4.0 leaves no anchor.
         Remove($"{first.Store:N}/lineage/");
+        first.Cluster.Run(() => BackupRecords.Lineage.ChangeAsync(first.Client, status => status! with { IsAnchored = false }, default));
         using var full = new SimulatedPlace(_world.Share.Files, (name, _) =>
         {
             Remove(name);
