@@ -27,7 +27,7 @@ internal sealed class GatewaySocket : ConnectionContext
     private readonly Pipe _output = new(new PipeOptions(pauseWriterThreshold: 0, resumeWriterThreshold: 0,
         minimumSegmentSize: SegmentBytes, useSynchronizationContext: false));
 
-    private readonly CancellationTokenSource _closed = new();
+    private readonly CancellationTokenSource _closing = new(), _closed = new();
     private readonly Lock _lock = new();
     private readonly Socket _socket;
     private readonly GatewayLoad _load;
@@ -64,6 +64,7 @@ internal sealed class GatewaySocket : ConnectionContext
         await _input.Reader.CompleteAsync();
         await _output.Writer.CompleteAsync();
         await _running;
+        _closing.Dispose();
         _closed.Dispose();
         await base.DisposeAsync();
     }
@@ -76,14 +77,14 @@ internal sealed class GatewaySocket : ConnectionContext
             while (true)
             {
                 // An idle connection holds no buffer.
-                await _socket.ReceiveAsync(Memory<byte>.Empty);
-                int bytes = await _socket.ReceiveAsync(_input.Writer.GetMemory(SegmentBytes / 4));
+                await _socket.ReceiveAsync(Memory<byte>.Empty, _closing.Token);
+                int bytes = await _socket.ReceiveAsync(_input.Writer.GetMemory(SegmentBytes / 4), _closing.Token);
                 if (bytes == 0) break;
                 _input.Writer.Advance(bytes);
                 if (await _input.Writer.FlushAsync() is { IsCompleted: true } or { IsCanceled: true }) break;
             }
         }
-        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException or OperationCanceledException)
         {
             reason = new ConnectionResetException(failure.Message, failure);
         }
@@ -114,7 +115,7 @@ internal sealed class GatewaySocket : ConnectionContext
                 if (isLast) break;
             }
         }
-        catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
+        catch (Exception failure) when (failure is SocketException or ObjectDisposedException or OperationCanceledException)
         {
             reason = new ConnectionResetException(failure.Message, failure);
         }
@@ -127,7 +128,7 @@ internal sealed class GatewaySocket : ConnectionContext
 
     private async ValueTask<int> SendPartAsync(ReadOnlyMemory<byte> part)
     {
-        ValueTask<int> attempt = _socket.SendAsync(part);
+        ValueTask<int> attempt = _socket.SendAsync(part, _closing.Token);
         if (attempt.IsCompleted) return await attempt;
         Task<int> sending = attempt.AsTask();
         if (_backlog.Bytes <= 0) _backlog = (Interlocked.Read(ref _unsentBytes), _time.GetTimestamp());
@@ -157,6 +158,8 @@ internal sealed class GatewaySocket : ConnectionContext
             if (_closeReason is not null) return;
             _closeReason = reason;
             _load.AddUnsent(-_unsentBytes);
+            // On Wine, disposing of a socket does not always end the calls that wait for it.
+            _closing.Cancel();
         }
         try
         {
