@@ -11,6 +11,9 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     public const string Anchor = "lineage/anchor";
 
     private const string Unconfirmed = "lineage/unconfirmed";
+
+    /// <summary>Is written after <see cref="Unconfirmed"/>, and so tells its deletion from a mount point that never had it.</summary>
+    private const string Marked = "lineage/marked";
     private const int MostWriters = 32;
 
     private readonly ulong _writer = client.NextRandom();
@@ -25,8 +28,8 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     public async Task<bool> IsMissingAsync(Guid store, CancellationToken token)
     {
         string folder = StoredBackup.FolderOf(store), address = place.Describe(folder);
-        bool isThere = await place.FindAsync(folder + Anchor, token) is not null;
-        bool isMissing = !isThere && await place.FindAsync(folder + Unconfirmed, token) is not null;
+        bool isThere = await HasAsync(Anchor);
+        bool isMissing = !isThere && await HasAsync(Unconfirmed);
         bool isAnchored = isThere;
         if (!isThere && !isMissing)
         {
@@ -34,30 +37,36 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             if (known?.Origin is { } origin && !origin.Ancestors.Contains(store))
                 await new LineageFiles(place, store).ChangeAsync(record => record with { Origin = record.Origin ?? origin }, token);
             bool hasBackups = await StoreFamily.HasBackupsAsync(place, folder, token);
-            isThere = hasBackups && (known?.Folder != address || !known.IsAnchored || await HasSeveralCutsAsync(folder, token));
-            // The second look excludes a folder that has returned meanwhile.
-            isMissing = !isThere && known?.Folder == address && !faults.Has(FaultPoint.EmptyMountTrusted)
-                && await place.FindAsync(folder + Anchor, token) is null;
+            // A bucket's rule may expire the anchor. But a volume's backups prove nothing: those under way land in the mount point.
+            bool needsConfirmation = place.CanBeUnmounted && known?.Folder == address && known.IsAnchored;
+            isThere = hasBackups && (!needsConfirmation || (await HasAsync(Marked) && !await HasAsync(Unconfirmed)));
+            if (!isThere && known?.Folder == address && !faults.Has(FaultPoint.EmptyMountTrusted))
+            {
+                // The second look excludes a folder that has returned meanwhile.
+                if (await HasAsync(Anchor)) return await IsMissingAsync(store, token);
+                isMissing = true;
+            }
             try
             {
-                if (isThere || isMissing)
-                    await LineageFiles.TryCreateAsync(place, folder + (isThere ? Anchor : Unconfirmed), AnchorOf(seeds), token);
+                string[] names = isThere ? [Anchor] : isMissing ? [Unconfirmed, Marked] : [];
+                foreach (string name in names) await LineageFiles.TryCreateAsync(place, folder + name, AnchorOf(seeds), token);
                 isAnchored = isThere;
             }
             catch (Exception failure) when (hasBackups && failure is IOException or UnauthorizedAccessException)
             {
                 // In a full destination, the caller must still make room and notice a promotion. The next call tries again.
-                isAnchored = isMissing;
             }
         }
         await LineageStatus.ChangeAsync(client, status => status with
         {
             Folder = isThere || isMissing ? address : null,
-            IsAnchored = isAnchored,
+            IsAnchored = isAnchored || isMissing || (status.IsAnchored && status.Folder == address),
             Missing = !isMissing ? null : $"the earlier backups in '{address}' have vanished, so it may be an empty mount "
                 + $"point; mount it again, or confirm the new folder by deleting '{place.Describe(folder + Unconfirmed)}'",
         }, token);
         return isMissing;
+
+        async Task<bool> HasAsync(string name) => await place.FindAsync(folder + name, token) is not null;
     }
 
     /// <summary>Call it before and after a scheduled backup.</summary>
@@ -112,13 +121,6 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
             StoreTransaction write = BackupRecords.Schedule.Put(new StoreTransaction(client), new(BackupRecords.NewId(client)));
             await BackupRecords.Lineage.Put(BackupRecords.Schedule.Require(write, stored), status).CommitAsync(token);
         }
-    }
-
-    /// <summary>One cut proves nothing: it may have been under way when the volume was unmounted.</summary>
-    private async Task<bool> HasSeveralCutsAsync(string folder, CancellationToken token)
-    {
-        IReadOnlyList<PlacedFile> files = await place.ListAsync(folder, isDeep: true, token);
-        return new BackupCatalog(files).All.Count + files.Select(LogFile.Of).OfType<LogFile>().DistinctBy(file => file.To).Count() > 1;
     }
 
     /// <param name="explains">For a file that cannot be read: whether it may be this store's, given one that is.</param>

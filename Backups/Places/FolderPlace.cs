@@ -21,6 +21,8 @@ internal sealed class FolderPlace(string path) : IBackupPlace
 
     private static BusyFiles Busy => BusyFiles.OfThisSystem;
 
+    public bool CanBeUnmounted => true;
+
     public string Describe(string name) => Path.Combine(_root, name.Replace('/', Path.DirectorySeparatorChar));
 
     public Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>

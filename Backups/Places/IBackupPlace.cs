@@ -6,6 +6,9 @@ namespace Orleans.Raft.Backups;
 /// </summary>
 internal interface IBackupPlace : IDisposable
 {
+    /// <summary>Whether its files can vanish and return together, as those of a volume do. Writes then land in the mount point.</summary>
+    bool CanBeUnmounted => false;
+
     /// <summary>A file's full name, for messages. The empty name stands for the place itself.</summary>
     string Describe(string name);
 

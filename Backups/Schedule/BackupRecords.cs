@@ -182,7 +182,7 @@ internal sealed record LineageStatus
     /// <summary>The address of the store's folder, once that has had a backup.</summary>
     public string? Folder { get; init; }
 
-    /// <summary>Whether <see cref="Folder"/> has had an anchor, and no loss of it has been marked there since.</summary>
+    /// <summary>Whether <see cref="Folder"/> must have an anchor. A full destination may not have taken the first one.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsAnchored { get; init; }
 

@@ -146,18 +146,25 @@ public sealed class LineageSceneTests
     }
 
     [Theory]
-    [InlineData(1, true)]
-    [InlineData(2, false)]
-    public void A_folder_that_has_lost_its_anchor_is_a_mount_point_if_it_has_only_the_last_backup(int backups, bool isMissing)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Backups_without_their_anchor_count_in_a_bucket_but_on_a_volume_only_once_confirmed(bool isVolume, bool isContinuous)
     {
-        Region first = Start(Scheduled with { Every = TimeSpan.FromSeconds(5) });
-        _world.Root.RunFor(TimeSpan.FromSeconds(20));
+        Region first = Start(isContinuous ? Usual : Scheduled);
         first.Silos.ForEach(silo => silo.Kill());
         Remove($"{first.Store:N}/lineage/");
-        _world.Share.Files.Keys.Where(name => StoreFamily.IsBackup(new(name, 0))).SkipLast(backups).ToList().ForEach(Remove);
-        using var place = new SimulatedPlace(_world.Share.Files, (_, _) => { });
-        var folder = new OwnFolder(first.Client, place, () => null, "", default);
-        Assert.Equal(isMissing, first.Cluster.Run(() => folder.IsMissingAsync(first.Store!.Value, default)));
+        using var bucket = new SimulatedPlace(_world.Share.Files);
+        using var volume = new MountedPlace(() => bucket, "");
+        var folder = new OwnFolder(first.Client, isVolume ? volume : bucket, () => null, "", default);
+        Assert.Equal((isVolume, isVolume), (IsMissing(), IsMissing()));
+        // Another machine's mount point has no marks.
+        Remove($"{first.Store:N}/lineage/");
+        Assert.Equal(isVolume, IsMissing());
+        Remove($"{first.Store:N}/lineage/unconfirmed");
+        Assert.False(IsMissing());
+
+        bool IsMissing() => first.Cluster.Run(() => folder.IsMissingAsync(first.Store!.Value, default));
     }
 
     [Fact]
@@ -165,9 +172,7 @@ public sealed class LineageSceneTests
     {
         Region first = Start(Scheduled);
         first.Silos.ForEach(silo => silo.Kill());
-        // Version 0.4.0 leaves no anchor.
         Remove($"{first.Store:N}/lineage/");
-        first.Cluster.Run(() => BackupRecords.Lineage.ChangeAsync(first.Client, status => status! with { IsAnchored = false }, default));
         using var full = new SimulatedPlace(_world.Share.Files, (name, _) =>
         {
             Remove(name);

@@ -5,6 +5,8 @@ namespace Orleans.Raft.Simulator;
 /// <summary>A folder of the place that is mounted at the time of each request.</summary>
 internal sealed class MountedPlace(Func<IBackupPlace> mounted, string root) : IBackupPlace
 {
+    public bool CanBeUnmounted => true;
+
     public string Describe(string name) => mounted().Describe(root + name);
 
     public async Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token) =>
