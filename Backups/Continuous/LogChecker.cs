@@ -17,6 +17,9 @@ internal sealed class LogChecker
 
     // Excluded files that are verified again once a probe succeeds.
     private readonly HashSet<string> _mayReturn;
+
+    // The checked neighbours on the way to the last cut. A file with a new length or time is checked again.
+    private readonly HashSet<(LogFile, LogFile)> _linked = [];
     private long? _listedAt, _checkedUpTo;
     private BackupHead? _lastChecked;
     private long _rounds;
@@ -55,9 +58,16 @@ internal sealed class LogChecker
             await _log.ListRecentAsync(token);
         }
         await ReadBackAsync(() => default, token);
-        if (looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted)) await ProbeInTurnAsync(token);
+        if (looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted))
+        {
+            await ProbeInTurnAsync(token);
+            await CheckNextLinkAsync(token);
+        }
         foreach (LogFile file in Index.Suspects().OrderByDescending(file => (file.Kind, file.To)).Take(SuspectsPerRound))
-            await VerifyAsync(file, token);
+        {
+            List<string> strays = await ExcludeStraysAsync(file.To, token);
+            if (!strays.Contains(file.File.Name)) await VerifyAsync(file, token);
+        }
         // A restore begins with this record.
         if (isRecentDue) await new LineageFiles(_log.Place, _log.Folder).ReadAsync(token);
         _hasFailed = false;
@@ -84,11 +94,47 @@ internal sealed class LogChecker
             foreach ((LogFile file, BackupHead? head) in some.Zip(await Requests.SendAsync(some, file => VerifyAsync(file, token))))
             {
                 if (head is not null && head.Since != Guid.Empty && _lastChecked?.Log!.Position == file.From && head.Since != _lastChecked.Id)
-                    Exclude(file, $"'{_log.Place.Describe(file.File.Name)}' does not build on the segment before it");
+                    await ExcludeStraysAsync(file.From, token);
                 (_lastChecked, _checkedUpTo) = (head ?? _lastChecked, file.To);
             }
             await onProgress();
         }
+    }
+
+    /// <summary>The oldest link comes first, because a merge soon checks those between the latest segments.</summary>
+    private async Task CheckNextLinkAsync(CancellationToken token)
+    {
+        List<LogFile> way = Index.FindWay(Index.Tip) ?? [];
+        (LogFile, LogFile)[] links = [.. way.Zip(way.Skip(1))];
+        _linked.IntersectWith(links);
+        if (links.Except(_linked).FirstOrDefault() is not ({ } file, var next)) return;
+        await ExcludeStraysAsync(file.To, token);
+        _linked.Add((file, next));
+    }
+
+    /// <summary>A stray is a sound file on which the next one does not build: a slow shipper has written it in place of a lost segment.</summary>
+    /// <returns>The names of the strays at this position.</returns>
+    private async Task<List<string>> ExcludeStraysAsync(long position, CancellationToken token)
+    {
+        List<string> strays = [];
+        if (_settings.Faults.Has(FaultPoint.StraySegmentTrusted)
+            || Index.Where(file => file.From == position && file.To > position && Index.IsUsable(file)) is not [.., var next]
+            || await TryReadHeadAsync(next, token) is not { Since: { } expected } || expected == Guid.Empty) return strays;
+        foreach (LogFile file in Index.FilesAt(position))
+        {
+            if (await TryReadHeadAsync(file, token) is not { } head || head.Id == expected) continue;
+            Exclude(file, $"'{_log.Place.Describe(next.File.Name)}' does not build on '{_log.Place.Describe(file.File.Name)}'");
+            strays.Add(file.File.Name);
+        }
+        return strays;
+    }
+
+    /// <returns>Null if the file is damaged or gone, or has an earlier key.</returns>
+    private async Task<BackupHead?> TryReadHeadAsync(LogFile file, CancellationToken token)
+    {
+        BackupHead? head = null;
+        await TryReadAsync(file, async () => head = (await _log.OpenAsync(file, token)).Head, mayHaveEarlierKey: true, token);
+        return head;
     }
 
     /// <summary>Lifecycle rules take the oldest files first, so the full backup that the last cut needs is probed in every round.</summary>
@@ -112,16 +158,9 @@ internal sealed class LogChecker
     {
         bool isReadable = await TryReadAsync(file, async () =>
         {
-            try
-            {
-                await _log.ProbeAsync(file, token);
-                if (!file.File.IsArchived && _mayReturn.Remove(file.File.Name)) Index.Suspect(file);
-            }
-            catch (BackupException earlier) when (earlier.Code == "BadKey" && !isNeeded)
-            {
-                // An earlier moment is restored with its own key.
-            }
-        }, token);
+            await _log.ProbeAsync(file, token);
+            if (!file.File.IsArchived && _mayReturn.Remove(file.File.Name)) Index.Suspect(file);
+        }, mayHaveEarlierKey: !isNeeded, token);
         if (!isReadable && !Index.IsUsable(file)) _mayReturn.Add(file.File.Name);
     }
 
@@ -129,18 +168,24 @@ internal sealed class LogChecker
     private async Task<BackupHead?> VerifyAsync(LogFile file, CancellationToken token)
     {
         BackupFile? opened = null;
-        if (!await TryReadAsync(file, async () => await (opened = await _log.OpenAsync(file, MostCachedBytes, token)).VerifyAsync(token), token))
+        if (!await TryReadAsync(file, async () => await (opened = await _log.OpenAsync(file, MostCachedBytes, token)).VerifyAsync(token),
+                mayHaveEarlierKey: false, token))
             return null;
         if (opened!.Head.Since == Guid.Empty) Index.Exclude(file);
         else Index.Admit(file);
         return opened.Head;
     }
 
-    private async Task<bool> TryReadAsync(LogFile file, Func<Task> read, CancellationToken token)
+    private async Task<bool> TryReadAsync(LogFile file, Func<Task> read, bool mayHaveEarlierKey, CancellationToken token)
     {
         try
         {
             await read();
+            return true;
+        }
+        catch (BackupException earlier) when (earlier.Code == "BadKey" && mayHaveEarlierKey)
+        {
+            // An earlier moment is restored with its own key.
             return true;
         }
         catch (Exception damage) when (damage is BackupException or UnauthorizedAccessException)

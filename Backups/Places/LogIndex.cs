@@ -14,7 +14,6 @@ internal sealed class LogIndex
 
     // For each listing under way: the files that have come or gone since it began, about which it may be wrong.
     private readonly List<HashSet<string>> _listings = [];
-    private readonly HashSet<long> _breaks = [];
     private bool? _isWhole;
 
     /// <summary>The latest position that has a file; -1 if there is none.</summary>
@@ -25,8 +24,7 @@ internal sealed class LogIndex
     {
         get
         {
-            lock (_lock)
-                return _isWhole ??= FindWay(Tip, null, FilesAt)?.TrueForAll(file => IsUsable(file) && !_breaks.Contains(file.From)) ?? false;
+            lock (_lock) return _isWhole ??= FindWay(Tip, null, FilesAt)?.TrueForAll(IsUsable) ?? false;
         }
     }
 
@@ -70,13 +68,6 @@ internal sealed class LogIndex
         lock (_lock) _suspects.Add(file.File.Name);
     }
 
-    /// <summary>The files after a position do not build on it, as when a slow shipper has replaced a lost segment. Each file is
-    /// sound, but only a new full backup makes the log whole.</summary>
-    public void NoteBreak(long position)
-    {
-        lock (_lock) _isWhole = _breaks.Add(position) ? null : _isWhole;
-    }
-
     public bool IsUsable(LogFile file)
     {
         lock (_lock) return !_excluded.Contains(file.File.Name);
@@ -96,8 +87,9 @@ internal sealed class LogIndex
     {
         lock (_lock)
         {
-            Forget(file);
+            // Forget may suspect the name again.
             Admit(file);
+            Forget(file);
             _isWhole = null;
         }
     }
@@ -182,15 +174,17 @@ internal sealed class LogIndex
         if (_byEnd.TryGetValue(file.To, out List<LogFile>? files) && files.RemoveAll(other => other.File.Name == file.File.Name) > 0
             && files.Count == 0)
             _byEnd.Remove(file.To);
+        // Segments are removed oldest first, so this one was lost. A slow shipper may yet write another in its place.
+        if (file.Kind == LogFileKind.Second && FilesAt(file.From) is [{ Kind: LogFileKind.Second }, ..]) _suspects.Add(file.File.Name);
         _listings.ForEach(changed => changed.Add(file.File.Name));
     }
 
     private void Put(LogFile file)
     {
         List<LogFile> files = _byEnd.TryGetValue(file.To, out List<LogFile>? known) ? known : _byEnd[file.To] = [];
-        // Some requests give the time only in whole seconds.
+        // Some requests give the time only in whole seconds. A slow upload keeps the time at which it began.
         if (files.Find(other => other.File.Name == file.File.Name)?.File is { } before && (before.Length != file.File.Length
-            || (before.IsArchived && !file.File.IsArchived) || file.File.Written - before.Written > TimeSpan.FromSeconds(1)))
+            || (before.IsArchived && !file.File.IsArchived) || (file.File.Written - before.Written)?.Duration() > TimeSpan.FromSeconds(1)))
             _suspects.Add(file.File.Name);
         files.RemoveAll(other => other.File.Name == file.File.Name);
         files.Insert(files.FindLastIndex(other => other.Kind <= file.Kind) + 1, file);

@@ -98,11 +98,10 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     public async Task<List<BackupFile>> OpenAsync(List<LogFile> way, CancellationToken token) =>
         Link(await Requests.SendAsync(way, file => OpenAsync(file, token)));
 
-    private List<BackupFile> Link(List<BackupFile> files)
+    private static List<BackupFile> Link(List<BackupFile> files)
     {
         foreach ((BackupFile earlier, BackupFile later) in files.Zip(files.Skip(1)))
         {
-            if (later.Head.Since != earlier.Head.Id) Index.NoteBreak(earlier.Head.Log!.Position);
             later.Earlier = later.Head.Since == earlier.Head.Id ? earlier : throw new BackupException("BadBackup",
                 $"'{later.Path}' does not build on '{earlier.Path}'; restore a time up to {earlier.Head.Moment.UtcDateTime:s}Z");
         }

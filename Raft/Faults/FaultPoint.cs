@@ -797,6 +797,9 @@ internal enum FaultPoint
     /// <summary>A listed file counts as readable. Breaks: a full backup that cannot be read is replaced.</summary>
     UnreadableFileTrusted,
 
+    /// <summary>A segment in place of a lost one counts as that. Breaks: every offered moment can be restored.</summary>
+    StraySegmentTrusted,
+
     /// <summary>A shrunken span is not reported. Breaks: a lost moment degrades the health.</summary>
     LostMomentsNotReported,
 

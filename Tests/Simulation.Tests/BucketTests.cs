@@ -1,5 +1,6 @@
 using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Simulator;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.Simulation.Tests.ShippingTests;
@@ -33,6 +34,18 @@ public sealed class BucketTests
         scene.Backup = scene.NewSilo("silo");
         scene.Ship(seconds: 3);
         Assert.Equal("A=3", scene.Restore());
+    }
+
+    [Theory]
+    [InlineData(0, 0, false)]
+    [InlineData(0, 0, true)]
+    [InlineData(1, 0, false)]
+    [InlineData(2, 2, false)]
+    [InlineData(4, 0, true)]
+    public void A_segment_in_place_of_a_lost_one_is_reported_and_every_offered_moment_can_be_restored(int behind, int lostFor, bool changesShipper)
+    {
+        // The positions include the ends of a minute and an hour.
+        for (int seconds = 8; seconds < 14; seconds++) ReplaceSegment(Busy(new Scene(), seconds), behind, lostFor, changesShipper);
     }
 
     [Fact]
@@ -194,6 +207,30 @@ public sealed class BucketTests
         scene.Cluster.Run(() => new LineageFiles(scene.Place, scene.Backup.Record!.Store)
             .ChangeAsync(record => record with { Origin = StoreOrigin.After(other, null) }, default));
         Assert.Equal("A=2", scene.Restore());
+    }
+
+    internal static void ReplaceSegment(FaultPoints faults) =>
+        ReplaceSegment(Busy(new Scene(faults: faults), seconds: 8), behind: 0, lostFor: 0, changesShipper: false);
+
+    private static void ReplaceSegment(Scene scene, int behind, int lostFor, bool changesShipper)
+    {
+        var log = new SegmentLog(scene.Place, StoredBackup.FolderOf(scene.Backup.Record!.Store), () => null);
+        scene.Cluster.Run(() => log.ListAsync(default));
+        LogFile lost = log.Index.FilesAt(log.Index.Tip - behind)[0];
+        BackupHead stray = scene.Cluster.Run(() => log.OpenAsync(lost, default)).Head with { Id = LogFile.NewId(lost.To, 7) };
+        scene.Files.Remove(lost.File.Name);
+        scene.Ship(lostFor);
+        scene.Cluster.Run(() => log.TryAddAsync(lost.Kind, lost.From, stray, AsyncEnumerable.Empty<BackupRow>(), null, default));
+        Busy(scene, seconds: 1);
+        if (changesShipper) scene.Backup = scene.NewSilo("silo");
+        Busy(scene, seconds: 2).Ship(seconds: 10);
+
+        Assert.Equal("A=1", scene.Restore());
+        LogStatus status = scene.Backup.Record!.Log!;
+        Assert.True(status.Warning is not null, $"nothing is reported of position {lost.To}");
+        scene.Cluster.Run(() => log.ListAsync(default));
+        for (long position = status.Reach!.EveryCutFrom; position <= log.Index.Tip; position++)
+            Assert.Equal(position, scene.Cluster.Run(() => log.OpenCutAsync(position, default)).Head.Log!.Position);
     }
 
     private static Scene Busy(Scene scene, int seconds)

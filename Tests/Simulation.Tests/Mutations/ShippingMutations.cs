@@ -44,6 +44,10 @@ public sealed class ShippingMutations(ITestOutputHelper output)
         FaultPoint.UnreadableFileTrusted, "no problem is reported", BucketTests.ArchiveFull);
 
     [Fact]
+    public void Detects_a_stray_segment_that_stays_until_the_restore() => Mutation.IsFound(
+        FaultPoint.StraySegmentTrusted, "does not build on", BucketTests.ReplaceSegment);
+
+    [Fact]
     public void Detects_lost_moments_that_health_hides() => Mutation.IsFound(
         FaultPoint.LostMomentsNotReported, "no problem is reported", BucketTests.LoseOldSegment);
 
