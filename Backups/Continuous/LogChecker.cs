@@ -67,6 +67,8 @@ internal sealed class LogChecker
         {
             List<string> strays = await ExcludeStraysAsync(file.To, token);
             if (!strays.Contains(file.File.Name)) await VerifyAsync(file, token);
+            // While this file was unusable, nothing could be compared with it.
+            await ExcludeStraysAsync(file.From, token);
         }
         // A restore begins with this record.
         if (isRecentDue) await new LineageFiles(_log.Place, _log.Folder).ReadAsync(token);
@@ -79,6 +81,11 @@ internal sealed class LogChecker
         if (!_settings.Faults.Has(FaultPoint.HoleNotNoticed)) await _log.ListRecentAsync(token);
         if (Index.FindWay(Index.Tip) is [var full, ..]) await ProbeAsync(full, isNeeded: true, token);
         await ReadBackAsync(onProgress, token);
+        foreach (LogFile file in Index.Suspects().Intersect(Index.FindWay(Index.Tip) ?? []))
+        {
+            await ExcludeStraysAsync(file.To, token);
+            await onProgress();
+        }
     }
 
     /// <summary>The segment beside a full backup may build on no cut. It is sound, and holds the marks for the next shipper.</summary>
@@ -176,6 +183,7 @@ internal sealed class LogChecker
         return opened.Head;
     }
 
+    /// <returns>False if the file is damaged or gone.</returns>
     private async Task<bool> TryReadAsync(LogFile file, Func<Task> read, bool mayHaveEarlierKey, CancellationToken token)
     {
         try

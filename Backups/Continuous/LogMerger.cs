@@ -142,9 +142,9 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
     private async Task RemoveAsync(LogFile[] outdated, LogFile replacement, LogStamp now, CancellationToken token)
     {
-        if (outdated is []) return;
+        if (outdated is [] || !log.Index.IsUsable(replacement)) return;
         string name = replacement.File.Name;
-        bool isVerified = log.Index.IsUsable(replacement) && !log.Index.Suspects().Any(file => file.File.Name == name);
+        bool isVerified = !log.Index.Suspects().Any(file => file.File.Name == name);
         lock (_lock) isVerified &= _verifiedAt.TryGetValue(name, out long at) && now.AgeMilliseconds - at < VerifiedFor.TotalMilliseconds;
         try
         {

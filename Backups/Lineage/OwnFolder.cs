@@ -12,7 +12,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
 
     private const string Unconfirmed = "lineage/unconfirmed";
 
-    /// <summary>Is written after <see cref="Unconfirmed"/>, and so tells its deletion from a mount point that never had it.</summary>
+    /// <summary>Is written after <see cref="Unconfirmed"/>. If only this file is there, someone has deleted the other.</summary>
     private const string Marked = "lineage/marked";
     private const int MostWriters = 32;
 
@@ -61,7 +61,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         {
             Folder = isThere || isMissing ? address : null,
             IsAnchored = isAnchored || isMissing || (status.IsAnchored && status.Folder == address),
-            Missing = !isMissing ? null : $"the earlier backups in '{address}' have vanished, so it may be an empty mount "
+            Missing = !isMissing ? null : $"the earlier backups in '{address}', or its '{Anchor}', have vanished, so it may be an empty mount "
                 + $"point; mount it again, or confirm the new folder by deleting '{place.Describe(folder + Unconfirmed)}'",
         }, token);
         return isMissing;

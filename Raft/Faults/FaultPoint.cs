@@ -797,7 +797,7 @@ internal enum FaultPoint
     /// <summary>A listed file counts as readable. Breaks: a full backup that cannot be read is replaced.</summary>
     UnreadableFileTrusted,
 
-    /// <summary>A segment in place of a lost one counts as that. Breaks: every offered moment can be restored.</summary>
+    /// <summary>A segment in place of a lost one is trusted. Breaks: a hole in the log of segments is found and repaired when it appears.</summary>
     StraySegmentTrusted,
 
     /// <summary>A shrunken span is not reported. Breaks: a lost moment degrades the health.</summary>

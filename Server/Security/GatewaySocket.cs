@@ -159,6 +159,7 @@ internal sealed class GatewaySocket : ConnectionContext
             _closeReason = reason;
             _load.AddUnsent(-_unsentBytes);
             // On Wine, disposing of a socket does not always end the calls that wait for it.
+            // The lock keeps DisposeAsync from overtaking this.
             _closing.Cancel();
         }
         try
