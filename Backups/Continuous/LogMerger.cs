@@ -58,7 +58,7 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         {
             if (!await IsOlderAsync(first, settings.Keep, upTo, token)) continue;
             await RemoveAsync([.. log.Index.All().Where(file => file.File.Name != first.File.Name && file.To <= first.To && file.To < upTo.Position)], first, upTo, token);
-            await RemoveEarlierBackupsAsync(first, token);
+            await RemoveEarlierBackupsAsync(first, upTo, token);
             return;
         }
     }
@@ -139,10 +139,25 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         return now.AgeMilliseconds - written >= age.TotalMilliseconds;
     }
 
-    /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
     private async Task RemoveAsync(LogFile[] outdated, LogFile replacement, LogStamp now, CancellationToken token)
     {
-        if (outdated is [] || !log.Index.IsUsable(replacement)) return;
+        if (outdated is [] || !await IsSoundAsync(replacement, now, token)) return;
+        foreach (LogFile file in outdated)
+        {
+            await log.RemoveAsync(file, token);
+            lock (_lock)
+            {
+                _ages.Remove(file.File.Name);
+                _verifiedAt.Remove(file.File.Name);
+            }
+        }
+    }
+
+    /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
+    /// <returns>False if the checker has excluded the file. Damage that this call finds is thrown.</returns>
+    private async Task<bool> IsSoundAsync(LogFile replacement, LogStamp now, CancellationToken token)
+    {
+        if (!log.Index.IsUsable(replacement)) return false;
         string name = replacement.File.Name;
         bool isVerified = !log.Index.Suspects().Any(file => file.File.Name == name);
         lock (_lock) isVerified &= _verifiedAt.TryGetValue(name, out long at) && now.AgeMilliseconds - at < VerifiedFor.TotalMilliseconds;
@@ -163,19 +178,15 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
             log.Index.Exclude(replacement);
             throw;
         }
-        foreach (LogFile file in outdated)
-        {
-            await log.RemoveAsync(file, token);
-            lock (_lock) _ages.Remove(file.File.Name);
-        }
-        lock (_lock) _verifiedAt.Remove(name);
+        return log.Index.IsUsable(replacement);
     }
 
     /// <summary>Removes the scheduled backups that the store took before its backups were continuous.</summary>
-    private async Task RemoveEarlierBackupsAsync(LogFile first, CancellationToken token)
+    private async Task RemoveEarlierBackupsAsync(LogFile first, LogStamp now, CancellationToken token)
     {
         var catalog = new BackupCatalog(log.Others);
-        if (catalog.All is not [.., var last] || last.Moment >= (await log.OpenAsync(first, token)).Head.Moment) return;
+        if (catalog.All is not [.., var last] || last.Moment >= (await log.OpenAsync(first, token)).Head.Moment
+            || !await IsSoundAsync(first, now, token)) return;
         foreach (StoredBackup backup in catalog.Pointers.Concat(catalog.All.Reverse())) await log.Place.DeleteAsync(backup.File.Name, token);
         await log.ListAsync(token);
     }

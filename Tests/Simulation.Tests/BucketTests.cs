@@ -67,6 +67,28 @@ public sealed class BucketTests
         Assert.Equal(stays, scene.Files.ContainsKey(full));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Earlier_scheduled_backups_go_only_if_the_full_backup_that_replaces_them_is_sound(bool isSound)
+    {
+        Scene scene = Busy(new Scene(), seconds: 2);
+        var log = new SegmentLog(scene.Place, StoredBackup.FolderOf(scene.Backup.Record!.Store), () => null);
+        scene.Cluster.Run(() => log.ListAsync(default));
+        LogFile full = Assert.Single(log.Index.All(LogFileKind.Full));
+        BackupHead head = scene.Cluster.Run(() => log.OpenAsync(full, default)).Head;
+        string earlier = StoredBackup.NameOf(head, head.Moment.AddSeconds(-1));
+        scene.Files[earlier] = [];
+        scene.Cluster.Run(() => log.ListAsync(default));
+
+        // The checker excludes the file after the merger has chosen it.
+        if (!isSound) scene.Place.OnRead = (_, _) => log.Index.Exclude(full);
+        var merger = new LogMerger(log, new(TimeSpan.Zero, TimeSpan.Zero, TimeSpan.Zero), scene.Cluster.Time);
+        scene.Cluster.Run(() => merger.MergeFullAsync(head.Log!, default));
+
+        Assert.Equal(!isSound, scene.Files.ContainsKey(earlier));
+    }
+
     [Fact]
     public void An_idle_store_downloads_no_file_of_a_locked_bucket_again()
     {
