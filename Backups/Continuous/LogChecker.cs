@@ -58,18 +58,17 @@ internal sealed class LogChecker
             await _log.ListRecentAsync(token);
         }
         await ReadBackAsync(() => default, token);
-        if (looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted))
-        {
-            await ProbeInTurnAsync(token);
-            await CheckNextLinkAsync(token);
-        }
+        bool probes = looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted);
+        if (probes) await ProbeInTurnAsync(token);
         foreach (LogFile file in Index.Suspects().OrderByDescending(file => (file.Kind, file.To)).Take(SuspectsPerRound))
         {
             List<string> strays = await ExcludeStraysAsync(file.To, token);
             if (!strays.Contains(file.File.Name)) await VerifyAsync(file, token);
-            // While this file was unusable, nothing could be compared with it.
+            // If this file was excluded until now, the files before it have not been compared with it.
             await ExcludeStraysAsync(file.From, token);
         }
+        // A link that cannot be read fails every round, so it must not come before the suspects.
+        if (probes) await CheckNextLinkAsync(token);
         // A restore begins with this record.
         if (isRecentDue) await new LineageFiles(_log.Place, _log.Folder).ReadAsync(token);
         _hasFailed = false;
@@ -183,7 +182,7 @@ internal sealed class LogChecker
         return opened.Head;
     }
 
-    /// <returns>False if the file is damaged or gone.</returns>
+    /// <returns>False if the file is damaged or gone. An earlier key, where it is allowed, is no damage.</returns>
     private async Task<bool> TryReadAsync(LogFile file, Func<Task> read, bool mayHaveEarlierKey, CancellationToken token)
     {
         try

@@ -13,6 +13,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     private const string Unconfirmed = "lineage/unconfirmed";
 
     /// <summary>Is written after <see cref="Unconfirmed"/>. If only this file is there, someone has deleted the other.</summary>
+    /// <remarks>If a silo fails between the two writes, the operator is asked to confirm once more.</remarks>
     private const string Marked = "lineage/marked";
     private const int MostWriters = 32;
 

@@ -182,7 +182,7 @@ internal sealed class LogIndex
     private void Put(LogFile file)
     {
         List<LogFile> files = _byEnd.TryGetValue(file.To, out List<LogFile>? known) ? known : _byEnd[file.To] = [];
-        // Some requests give the time only in whole seconds. A slow upload keeps the time at which it began.
+        // Some requests give the time only in whole seconds. It can go backwards, because an upload is dated by its start.
         if (files.Find(other => other.File.Name == file.File.Name)?.File is { } before && (before.Length != file.File.Length
             || (before.IsArchived && !file.File.IsArchived) || (file.File.Written - before.Written)?.Duration() > TimeSpan.FromSeconds(1)))
             _suspects.Add(file.File.Name);

@@ -132,6 +132,7 @@ internal sealed class ShippingWorld
     }
 
     /// <summary>Leaves out what a slow shipper has put in place of a lost segment, because no later one builds on that.</summary>
+    /// <remarks>So these runs do not show that the product finds strays. <c>BucketTests</c> does.</remarks>
     private async Task<SegmentLog> OpenWithoutStraysAsync(SortedDictionary<string, byte[]> files)
     {
         (SegmentLog log, SegmentLog archive) = ((await ShippedCuts.OpenAsync(files))!, (await ShippedCuts.OpenAsync(_destination.Archive))!);
