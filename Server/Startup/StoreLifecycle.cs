@@ -86,6 +86,6 @@ internal sealed partial class StoreLifecycle(
     }
 
     [LoggerMessage(645, LogLevel.Information, "The store's data lies below {Root}, which the host watches for changed settings. "
-        + "That costs about 5 % of the write rate. In production, set OrleansRaft:DataDirectory to a folder outside it.")]
+        + "That slows writes. In production, set OrleansRaft:DataDirectory to a folder outside it.")]
     private static partial void LogWatched(ILogger logger, string root);
 }

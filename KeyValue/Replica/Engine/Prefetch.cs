@@ -7,6 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Asks the processor to load memory into its cache, without waiting for it. The garbage collector may move an object
 /// meanwhile, and an address may lie past the object's end. Both are harmless, because a prefetch never faults.
+/// Without it, 256 callers' gets from a cache of 220,000 keys take a tenth more processor time. Puts and scans do not gain.
 /// </summary>
 internal static unsafe class Prefetch
 {

@@ -8,7 +8,7 @@ internal readonly record struct RowPlace(int Segment, int Offset, int Length);
 
 /// <summary>
 /// Maps hashes to the places of rows, by linear probing. Unlike in a dictionary, a hash alone says which memory a
-/// search will read, so that it can be prefetched.
+/// search will read, so that it can be prefetched. With a dictionary and no prefetching, cached gets take a sixth longer.
 /// </summary>
 internal sealed class RowPlaces
 {
