@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
@@ -98,7 +99,7 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
         {
             ArgumentNullException.ThrowIfNull(value);
             byte[] first = IndexValues.Encode(value);
-            return RunAsync(new(name, first, [.. first, 0], FindsOne: true, After: null), cancellationToken)
+            return RunAsync(new(name, first, KeyRange.Of(first).End.ToArray(), FindsOne: true, After: null), cancellationToken)
                 .FirstOrDefaultAsync(cancellationToken).AsTask();
         }
 

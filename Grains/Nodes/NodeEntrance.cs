@@ -44,12 +44,12 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
         try
         {
             using var timer = new PeriodicTimer(options.TickPeriod);
-            for (long round = 1; !store.Formed.IsCompleted; round++)
+            var notices = new LogThrottle(TimeProvider.System, NoticePeriod);
+            while (!store.Formed.IsCompleted)
             {
                 if (store.WhyReplaced is { } refusal) throw new FormationException(refusal);
                 if (survey.IsFaulted) await survey;
-                if (round % Math.Max(1, NoticePeriod.Ticks / options.TickPeriod.Ticks) == 0)
-                    SiloNodeLog.Waiting(logger, DescribeWait(store));
+                if (notices.TryPass()) SiloNodeLog.Waiting(logger, DescribeWait(store));
                 await timer.WaitForNextTickAsync(cancellationToken);
             }
             await store.Formed;

@@ -74,7 +74,7 @@ internal sealed class SiloSurroundings(SiloAddresses silos, SiloNetwork network,
             {
                 return await call(token);
             }
-            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
+            catch (KeyValueException failure) when (failure.IsStoreOutage())
             {
                 await Task.Delay(RetryPause, token);
             }

@@ -68,14 +68,15 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
     /// <summary>Lets a start wait, and throws why the silo cannot serve.</summary>
     public async Task UntilAsync(Func<ServingState, bool> holds, CancellationToken token)
     {
-        for (int round = 1; ; round++)
+        var notices = new LogThrottle(TimeProvider.System, NoticePeriod);
+        while (true)
         {
             ServingState state = Driver.State;
             if (state.Refusal is { } refusal) ExceptionDispatchInfo.Throw(refusal);
             if (nodes.Serving.IsFaulted) await nodes.Serving;
             if (nodes.WhyNotLive is { } failure && failure != nodes.Options.Gate.WhyNotReady) throw new FormationException(failure);
             if (holds(state)) return;
-            if (round % (int)(NoticePeriod / CheckPeriod) == 0 && nodes.Options.OutlivesGrains && !(state.HasLeaders && KnowsLevel()))
+            if (notices.TryPass() && nodes.Options.OutlivesGrains && !(state.HasLeaders && KnowsLevel()))
                 LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
             await Task.Delay(CheckPeriod, token);
         }

@@ -1,8 +1,8 @@
 using System.Data.Common;
 using System.Net;
 using System.Net.Sockets;
-using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Streaming;

@@ -124,11 +124,7 @@ public sealed partial class KvClient
         private static byte[]? KeyAfter(byte[] key, int maxKeyBytes)
         {
             if (key.Length < maxKeyBytes) return KeyRange.NextKey(key);
-            int length = key.AsSpan().LastIndexOfAnyExcept((byte)0xff) + 1;
-            if (length == 0) return null;
-            byte[] next = key[..length];
-            next[^1]++;
-            return next;
+            return KeyRange.Prefix(key).End is { IsEmpty: false } end ? end.ToArray() : null;
         }
     }
 }

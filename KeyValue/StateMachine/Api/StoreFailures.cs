@@ -1,6 +1,4 @@
-using Orleans.Raft.KeyValue;
-
-namespace Orleans.Raft.Extensions;
+namespace Orleans.Raft.KeyValue;
 
 internal static class StoreFailures
 {
