@@ -12,7 +12,7 @@ namespace Orleans.Raft.Client;
 /// <remarks>
 /// Invariant: all batches exist before the first bundle is sent, and no witness outlives this object. Every witness is
 /// therefore asked after the reads that it confirms began.
-/// With three silos and 16 or 256 callers, a get takes 1.6 times the processor time without witnesses.
+/// Without witnesses, a get takes 1.6 times as much processor time (three silos, 16 or 256 callers).
 /// </remarks>
 /// <param name="askedAbout">
 /// For each grain key, the groups that its silo should testify for. The first bundle for a key takes them.
