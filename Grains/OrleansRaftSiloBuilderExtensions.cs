@@ -28,6 +28,7 @@ public static class OrleansRaftSiloBuilderExtensions
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
         services.AddOptions<ClusterMembershipOptions>().Configure<IOptions<OrleansRaftOptions>>(TuneMembership);
         ProtectionReport.AddTo(services);
+        services.TryAddSingleton<IStoreHost, BareStoreHost>();
         SiloEnd.AddTo(services);
         services.AddSingleton(s => new StorageFailures(() =>
             s.GetRequiredService<SiloNodes>().Hosted.Select(node => node.Store?.Storage.Failure)));
@@ -43,7 +44,7 @@ public static class OrleansRaftSiloBuilderExtensions
             s.GetRequiredService<IGrainFactory>(), s.GetRequiredService<SiloNetwork>(),
             s.GetRequiredService<NodePlaces>(), s.GetRequiredService<Departures>(),
             s.GetRequiredService<SiloSurroundings>(), s.GetRequiredService<SiloEnd>(),
-            s.GetRequiredService<ILogger<SiloNode>>()));
+            s.GetRequiredService<IStoreHost>(), s.GetRequiredService<ILogger<SiloNode>>()));
         services.AddSingleton<SlotHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SiloNodes>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SlotHost>());
@@ -52,8 +53,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SiloStore>();
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
         services.TryAddSingleton(s => s.GetRequiredService<SiloStore>().Administration);
-        services.AddSingleton<SiloRoutes>();
-        services.AddSingleton<RouteLearner>();
+        services.AddSingleton<Router>().AddSingleton<PeerChannel>().AddSingleton<StatusCollector>();
         services.AddSingleton<OldSiloGuard>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, OldSiloEviction>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreGuest>();

@@ -18,7 +18,7 @@ internal static class MessageConverter
             : null,
             message.Reason);
 
-    public static NodeStatusMessage ToMessage(NodeStatus status, OrleansRaftOptions options) =>
+    public static NodeStatusMessage ToMessage(NodeStatus status, SiloNodes silo) =>
         new(status.LogBytes, status.Snapshots, status.MemoryBytes, status.Problem)
         {
             Version = status.Health?.Version,
@@ -32,11 +32,11 @@ internal static class MessageConverter
             CacheMisses = status.Health?.Engine?.CacheMisses ?? 0,
             EngineSlowsWrites = status.Health?.Engine?.SlowsWrites ?? false,
             SlowestFlush = status.Health?.SlowestFlush,
-            Work = (status.Health?.Work ?? []).Concat(options.Work.All ?? []).Select(work =>
+            Work = (status.Health?.Work ?? []).Concat(silo.Work.All ?? []).Select(work =>
                 FormattableString.Invariant($"{work.What}\n{work.Share}\n{work.Left?.TotalSeconds}")).ToArray(),
             Time = TimeProvider.System.GetUtcNow(),
-            CertificateEnd = options.CertificateEnd?.Invoke(),
-            Notice = string.Join("; ", new[] { status.Health?.Notice, options.Notice?.Invoke() }.OfType<string>())
+            CertificateEnd = silo.Host.CertificateEnd,
+            Notice = string.Join("; ", new[] { status.Health?.Notice, silo.Host.Notice }.OfType<string>())
                 is { Length: > 0 } notices ? notices : null,
         };
 

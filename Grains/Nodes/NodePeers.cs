@@ -123,4 +123,8 @@ internal static partial class PeersLog
     [LoggerMessage(51, LogLevel.Error, "{Node}: could not activate {Group}: {Why}")]
     public static partial void ActivationFailed(ILogger logger, Exception failure, NodeName node, GroupId group,
         string why);
+
+    [LoggerMessage(60, LogLevel.Debug, "{Peer}: activation with incarnation {Incarnation} ends: {Code} {Why}")]
+    public static partial void Deactivated(ILogger logger, string peer, ulong incarnation, DeactivationReasonCode code,
+        string why);
 }

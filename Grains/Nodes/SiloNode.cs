@@ -16,12 +16,10 @@ public sealed class SiloNode : IAsyncDisposable
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan WaitingNoticePeriod = TimeSpan.FromSeconds(5);
 
-    private readonly SiloNetwork _network;
+    private readonly SiloNodes _silo;
     private readonly SiloVersions _versions;
     private readonly NodeEntrance _entrance;
-    private readonly NodeLoop _loop;
     private readonly ILogger _logger;
-    private readonly string _zone;
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
@@ -31,19 +29,15 @@ public sealed class SiloNode : IAsyncDisposable
     private Task _watch = Task.CompletedTask;
     private Task _ticking = Task.CompletedTask;
 
-    internal SiloNode(NodeName name, string zone, OrleansRaftOptions options, IGrainFactory grains, SiloNetwork network,
-        SiloSurroundings surroundings, NodeLoop loop, ILogger logger)
+    internal SiloNode(NodeName name, SiloNodes silo, IGrainFactory grains, SiloSurroundings surroundings, ILogger logger)
     {
         Name = name;
-        Options = options;
-        Ticks = new TickGrid(options.TickPeriod, () => Environment.TickCount64);
-        _zone = zone;
+        _silo = silo;
+        Ticks = new TickGrid(Options.TickPeriod, () => Environment.TickCount64);
         Peers = new NodePeers(this, grains, logger, _stopping.Token);
         _handOver = new HandOver(name, logger, _stopping.Token);
-        _network = network;
         _versions = surroundings.Versions;
-        _entrance = new NodeEntrance(options, surroundings, logger);
-        _loop = loop;
+        _entrance = new NodeEntrance(Options, surroundings, logger);
         _logger = logger;
     }
 
@@ -85,7 +79,7 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>Whether the node hands over its leadership because it is about to stop.</summary>
     public bool IsLeaving => _handOver.HasBegun;
 
-    internal OrleansRaftOptions Options { get; }
+    internal OrleansRaftOptions Options => _silo.Options;
 
     internal TickGrid Ticks { get; }
 
@@ -127,9 +121,9 @@ public sealed class SiloNode : IAsyncDisposable
         _handOver.BeginAsync(FormedStore, limit, leaves);
 
     internal SiloViewMessage View() => FormedStore is { } store && store.GetStatus() is var status
-        ? new(Name.Value, MessageConverter.ToMessage(status, Options) with
+        ? new(Name.Value, MessageConverter.ToMessage(status, _silo) with
         {
-            DirectLinks = [.. store.Directory.Nodes.Select(node => node.Name).Where(_network.IsLinked).Order()
+            DirectLinks = [.. store.Directory.Nodes.Select(node => node.Name).Where(_silo.Network.IsLinked).Order()
                 .Select(node => node.Value)],
         }, Peers.DescribeAll(store))
         {
@@ -154,7 +148,7 @@ public sealed class SiloNode : IAsyncDisposable
             Nodes = Options.FormingNodes,
             Joins = Options.JoinsAs(Name),
             JoinsIfFormed = Options.JoinsIfFormed,
-            Zone = _zone,
+            Zone = Options.ZoneOf(Name),
             Groups = Options.Groups,
             SplitKeys = Options.SplitKeys,
             Limits = Options.Limits,
@@ -164,23 +158,25 @@ public sealed class SiloNode : IAsyncDisposable
             Controller = Options.Controller,
             LogSegmentBytes = Options.LogSegmentBytes,
             Time = StoreClock.Instance,
-            Scheduler = _loop,
+            Scheduler = _silo.Loop,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Logger = _logger,
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
             LogsClusterEvents = true,
-            Memory = Options.Memory,
+            Memory = _silo.Memory,
             Engine = Options.Engine,
             EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,
             DiskEngine = Options.DiskEngine,
-            Backups = Options.ReadBackup is { } read ? new BackupFeed(read) : null,
-            GetRestore = Options.GetRestoreStance is { } stance ? () => new(Options.ReadBackup is not null, stance().EndVersion) : null,
+            Backups = _silo.Host.ReadBackup is { } read ? new BackupFeed(read) : null,
+            GetRestore = _silo.Host is { RestoreStance: not null } host
+                ? () => new(host.ReadBackup is not null, host.RestoreStance?.EndVersion)
+                : null,
             HasOlderHosts = Options.KeepFormats ? () => true : null,
             // Only a slot can come to an older silo. Otherwise such a silo holds back only the levels that wait anyway.
             LevelLimit = () =>
                 Math.Max(_versions.FindLowestLevel(), Options.Slots is null ? KnowsVersionsAttribute.LastImmediate : 0),
-        }), context => Options.OpenStorage(Name, context), _network);
+        }), context => Options.OpenStorage(Name, context), _silo.Network);
     }
 
     /// <param name="crashes">Whether there is no time for an orderly stop. Then nothing that is still queued is written
@@ -202,7 +198,7 @@ public sealed class SiloNode : IAsyncDisposable
         _ticking = Task.Run(TickAsync, CancellationToken.None);
         // Slots need the thread pool for their database and their messages anyway.
         if (Options.Slots is not null) return;
-        var spare = new SpareThread(_store!, _loop, Serving, Options.Replica.HeartbeatInterval);
+        var spare = new SpareThread(_store!, _silo.Loop, Serving, Options.Replica.HeartbeatInterval);
         _ticking = Task.WhenAll(_ticking, spare.RunAsync(_stopping.Token));
     }
 

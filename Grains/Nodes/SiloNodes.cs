@@ -28,7 +28,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     internal SiloNodes(IOptions<OrleansRaftOptions> options, ILocalSiloDetails silo, IGrainFactory grains,
         SiloNetwork network, NodePlaces places, Departures departures, SiloSurroundings surroundings,
-        SiloEnd end, ILogger<SiloNode> logger)
+        SiloEnd end, IStoreHost host, ILogger<SiloNode> logger)
     {
         Options = options.Value;
         SiloName = silo.Name;
@@ -38,6 +38,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         _places = places;
         _departures = departures;
         _end = end;
+        Host = host;
         _logger = logger;
     }
 
@@ -60,7 +61,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
-            ?? (_serving.Task.IsCompletedSuccessfully ? Options.Gate.WhyNotReady ?? _surroundings.WhyNotSeated
+            ?? (_serving.Task.IsCompletedSuccessfully ? Host.Gate.WhyNotReady ?? _surroundings.WhyNotSeated
                 : Options.StoresData ? $"{SiloName} starts"
                 : $"{SiloName} stores no data, and no silo that holds the store has answered yet");
 
@@ -88,6 +89,14 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         .FirstOrDefault(why => why is not null);
 
     internal OrleansRaftOptions Options { get; }
+
+    internal IStoreHost Host { get; }
+
+    /// <summary>The silo's own long work, for its status.</summary>
+    internal WorkMeters Work { get; } = new();
+
+    /// <summary>The memory that the nodes of this silo share.</summary>
+    internal MemoryPool Memory { get; } = MemoryPool.OfProcess();
 
     /// <summary>By how much the time limits of calls grow, because this silo has been running late.</summary>
     internal double Slowness => Math.Min(FormedStore?.Slowness ?? 1, MostSlowness);
@@ -215,14 +224,13 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         return _nodes.TryAdd(name, node) ? node : throw HostedAlready(name);
     }
 
-    private SiloNode Make(NodeName name) =>
-        new(name, Options.ZoneOf(name), Options, _grains, Network, _surroundings, Loop, _logger);
+    private SiloNode Make(NodeName name) => new(name, this, _grains, _surroundings, _logger);
 
     /// <summary>Shows long work in the silo's status, until <see cref="EndWork"/>.</summary>
     internal WorkProgress NoteWork(string what, long done, long total) =>
-        Options.Work.Note(what, done, total, TimeSpan.FromMilliseconds(Environment.TickCount64));
+        Work.Note(what, done, total, TimeSpan.FromMilliseconds(Environment.TickCount64));
 
-    internal void EndWork(string what) => Options.Work.End(what);
+    internal void EndWork(string what) => Work.End(what);
 
     private InvalidOperationException HostedAlready(NodeName name) => new($"{SiloName} hosts {name} already.");
 

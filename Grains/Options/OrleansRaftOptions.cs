@@ -114,20 +114,8 @@ public sealed class OrleansRaftOptions
     /// </summary>
     internal bool OutlivesGrains { get; set; }
 
-    /// <summary>Whether the silo needs the store at its end, until its last writes are in the continuous backup.</summary>
-    internal bool ShipsAtEnd { get; set; }
-
-    /// <summary>Open, unless the host has a state machine that decides when the silo serves.</summary>
-    internal SiloGate Gate { get => Volatile.Read(ref field); set => Interlocked.Exchange(ref field, value); } = new();
-
-    /// <summary>Gives this silo's answer to the silos that want to restore a new store, and <see cref="RestoreKnowledge.EndVersion"/>.</summary>
-    internal Func<(byte Stance, long? EndVersion)>? GetRestoreStance { get; set; }
-
-    /// <summary>The silo's own long work, for its status.</summary>
-    internal WorkMeters Work { get; } = new();
-
-    /// <summary>Reads the rows to restore from the backup with a given name; null without <c>RestoreFrom</c>.</summary>
-    internal Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup { get; set; }
+    /// <summary>If false, every request reaches its replica through a call of the replica's grain. Only tests set it.</summary>
+    internal bool TakesShortcuts { get; set; } = true;
 
     /// <summary>Whether the host sets <see cref="Nodes"/> and <see cref="Joins"/> while the silo starts.</summary>
     internal bool FindsNodes { get; set; }
@@ -139,18 +127,6 @@ public sealed class OrleansRaftOptions
 
     /// <summary>The part of <see cref="StopWithin"/> that replicas have to move.</summary>
     internal TimeSpan AgreeWithin => StopWithin * 0.8;
-
-    /// <summary>When the silo's present certificate expires, for the status; null without TLS.</summary>
-    internal Func<DateTimeOffset?>? CertificateEnd { get; set; }
-
-    /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
-    internal Func<string?>? Notice { get; set; }
-
-    /// <summary>Lists the background jobs of the silo with this name, for the status.</summary>
-    internal Func<string, JobStatus[]> Jobs { get; set; } = _ => [];
-
-    /// <summary>The memory that the nodes of this silo share.</summary>
-    internal MemoryPool Memory { get; } = MemoryPool.OfProcess();
 
     internal bool HasStorage => OpenStorage != NoStorage;
 

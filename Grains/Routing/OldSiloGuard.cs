@@ -13,14 +13,14 @@ namespace Orleans.Raft.Grains;
 /// Old programs check nothing, and their requests look like any others. So the sender's manifest decides. Clients have
 /// no providers, and are not refused.
 /// </remarks>
-internal sealed class OldSiloGuard(SiloVersions versions, SiloRoutes routes)
+internal sealed class OldSiloGuard(SiloVersions versions, Router router)
 {
     /// <summary>A request with this entry in its context needs no manifest to be served.</summary>
     private const string LevelEntry = KnowsVersionsAttribute.Property;
 
     private static readonly byte[] s_oldStateRoot = Encoding.ASCII.GetBytes(OldStateKeys.Root);
 
-    private int ClusterLevel => routes.Known?.Ranges.Level ?? 0;
+    private int ClusterLevel => router.Routes?.Ranges.Level ?? 0;
 
     /// <summary>Whether a silo that knows this level is too old. Version 0.1.0, with level 0, has no providers.</summary>
     public bool IsTooOld(int level) => level > 0 && level < ClusterLevel;

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Grains;
 
 /// <summary>Runs on a silo that stores no data. Such a silo serves as soon as it knows where the groups are.</summary>
-internal sealed class StoreGuest(SiloNodes nodes, SiloRoutes routes, RouteLearner learner, SiloAddresses silos,
+internal sealed class StoreGuest(SiloNodes nodes, Router router, SiloAddresses silos,
     ILocalSiloDetails self) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -16,7 +16,7 @@ internal sealed class StoreGuest(SiloNodes nodes, SiloRoutes routes, RouteLearne
         lifecycle.Subscribe("OrleansRaft.Guest", ServiceLifecycleStage.AfterRuntimeGrainServices, _ =>
         {
             CancellationToken stopping = _stopping.Token;
-            _learning = Task.Run(() => learner.RunAsync(FindSilos, NoteLearned, stopping), CancellationToken.None);
+            _learning = Task.Run(() => router.FollowAsync(FindSilos, NoteLearned, stopping), CancellationToken.None);
             return Task.CompletedTask;
         }, async _ =>
         {
@@ -36,6 +36,6 @@ internal sealed class StoreGuest(SiloNodes nodes, SiloRoutes routes, RouteLearne
     /// <summary>Transactions wait until the cluster's feature level is known.</summary>
     private void NoteLearned()
     {
-        if (routes.Known is { Ranges.Level: >= 0 }) nodes.NoteServing();
+        if (router.Routes is { Ranges.Level: >= 0 }) nodes.NoteServing();
     }
 }

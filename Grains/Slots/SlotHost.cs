@@ -9,8 +9,8 @@ namespace Orleans.Raft.Grains;
 /// stops a slot when its storage says that another silo has opened it. While the registry does not answer, all slots
 /// stay where they are.
 /// </summary>
-internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloRoutes routes,
-    RouteLearner learner, Departures departures, IGrainFactory grains, ILocalSiloDetails self, ILogger<SlotHost> logger)
+internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses silos, Router router,
+    Departures departures, IGrainFactory grains, ILocalSiloDetails self, ILogger<SlotHost> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(50);
@@ -50,7 +50,8 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         // These run until the silo stops; its start does not wait for them.
         _loops = Task.WhenAll(
             Task.Run(() => _registry.FollowTableAsync(candidate, _stopping.Token), CancellationToken.None),
-            Task.Run(() => learner.RunAsync(places.Others, () => { }, _stopping.Token), CancellationToken.None), Task.Run(CheckSlotsAsync, CancellationToken.None));
+            Task.Run(() => router.FollowAsync(places.Others, () => { }, _stopping.Token), CancellationToken.None),
+            Task.Run(CheckSlotsAsync, CancellationToken.None));
         return Task.CompletedTask;
     }
 
@@ -167,7 +168,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
     /// <summary>A silo without slots serves as soon as it knows the cluster.</summary>
     private void ReportIfServing()
     {
-        if (nodes.Serving.IsCompleted || routes.Known is null) return;
+        if (nodes.Serving.IsCompleted || router.Formation is null) return;
         foreach (SlotRow row in places.Table.Slots)
         {
             if (row.Holder != _self || nodes.Find(new NodeName(row.Slot)) is { IsExpelledSlot: true }) continue;

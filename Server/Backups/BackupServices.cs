@@ -36,12 +36,7 @@ internal static class BackupServices
         services.AddSingleton(provider => new RestoreAgreement(
             hasSource: provider.GetRequiredService<BackupSettings>().Source != StoreSource.None,
             () => AskOtherSilosAsync(provider)));
-        services.AddOptions<OrleansRaftOptions>().Configure<BackupSettings, RestoreAgreement>((store, backups, agreement) =>
-        {
-            store.ShipsAtEnd = backups.Continuous is not null;
-            store.GetRestoreStance = () => Encode(agreement);
-            if (backups.Source != StoreSource.None) store.ReadBackup = name => FillSource.ReadAsync(backups.OpenSource, name);
-        });
+        services.AddSingleton<StoreHost>().AddSingleton<IStoreHost>(provider => provider.GetRequiredService<StoreHost>());
 
         void Show(string job, Func<BackupSettings, bool> isNeeded, Func<ServingDriver, Exception?> findFailure) =>
             services.AddSingleton<Job>(provider => new ServingJob(provider, job, isNeeded, findFailure));
@@ -61,13 +56,7 @@ internal static class BackupServices
         Follow = options.Follow,
     };
 
-    private static (byte, long?) Encode(RestoreAgreement agreement) => agreement.Stance switch
-    {
-        RestoreStance.Vouches => ((byte)RestoreStance.Serves, agreement.EndVersion),
-        var stance => ((byte)stance, null),
-    };
-
-    /// <summary>These services are looked up late, because they need the options, which need the agreement.</summary>
+    /// <summary>These services are looked up late, because they need the host, which needs the agreement.</summary>
     private static Task<SiloStance[]> AskOtherSilosAsync(IServiceProvider services)
     {
         (SiloNodes nodes, SiloAddresses silos) = (services.GetRequiredService<SiloNodes>(), services.GetRequiredService<SiloAddresses>());

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Options;
 using Orleans.Metadata;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
@@ -7,12 +6,12 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Refuses to activate the application's grains while the store is closed, also those that have no state.</summary>
-internal sealed class ClosedActivations(IOptions<OrleansRaftOptions> options, GrainClassMap classes) : IConfigureGrainTypeComponents
+internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) : IConfigureGrainTypeComponents
 {
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
     private volatile string? _whyEnded;
 
-    public string? WhyRefused => options.Value.Gate.WhyClosed ?? _whyEnded;
+    public string? WhyRefused => host.Gate.WhyClosed ?? _whyEnded;
 
     /// <summary>An activation would otherwise answer from its memory and get its reminders, beside its twin in the other cluster.</summary>
     public Task DeactivateAllAsync(string reason)

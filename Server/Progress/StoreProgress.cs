@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// <summary>
 /// Reports the startup progress of this silo's part of the store, and what the startup is waiting for.
 /// </summary>
-internal sealed class StoreProgress(SiloNodes nodes, SiloRoutes routes, SiloAddresses silos, SiloNetwork network)
+internal sealed class StoreProgress(SiloNodes nodes, Router router, SiloAddresses silos, SiloNetwork network)
 {
     /// <summary>Under load a follower is always a little behind. It counts as caught up if it needs at most this long
     /// to apply the entries that its leader had committed.</summary>
@@ -16,7 +16,7 @@ internal sealed class StoreProgress(SiloNodes nodes, SiloRoutes routes, SiloAddr
 
     public SiloNodes Nodes => nodes;
 
-    public SiloRoutes Routes => routes;
+    public Router Router => router;
 
     /// <summary>
     /// Whether the store cannot serve on this silo until more silos are started. Always false with slots, because any

@@ -85,9 +85,9 @@ public static class OrleansRaftProviderExtensions
             new GrainKeys("directory", services.GetCluster().ServiceId, services.GetCluster().ClusterId, name),
             services.GetRequiredService<ILogger<RaftGrainDirectory>>(),
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping)
-        { IsClosed = IsClosed(services.GetOptions<OrleansRaftOptions>()) };
+        { IsClosed = IsClosed(services.GetService<IStoreHost>()) };
 
-        static Func<bool> IsClosed(OrleansRaftOptions store) => () => store.Gate.WhyClosed is not null;
+        static Func<bool> IsClosed(IStoreHost? host) => () => host?.Gate.WhyClosed is not null;
     }
 
     /// <summary>

@@ -1,8 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
@@ -12,8 +10,6 @@ internal static class HealthServices
 {
     public static void AddSiloHealth(this IServiceCollection services) => services
         .AddJobRunner()
-        .AddSingleton<IConfigureOptions<OrleansRaftOptions>>(provider => new ConfigureOptions<OrleansRaftOptions>(
-            store => store.Jobs = provider.GetRequiredService<JobBoard>().List))
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
         .AddSingleton<StoreProgress>()

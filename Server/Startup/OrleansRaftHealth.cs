@@ -32,7 +32,7 @@ public sealed class OrleansRaftHealth
         _store is { } store ? store.Nodes.WhyNotReady : "this silo has not entered its cluster yet";
 
     /// <summary>Names the groups that lack a replica, and what the cluster waits for.</summary>
-    public string? WhyNotRedundant => _store?.Routes.WhyNotRedundant;
+    public string? WhyNotRedundant => _store?.Router.WhyNotRedundant;
 
     /// <summary>Why writes fail or will soon fail, because this silo is short of disk space or memory.</summary>
     public string? WhyShortOfSpace => _store?.Nodes.WhyShortOfSpace;
@@ -41,7 +41,7 @@ public sealed class OrleansRaftHealth
     public string? WhyNotBackedUp => _backups?.Problem;
 
     /// <inheritdoc cref="Raft.Backups.ServingState.AwaitsStore"/>
-    internal bool AwaitsStore => _store is { Nodes.Options.Gate.AwaitsStore: true };
+    internal bool AwaitsStore => _store is { Nodes.Host.Gate.AwaitsStore: true };
 
     /// <summary>How old the last good backup is, as a sentence.</summary>
     internal string BackupSummary => _backups?.Summary ?? "";

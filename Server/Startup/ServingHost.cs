@@ -10,7 +10,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Connects the <see cref="ServingDriver"/> to Orleans, in applications and in the Silo program.</summary>
-internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progress, BackupHealth health,
+internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, StoreProgress progress, BackupHealth health,
     ClosedActivations activations, SiloEnd end, IHostApplicationLifetime lifetime, IServiceProvider services,
     Departures departures, ILogger<ServingHost> logger) : IServingHost, ILifecycleParticipant<ISiloLifecycle>
 {
@@ -54,7 +54,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
         health.Store = Driver.Client;
         lifetime.ApplicationStopping.Register(Driver.BeginStop);
         lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));
-        if (nodes.Options is { ShipsAtEnd: true, OutlivesGrains: false })
+        if (host.ShipsAtEnd && !nodes.Options.OutlivesGrains)
             lifecycle.Subscribe("OrleansRaft.Ship", ServiceLifecycleStage.Active + 2, _ => Task.CompletedTask, ShipEarlyAsync);
     }
 
@@ -74,7 +74,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
             ServingState state = Driver.State;
             if (state.Refusal is { } refusal) ExceptionDispatchInfo.Throw(refusal);
             if (nodes.Serving.IsFaulted) await nodes.Serving;
-            if (nodes.WhyNotLive is { } failure && failure != nodes.Options.Gate.WhyNotReady) throw new FormationException(failure);
+            if (nodes.WhyNotLive is { } failure && failure != host.Gate.WhyNotReady) throw new FormationException(failure);
             if (holds(state)) return;
             if (notices.TryPass() && nodes.Options.OutlivesGrains && !(state.HasLeaders && KnowsLevel()))
                 LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
@@ -86,7 +86,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
     {
         (bool hasLeaders, bool isFormed) = (nodes.Serving.IsCompletedSuccessfully, nodes.FormedStore is not null);
         if (isFormed && Formation is { } formation) await formation.RememberFormedAsync();
-        return new(IsActive && (isFormed || hasLeaders || progress.Routes.Known is not null), hasLeaders, progress.NeedsAbsentSilos);
+        return new(IsActive && (isFormed || hasLeaders || progress.Router.Formation is not null), hasLeaders, progress.NeedsAbsentSilos);
     }
 
     public Task<bool> TryAloneAsync(string name, Func<CancellationToken, Task> work, CancellationToken token) =>
@@ -103,7 +103,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreProgress progres
 
     public void Publish(ServingState before, ServingState after)
     {
-        nodes.Options.Gate = new SiloGate(after.WhyHeldBack, after.WhyClosed, after.WhyNotReady, after.AwaitsStore);
+        host.Gate = new SiloGate(after.WhyHeldBack, after.WhyClosed, after.WhyNotReady, after.AwaitsStore);
         health.Note(after);
         if (after.Phase == before.Phase) return;
         if (after.Phase == ServingPhase.Retired)

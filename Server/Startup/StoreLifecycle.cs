@@ -77,7 +77,7 @@ internal sealed partial class StoreLifecycle(
         if (!cancellationToken.IsCancellationRequested)
         {
             await services.GetRequiredService<SiloStore>().Client.FinishTransactionsAsync();
-            if (nodes.Options.ShipsAtEnd) await serving.ShipLastAsync(cancellationToken);
+            if (nodes.Host.ShipsAtEnd) await serving.ShipLastAsync(cancellationToken);
         }
         // After a failed start, this runs with a cancelled token while the services are being disposed of.
         await departures.WaitForOthersAsync(doAllEnd: false, cancellationToken);

@@ -185,7 +185,7 @@ public sealed partial class KvClient
         for (int failures = 1; ; failures++)
         {
             token.ThrowIfCancellationRequested();
-            if (await GetRoutesAsync(deadline) is { } fresh) _known.Adopt(fresh);
+            if (await GetRoutesAsync(deadline) is { } fresh) Known.Adopt(fresh);
             int level = Routes!.Ranges.Level;
             if (level >= FeatureLevel.Versions) return true;
             if (level == 0) return false;

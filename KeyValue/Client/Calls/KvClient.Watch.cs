@@ -8,7 +8,7 @@ public sealed partial class KvClient
     private WatchSender? _watchSender;
 
     /// <summary>How often a new cluster has taken the place of the one that this client knew.</summary>
-    internal int ClustersReplaced => _known.ClustersReplaced;
+    internal int ClustersReplaced => Known.ClustersReplaced;
 
     internal bool IsDisposed => _disposed;
 

@@ -21,7 +21,6 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly Dictionary<(GroupId Group, RequestKind Kind), GroupLane> _lanes = [];
     private readonly ulong _ownNumber;
-    private readonly KnownRoutes _known = new();
     private SplitMix64 _random;
     private volatile bool _disposed;
 
@@ -60,6 +59,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal TaskScheduler Scheduler { get; }
 
+    /// <summary>The map of keys. Clients of one connection may share it, also with that connection.</summary>
+    internal KnownRoutes Known { get; init; } = new();
+
     /// <summary>If set, runs the lanes that have a backlog, so that their batches do not wait behind callers.</summary>
     internal TaskScheduler? BacklogScheduler { get; init; }
 
@@ -73,7 +75,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <summary>The range map as this client knows it; null until it is first loaded.</summary>
     internal RangeMap? Ranges => Routes?.Ranges;
 
-    private StoreRoutes? Routes => _known.Current;
+    private StoreRoutes? Routes => Known.Current;
 
     internal TimeSpan Now => _time.GetElapsedTime(_startTimestamp);
 
@@ -208,7 +210,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>Merges in routes that the client received without asking for them.</summary>
-    public void Learn(StoreRoutes routes) => _known.Adopt(routes);
+    public void Learn(StoreRoutes routes) => Known.Adopt(routes);
 
     public async ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
         (Routes ?? await LoadRoutesAsync(NextDeadline(), cancellationToken)).Limits;
@@ -243,7 +245,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     internal Task BackOffAsync(int failures) => BackOffAsync(failures, TimeSpan.MaxValue);
 
     /// <summary>Refreshes the routes once, for a lane that keeps being refused.</summary>
-    internal Task LookForRoutesAsync() => _known.ShareLookupAsync(() => GetRoutesAsync(NextDeadline()));
+    internal Task LookForRoutesAsync() => Known.ShareLookupAsync(() => GetRoutesAsync(NextDeadline()));
 
     private async Task BackOffAsync(int failures, TimeSpan deadline)
     {
@@ -258,7 +260,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>Updates the range map with a descriptor from a group's answer.</summary>
-    internal void Learn(GroupDescriptor descriptor) => _known.Learn(descriptor);
+    internal void Learn(GroupDescriptor descriptor) => Known.Learn(descriptor);
 
     /// <summary>The lowest key that a group is known to have, or to have had.</summary>
     internal byte[]? LeastStart(GroupId group, byte[]? known)
@@ -284,7 +286,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     internal async Task RefreshRoutesAsync(TimeSpan deadline)
     {
         await BackOffAsync(1, deadline);
-        if (await GetRoutesAsync(deadline) is { } fresh) _known.Adopt(fresh);
+        if (await GetRoutesAsync(deadline) is { } fresh) Known.Adopt(fresh);
     }
 
     private Task<StoreRoutes?> GetRoutesAsync(TimeSpan deadline) =>
@@ -346,7 +348,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         for (int failures = 1; ; failures++)
         {
             token.ThrowIfCancellationRequested();
-            if (await GetRoutesAsync(deadline) is { } routes) return _known.Adopt(routes);
+            if (await GetRoutesAsync(deadline) is { } routes) return Known.Adopt(routes);
             if (Now >= deadline)
                 throw new UnavailableException("No node sent the list of groups before the deadline; nothing was "
                     + "sent. Check that a node can be reached, and try again.");

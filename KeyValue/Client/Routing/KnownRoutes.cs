@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The routes that one client has learnt. Thread-safe.</summary>
+/// <summary>The routes that a client, or a silo and its clients, have learnt. Thread-safe.</summary>
 internal sealed class KnownRoutes
 {
     private readonly Lock _lock = new();

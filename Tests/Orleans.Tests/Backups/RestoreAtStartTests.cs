@@ -62,14 +62,16 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
 
         Task<IHost> silo = _silos.StartAsync("s0",
             options => (options.Name, options.SeedPort, options.Seeds, options.RestoreFrom) = ("s0", _seeds[0], seeds, Place),
-            parts => parts.UseOrleansRaft().Services.PostConfigure<OrleansRaftOptions>(store =>
+            parts => parts.UseOrleansRaft().Services.AddSingleton(services =>
             {
-                Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>> read = store.ReadBackup!;
-                store.ReadBackup = name => read(name).Where(async (_, token) =>
+                StoreHost host = ActivatorUtilities.CreateInstance<StoreHost>(services);
+                Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>> read = host.ReadBackup!;
+                host.ReadBackup = name => read(name).Where(async (_, token) =>
                 {
                     await told.Task.WaitAsync(token);
                     return true;
                 });
+                return host;
             }));
         IHost client = await _silos.StartAsync(new HostBuilder().UseOrleansClient(builder => builder
             .Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = RaftTestCluster.Deadline)

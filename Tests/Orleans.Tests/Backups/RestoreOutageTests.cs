@@ -56,7 +56,7 @@ public sealed class RestoreOutageTests : IAsyncLifetime
         await restarted.Get<ServingDriver>().ProveAsync(default);
         Assert.False(restarted.Get<ServingDriver>().State.IsProven);
         await RaftTestCluster.WaitAsync("the silo says why it holds requests back", () =>
-            Task.FromResult(restarted.Get<SiloNodes>().Options.Gate.WhyHeldBack?.Contains("cannot be decided yet", StringComparison.Ordinal) == true));
+            Task.FromResult(restarted.Get<SiloNodes>().Host.Gate.WhyHeldBack?.Contains("cannot be decided yet", StringComparison.Ordinal) == true));
     }
 
     private static ServedProof.LocalReplica DescribeReplica(IHost host) => ServedProof.Describe(host.Get<SiloNodes>().DataReplicas.Single());

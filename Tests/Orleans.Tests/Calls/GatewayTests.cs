@@ -28,8 +28,7 @@ public sealed class GatewayTests : IAsyncLifetime
         await _cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false));
         StoreNode node = _cluster.NodeOf(Gateway).Store!;
         Assert.Null(node.Find(First));
-        var connection = new SiloConnection(_cluster.NodesOf(Gateway), _cluster.RoutesOf(Gateway),
-            _cluster.GrainsOf(Gateway));
+        var connection = new SiloConnection(_cluster.NodesOf(Gateway), _cluster.RouterOf(Gateway));
         GroupReplyStatus first = GroupReplyStatus.Unknown;
         await RaftTestCluster.WaitAsync("a read of the first group ends within its attempt's time",
             async () => (first = await ReadAsync(First)) != GroupReplyStatus.Unknown);

@@ -44,6 +44,9 @@ public sealed class RaftTestCluster : IAsyncLifetime
     /// <summary>Changes the configuration of every silo.</summary>
     internal Action<ISiloBuilder>? ConfigureSilo { get; init; }
 
+    /// <summary>Changes the configuration of the client, after the client library was added.</summary>
+    internal Action<IClientBuilder>? ConfigureClient { get; init; }
+
     /// <summary>Opens the directory of a node.</summary>
     internal IDisk OpenDisk(NodeName node) => new LocalDisk(Path.Combine(_directory, node.Value));
 
@@ -81,6 +84,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
             client.AddOrleansRaftClient(options => options.Client = Patient);
             client.Configure<GatewayOptions>(gateways =>
                 gateways.GatewayListRefreshPeriod = TimeSpan.FromMilliseconds(500));
+            ConfigureClient?.Invoke(client);
         });
         _cluster = builder.Build();
         await _cluster.DeployAsync();
@@ -106,7 +110,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
     /// <summary>The node that has the name of a silo.</summary>
     internal SiloNode NodeOf(NodeName silo) => NodesOf(silo).Find(silo)!;
 
-    internal SiloRoutes RoutesOf(NodeName silo) => ServicesOf(silo).GetRequiredService<SiloRoutes>();
+    internal Router RouterOf(NodeName silo) => ServicesOf(silo).GetRequiredService<Router>();
 
     internal IGrainFactory GrainsOf(NodeName silo) => ServicesOf(silo).GetRequiredService<IGrainFactory>();
 

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
@@ -10,12 +11,12 @@ public sealed class RepairTests
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task The_last_slot_continues_alone_and_its_silo_survives_the_return_of_the_lost_databases()
     {
-        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 1);
+        DateTimeOffset end = DateTimeOffset.UnixEpoch.AddYears(70);
+        await using SlotTestCluster cluster = await SlotTestCluster.StartAsync(silos: 1,
+            configure: silo => silo.Services.AddSingleton(new SiloProtection(() => end, () => "no TLS")));
         IKeyValueStore store = cluster.Silos.Store;
         IClusterAdministration administration = cluster.Silos.Administration;
         SiloNodes silo = cluster.Silos.NodesOf(cluster.Silos.SiloNames[0]);
-        DateTimeOffset end = DateTimeOffset.UnixEpoch.AddYears(70);
-        (silo.Options.CertificateEnd, silo.Options.Notice) = (() => end, () => "no TLS");
         NodeHealth health = (await administration.GetStatusAsync()).Nodes[0].Health!;
         Assert.Equal((typeof(StoreNode).Assembly.GetName().Version!.ToString(3), end, "no TLS"),
             (health.Version, health.CertificateEnd, health.Notice));
@@ -47,6 +48,6 @@ public sealed class RepairTests
     {
         DateTimeOffset asked = DateTimeOffset.UnixEpoch;
         Assert.Equal(TimeSpan.FromMilliseconds(offsetMilliseconds),
-            RouterGrain.OffsetOf(asked.AddMilliseconds(timeMilliseconds), asked, asked.AddMilliseconds(40)));
+            StatusCollector.OffsetOf(asked.AddMilliseconds(timeMilliseconds), asked, asked.AddMilliseconds(40)));
     }
 }

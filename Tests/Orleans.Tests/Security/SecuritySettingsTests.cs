@@ -79,20 +79,19 @@ public sealed class SecuritySettingsTests : IDisposable
     public void Plain_text_beyond_loopback_is_reported(string silo, string gateway, bool usesTls, string? notice)
     {
         using var security = new SiloSecurity(usesTls ? _authority.Options("silo-1") : new(), NullLogger.Instance);
-        var store = new OrleansRaftOptions();
-        new ProtectionReport(Options.Create(new EndpointOptions
+        var report = new ProtectionReport(Options.Create(new EndpointOptions
         {
             AdvertisedIPAddress = IPAddress.Parse(silo),
             GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
-        }), Options.Create(store), NullLogger<ProtectionReport>.Instance, null, security.Protection).Participate(null!);
-        Assert.Equal(notice, store.Notice?.Invoke());
+        }), NullLogger<ProtectionReport>.Instance, null, security.Protection);
+        report.Participate(null!);
+        Assert.Equal(notice, report.Notice);
     }
 
     [Fact]
     public void A_silo_that_would_ignore_its_security_settings_does_not_start()
     {
-        var report = new ProtectionReport(Options.Create(new EndpointOptions()),
-            Options.Create(new OrleansRaftOptions()), NullLogger<ProtectionReport>.Instance,
+        var report = new ProtectionReport(Options.Create(new EndpointOptions()), NullLogger<ProtectionReport>.Instance,
             new ConfigurationBuilder().AddCommandLine([$"OrleansRaft:AdminToken={Token}"]).Build());
         Assert.Contains("UseOrleansRaftSecurity",
             Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);

@@ -17,7 +17,8 @@ internal sealed class SlotTestCluster : IAsyncDisposable
 
     private readonly Func<NodeName, ISlotDatabase>? _connect;
 
-    private SlotTestCluster(int silos, bool inDirectories, Func<NodeName, ISlotDatabase>? connect)
+    private SlotTestCluster(int silos, bool inDirectories, Func<NodeName, ISlotDatabase>? connect,
+        Action<ISiloBuilder>? configure)
     {
         Databases = Slots.Select((slot, i) => (slot, i)).ToDictionary(pair => pair.slot,
             pair => new SimulatedDatabase(pair.i + 1) { Description = $"the database of {pair.slot}" });
@@ -34,6 +35,7 @@ internal sealed class SlotTestCluster : IAsyncDisposable
             ConfigureSilo = silo =>
             {
                 Registry.AddTo(silo);
+                configure?.Invoke(silo);
                 // The test decides which silos are dead, because on a slow machine every silo hangs now and then.
                 silo.Configure<ClusterMembershipOptions>(membership =>
                     membership.ProbeTimeout = membership.MaxProbeTimeout = RaftTestCluster.Deadline);
@@ -56,9 +58,9 @@ internal sealed class SlotTestCluster : IAsyncDisposable
     /// lock a directory.</param>
     /// <param name="connect">Connects to a slot's database; null to use a simulated one.</param>
     public static async Task<SlotTestCluster> StartAsync(int silos, bool inDirectories = false,
-        Func<NodeName, ISlotDatabase>? connect = null)
+        Func<NodeName, ISlotDatabase>? connect = null, Action<ISiloBuilder>? configure = null)
     {
-        var cluster = new SlotTestCluster(silos, inDirectories, connect);
+        var cluster = new SlotTestCluster(silos, inDirectories, connect, configure);
         try
         {
             await cluster.Silos.InitializeAsync();

@@ -24,7 +24,7 @@ public sealed class RequestMetricsTests
         };
         ActivitySource.AddActivityListener(listener);
         await Assert.ThrowsAsync<InvalidOperationException>(
-            () => KvGrain.GuardAsync<int>(() => Task.FromException<int>(new InvalidOperationException()), Call));
+            () => KvCalls.GuardAsync<int>(() => Task.FromException<int>(new InvalidOperationException()), Call));
         Assert.Equal(RequestMetrics.UnexpectedError, Assert.Single(outcomes) as string);
     }
 }

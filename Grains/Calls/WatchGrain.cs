@@ -19,7 +19,5 @@ internal interface IWatchGrain : IGrainWithStringKey
 [Reentrant, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class WatchGrain(SiloStore store) : Grain, IWatchGrain
 {
-    // An open watch outlives the call, so it must not run on this activation's scheduler.
-    public Task<KvChangePage> GetChanges(KvWatch watch) =>
-        KvGrain.GuardAsync(() => Task.Run(() => store.Watches.GetChangesAsync(watch)));
+    public Task<KvChangePage> GetChanges(KvWatch watch) => store.Calls.GetChanges(watch);
 }

@@ -1,32 +1,22 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
-/// <summary>
-/// Tells clients where groups are, and the cluster's status. The silo that receives a call answers it.
-/// </summary>
-[StoreGrain("router")]
-[StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name)]
-internal sealed class RouterGrain(SiloNodes nodes, SiloNetwork network, SiloRoutes routes, NodePlaces places,
-    SiloVersions versions, SiloAddresses silos) : Grain, IRouterGrain
+/// <summary>Asks all silos for the status of their nodes and jobs.</summary>
+internal sealed class StatusCollector(SiloNodes nodes, SiloNetwork network, Router router, NodePlaces places,
+    SiloVersions versions, SiloAddresses silos)
 {
-    public Task<RoutesMessage> GetRoutes() => Task.FromResult(routes.Current);
-
-    public Task<RoutesMessage?> WaitForRoutes(Guid seen) => routes.NextAsync(seen);
-
-    public async Task<ClusterViewMessage> GetStatus()
+    public async Task<ClusterViewMessage> CollectAsync()
     {
-        if (routes.Known is not { } known) return new ClusterViewMessage(null, []);
+        if (router.Formation is not { } formation) return new ClusterViewMessage(null, []);
         Task<JobMessage[][]> jobs = Task.WhenAll(silos.Active.Values
             .Where(silo => versions.Levels.GetValueOrDefault(silo) is >= FeatureLevel.Release040 and < int.MaxValue)
             .Select(silo => network.GetJobsAsync(silo, nodes.Slowness)));
-        SiloViewMessage[] views = await Task.WhenAll(known.Formation.Members.Select(n => ViewOfAsync(n.Name)));
+        SiloViewMessage[] views = await Task.WhenAll(formation.Members.Select(n => ViewOfAsync(n.Name)));
         // Clients of version 0.1.0 cannot read a record with expelled nodes.
-        return new ClusterViewMessage((known.Formation with { Expelled = [] }).Encode(), views)
+        return new ClusterViewMessage((formation with { Expelled = [] }).Encode(), views)
         {
             Jobs = [.. (await jobs).SelectMany(ofSilo => ofSilo)],
         };

@@ -7,8 +7,12 @@ namespace Orleans.Raft.Grains;
 /// bytes meanwhile. Thread-safe.
 /// </summary>
 /// <param name="capacityBytes">A call that needs more than this runs alone.</param>
-internal sealed class CallMemory(long capacityBytes)
+/// <param name="gateway">Counts the calls on their way to the grain, and their replies.</param>
+internal sealed class CallMemory(long capacityBytes, GatewayLoad? gateway = null)
 {
+    /// <summary>What a call costs beside its keys and values.</summary>
+    private const int CallBytes = 512;
+
     /// <summary>A message of this size is too small to be worth counting.</summary>
     public const int SmallBytes = 32 << 10;
 
@@ -27,6 +31,18 @@ internal sealed class CallMemory(long capacityBytes)
 
     public long HeldBytes => Interlocked.Read(ref _heldBytes);
 
+    private bool HasTooManyReplies => gateway is { HasTooManyReplies: true };
+
+    /// <exception cref="UnavailableException">There is no room.</exception>
+    public Share Reserve(long bytes) => TryReserve(bytes) ?? throw new UnavailableException(WhyRefused);
+
+    /// <summary>Takes memory for a call that has reached the grain; null if there is no room.</summary>
+    public Share? TryReserve(long bytes)
+    {
+        gateway?.NoteStarted(CallBytes + bytes);
+        return TryTake(CallBytes + bytes);
+    }
+
     /// <returns>Null if there is no room.</returns>
     public Share? TryTake(long bytes)
     {
@@ -35,7 +51,7 @@ internal sealed class CallMemory(long capacityBytes)
     }
 
     /// <summary>The bytes that one call may use until it disposes this. It may be disposed more than once.</summary>
-    internal sealed class Share(CallMemory memory) : IDisposable
+    internal sealed class Share(CallMemory memory) : ICallShare
     {
         private long _bytes;
 
@@ -48,6 +64,11 @@ internal sealed class CallMemory(long capacityBytes)
             Interlocked.Add(ref _bytes, -bytes);
             Interlocked.Add(ref memory._heldBytes, -bytes);
             return false;
+        }
+
+        public void CountResult(long bytes)
+        {
+            if (!TryGrow(bytes) || (Bytes > SmallBytes && memory.HasTooManyReplies)) throw new UnavailableException(WhyRefused);
         }
 
         public void Dispose() => Interlocked.Add(ref memory._heldBytes, -Interlocked.Exchange(ref _bytes, 0));

@@ -53,7 +53,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
         _isDeactivated = true;
         if (_replica is { } replica)
         {
-            PeerLog.Deactivated(logger, this.GetPrimaryKeyString(), replica.Incarnation, reason.ReasonCode,
+            PeersLog.Deactivated(logger, this.GetPrimaryKeyString(), replica.Incarnation, reason.ReasonCode,
                 reason.Description);
             if (nodes.Options.OutlivesGrains && reason.ReasonCode == DeactivationReasonCode.ShuttingDown)
                 _ = TickUntilStoppedAsync(replica);
@@ -142,11 +142,4 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
             : grid.UntilFirstAfter(pause);
         _ticks!.Change(wait, nodes.Options.TickPeriod);
     }
-}
-
-internal static partial class PeerLog
-{
-    [LoggerMessage(60, LogLevel.Debug, "{Peer}: activation with incarnation {Incarnation} ends: {Code} {Why}")]
-    public static partial void Deactivated(ILogger logger, string peer, ulong incarnation, DeactivationReasonCode code,
-        string why);
 }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Grains.Interfaces;
+
 namespace Orleans.Raft.Grains;
 
 /// <summary>
@@ -24,6 +26,22 @@ internal sealed class GatewayLoad(long capacityBytes, TimeProvider time)
     public void NoteStarted(long bytes)
     {
         if (bytes > CallMemory.SmallBytes) _calls.Remove(bytes);
+    }
+
+    /// <summary>Runs a call of one of the gateway's clients, and counts its result until a socket has it.</summary>
+    public async Task CountReplyAsync(IIncomingGrainCallContext call)
+    {
+        await call.Invoke();
+        // The client library needs no count here, because it has only a few batches in flight.
+        NoteAnswered(call.Result switch
+        {
+            byte[] value => value.Length,
+            KvVersionedValue row => row.Value.Length,
+            KvVersionedValue?[] rows => rows.Sum(row => row?.Value.LongLength ?? 0),
+            KvPage page => page.Rows.Sum(row => row.Key.LongLength + row.Value.Length),
+            KvCompareAndSetResult { Current: { } current } => current.Length,
+            _ => 0,
+        });
     }
 
     /// <summary>Records that the grain has passed its reply to Orleans, for a client of the gateway.</summary>

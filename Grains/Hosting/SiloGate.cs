@@ -5,4 +5,7 @@ namespace Orleans.Raft.Grains;
 /// <param name="WhyClosed">Why the silo serves operators, but no application, as in a standby.</param>
 /// <param name="AwaitsStore">Whether the silo counts as ready although the store has not formed.</param>
 internal sealed record SiloGate(
-    string? WhyHeldBack = null, string? WhyClosed = null, string? WhyNotReady = null, bool AwaitsStore = false);
+    string? WhyHeldBack = null, string? WhyClosed = null, string? WhyNotReady = null, bool AwaitsStore = false)
+{
+    public static SiloGate Open { get; } = new();
+}

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [Reentrant, NoProfiling]
 internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggerFactory,
-    SiloNodes nodes, SiloRoutes routes, Departures departures, OldSiloGuard guard, DirectLinks links, LinkHost linkHost)
+    SiloNodes nodes, Router router, Departures departures, OldSiloGuard guard, DirectLinks links, LinkHost linkHost)
     : GrainService(id, silo, loggerFactory), ISiloTransport, IIncomingGrainCallFilter
 {
     // Frames are unpacked on the node loop, so that all messages of a frame are delivered before any of the receiving
@@ -53,16 +53,16 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
     }
 
     public Task<bool> HasGrains() =>
-        Task.FromResult((nodes.Options.OutlivesGrains || nodes.Options.ShipsAtEnd) && !departures.GrainsGone.IsCompleted);
+        Task.FromResult((nodes.Options.OutlivesGrains || nodes.Host.ShipsAtEnd) && !departures.GrainsGone.IsCompleted);
 
     public Task<SiloViewMessage> GetView(string node) => Task.FromResult(
         nodes.Find(new NodeName(node))?.View()
             ?? ViewOfNoNode(node));
 
-    public Task<JobMessage[]> GetJobs() => Task.FromResult(Array.ConvertAll(nodes.Options.Jobs(nodes.SiloName), job =>
+    public Task<JobMessage[]> GetJobs() => Task.FromResult(Array.ConvertAll(nodes.Host.ListJobs(nodes.SiloName), job =>
         new JobMessage(job.Name, job.Silo, job.LastSuccess, job.LastError, job.LastErrorAt, job.IsFailing)));
 
-    public Task<StoreKnowledgeMessage?> WaitForKnowledge(Guid seen) => routes.NextKnowledgeAsync(seen);
+    public Task<StoreKnowledgeMessage?> WaitForKnowledge(Guid seen) => router.NextKnowledgeAsync(seen);
 
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) => MessageConverter.ToMessage(
         nodes.FindReplica(new GroupId(group)) is { } here
@@ -86,7 +86,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 
     private SiloViewMessage ViewOfNoNode(string node)
     {
-        (byte stance, long? endVersion) = nodes.Options.GetRestoreStance?.Invoke() ?? default;
+        (byte stance, long? endVersion) = nodes.Host.RestoreStance ?? default;
         return new SiloViewMessage(node, null, []) { RestoreStance = stance, Vouches = endVersion is not null, EndVersion = endVersion ?? 0 };
     }
 }

@@ -11,16 +11,15 @@ internal sealed class SiloStore : IAsyncDisposable
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SiloNodes _nodes;
-    private readonly GatewayLoad? _gateway;
     private readonly RequestJoiner _joiner;
-    private readonly SiloConnection _connection, _forRestore;
+    private readonly Router _router;
+    private readonly SiloConnection _connection;
 
-    public SiloStore(SiloNodes nodes, SiloRoutes routes, IGrainFactory grains, IHostApplicationLifetime lifetime,
+    public SiloStore(SiloNodes nodes, Router router, IGrainFactory grains, IHostApplicationLifetime lifetime,
         GatewayLoad? gateway = null)
     {
-        (_nodes, _gateway) = (nodes, gateway);
-        _connection = new SiloConnection(nodes, routes, grains);
-        _forRestore = new SiloConnection(nodes, routes, grains) { IsForRestore = true };
+        (_nodes, _router, Gateway) = (nodes, router, gateway);
+        _connection = new SiloConnection(nodes, router);
         _joiner = new RequestJoiner(_connection, nodes.Options.Joiner, nodes.Loop);
         Bundles = new BundleServer(ExecuteBundledAsync, node => nodes.Find(node) is not null,
             nodes.Options.AttemptTimeout, TimeProvider.System)
@@ -29,7 +28,8 @@ internal sealed class SiloStore : IAsyncDisposable
         };
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
         Client = CreateClient(_connection);
-        Watches = new OpenWatches(Client, lifetime.ApplicationStopping);
+        Memory = new CallMemory(CallMemory.HeapBytes / 10, gateway);
+        Calls = new KvCalls(Client, new OpenWatches(Client, lifetime.ApplicationStopping), Memory.Reserve);
         Administration = new Raft.Client.ClusterAdministration(
             grains, _connection, StatusTimeout, nodes.Options.Client.Timeout);
     }
@@ -37,19 +37,22 @@ internal sealed class SiloStore : IAsyncDisposable
     public BundleServer Bundles { get; }
 
     /// <summary>A waiting call holds its arguments twice: as they came, and encoded.</summary>
-    public CallMemory Memory { get; } = new(CallMemory.HeapBytes / 10);
+    public CallMemory Memory { get; }
 
     /// <summary>Runs the calls of applications, with sessions of its own.</summary>
     public KvClient Client { get; }
 
     public IClusterAdministration Administration { get; }
 
-    public OpenWatches Watches { get; }
+    public KvCalls Calls { get; }
 
-    private bool HasTooManyReplies => _gateway is { HasTooManyReplies: true };
+    /// <summary>Null if the silo does not use <c>Orleans.Raft.Server</c>.</summary>
+    public GatewayLoad? Gateway { get; }
+
+    private bool HasTooManyReplies => Gateway is { HasTooManyReplies: true };
 
     /// <summary>A closed store refuses whole batches, so an operator's batch must not be joined with an application's.</summary>
-    private IStoreConnection Joiner => _nodes.Options.Gate.WhyClosed is null ? _joiner : _connection;
+    private IStoreConnection Joiner => _nodes.Host.Gate.WhyClosed is null ? _joiner : _connection;
 
     /// <summary>Runs a batch of the client library, together with those of other clients.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
@@ -65,25 +68,28 @@ internal sealed class SiloStore : IAsyncDisposable
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
     /// <summary>Makes a client that reaches the store while the silo holds all others back.</summary>
-    public KvClient CreateRestoreClient() => CreateClient(_forRestore);
+    public KvClient CreateRestoreClient() => CreateClient(new SiloConnection(_nodes, _router, isForRestore: true));
 
     private static async Task<GroupReply> WithoutLargeAnswersAsync(Task<GroupReply> reading) =>
         await reading is { Answers.Length: <= CallMemory.SmallBytes } small ? small : CallMemory.Busy;
 
     private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
-        TaskScheduler.Default, _nodes.Options.Client,
-            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))) { BacklogScheduler = _nodes.Loop };
+        TaskScheduler.Default, _nodes.Options.Client, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))
+    {
+        Known = _router.Map,
+        BacklogScheduler = _nodes.Loop,
+    };
 
     /// <summary>
-    /// Hands a batch straight to a leader that has nothing to do, because the joiner would send it alone anyway. This
+    /// A shortcut: a leader here that has nothing to do gets the batch at once, as the joiner would send it alone. This
     /// saves the joiner's tasks and the timer of an attempt, so the bundle must limit the time. A read that accepts a
     /// claim goes straight to a busy leader too, because it has no round to share.
     /// </summary>
     private Task<GroupReply> ExecuteBundledAsync(GroupId group, GroupRequest request)
     {
         // SiloConnection has rules of its own for other kinds, such as lease reads from slots.
-        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead)
-            || _nodes.Options.Gate is not { WhyHeldBack: null, WhyClosed: null }
+        if (request.Kind is not (RequestKind.Write or RequestKind.LinearizableRead) || !_nodes.Options.TakesShortcuts
+            || _nodes.Host.Gate is not { WhyHeldBack: null, WhyClosed: null }
             || HasTooManyReplies || _nodes.FindReplica(group) is not var (node, replica)
             || !(request.AcceptsClaim ? replica.Leader == node : replica.LeadsWithoutRequests))
             return ExecuteAsync(group, request with { AcceptsClaim = false });

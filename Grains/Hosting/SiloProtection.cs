@@ -1,7 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -24,12 +23,25 @@ internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func
 /// Reports the silo's security setup in the log and in the node's status. Fails the silo's startup if security settings
 /// are present but would be ignored.
 /// </summary>
-internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints, IOptions<OrleansRaftOptions> store,
+internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints,
     ILogger<ProtectionReport> logger, IConfiguration? configuration = null, SiloProtection? protection = null)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    public static void AddTo(IServiceCollection services) => services.TryAddEnumerable(
-        ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, ProtectionReport>());
+    private IPAddress? _exposed;
+
+    /// <inheritdoc cref="IStoreHost.CertificateEnd"/>
+    public DateTimeOffset? CertificateEnd => protection?.CertificateEnd();
+
+    /// <inheritdoc cref="IStoreHost.Notice"/>
+    public string? Notice => _exposed is { } open ? $"listens on {open} without TLS" : protection?.Notice();
+
+    /// <summary>A second call does nothing.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        if (services.Any(service => service.ServiceType == typeof(ProtectionReport))) return;
+        services.AddSingleton<ProtectionReport>()
+            .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<ProtectionReport>());
+    }
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -37,11 +49,8 @@ internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoin
             .FirstOrDefault(setting => SiloProtection.IsSecurityKey(setting.Key)) is { } ignored)
             throw new OrleansConfigurationException($"{ignored.Path} is set, but AddOrleansRaft alone does not apply "
                 + "it. Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.");
-        store.Value.CertificateEnd = protection?.CertificateEnd;
-        store.Value.Notice = protection?.Notice;
-        if (protection?.CertificateEnd() is not null || FindOpenAddress(endpoints.Value) is not { } open) return;
-        store.Value.Notice = () => $"listens on {open} without TLS";
-        LogExposed(logger, open);
+        _exposed = CertificateEnd is null ? FindOpenAddress(endpoints.Value) : null;
+        if (_exposed is not null) LogExposed(logger, _exposed);
     }
 
     private static IPAddress? FindOpenAddress(EndpointOptions ports)

@@ -14,7 +14,7 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
     {
         // A client has one batch in flight for each group, so its small ones cannot pile up.
         bool isLarge = batch?.Length > CallMemory.SmallBytes;
-        using CallMemory.Share? share = isLarge ? TryReserve(batch!.Length) : null;
+        using CallMemory.Share? share = isLarge ? store.Memory.TryReserve(batch!.Length) : null;
         return ToMessage(isLarge && share is null
             ? CallMemory.Busy
             : await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
@@ -36,7 +36,7 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
     private async Task<T> RunLargeAsync<T>(long bytes, Func<Task<T>> bundle)
     {
         using CallMemory.Share share =
-            TryReserve(bytes) ?? throw new KvGrainException("Unavailable", CallMemory.WhyRefused);
+            store.Memory.TryReserve(bytes) ?? throw new KvGrainException("Unavailable", CallMemory.WhyRefused);
         return await RunOnLoopAsync(bundle);
     }
 

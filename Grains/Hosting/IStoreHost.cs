@@ -1,0 +1,42 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Grains;
+
+/// <summary>
+/// What the store asks of the program that hosts it. The defaults are those of a silo that only calls
+/// <c>AddOrleansRaft</c>; <c>Orleans.Raft.Server</c> adds backups, restores and jobs. Thread-safe.
+/// </summary>
+internal interface IStoreHost
+{
+    /// <summary>Open, unless the host has a state machine that decides when the silo serves.</summary>
+    SiloGate Gate => SiloGate.Open;
+
+    /// <summary>Whether the silo needs the store at its end, until its last writes are in the continuous backup.</summary>
+    bool ShipsAtEnd => false;
+
+    /// <summary>
+    /// This silo's answer to the silos that want to restore a new store, with <see cref="RestoreKnowledge.EndVersion"/>.
+    /// Null if the host knows no restores.
+    /// </summary>
+    (byte Stance, long? EndVersion)? RestoreStance => null;
+
+    /// <summary>Reads the rows to restore from the backup with a given name; null without <c>RestoreFrom</c>.</summary>
+    Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup => null;
+
+    /// <summary>When the silo's present certificate expires, for the status; null without TLS.</summary>
+    DateTimeOffset? CertificateEnd { get; }
+
+    /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
+    string? Notice { get; }
+
+    /// <summary>The background jobs of this silo, which has the given name, for the status.</summary>
+    JobStatus[] ListJobs(string silo) => [];
+}
+
+/// <summary>The host of a silo that only calls <c>AddOrleansRaft</c>.</summary>
+internal sealed class BareStoreHost(ProtectionReport protection) : IStoreHost
+{
+    public DateTimeOffset? CertificateEnd => protection.CertificateEnd;
+
+    public string? Notice => protection.Notice;
+}
