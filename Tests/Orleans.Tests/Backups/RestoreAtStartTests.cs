@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
