@@ -13,11 +13,13 @@ namespace Orleans.Raft.Client;
 /// <summary>Adds the store's client to an Orleans client.</summary>
 public static class OrleansRaftClientBuilderExtensions
 {
-    private static readonly TimeSpan GatewayRefreshPeriod = TimeSpan.FromSeconds(2);
+    private static readonly OrleansTie CallRuntime = new("Orleans.Runtime.GrainReferenceRuntime, Orleans.Core",
+        "IEnumerable`1 outgoingCallFilters", "calls of IKvGrain travel one by one, and stay with a gateway that is lost");
 
     /// <summary>
     /// Registers <see cref="IKeyValueStore"/> and <see cref="IClusterAdministration"/>, to be injected where they are
-    /// needed. Writes are applied at most once, and every call ends by its deadline.
+    /// needed. Writes are applied at most once, and every call ends by its deadline. Calls of <see cref="IKvGrain"/> get
+    /// the same routing, batches and retries.
     /// </summary>
     public static IClientBuilder AddOrleansRaftClient(this IClientBuilder builder,
         Action<OrleansRaftClientOptions>? configure = null)
@@ -25,8 +27,8 @@ public static class OrleansRaftClientBuilderExtensions
         IServiceCollection services = builder.Services;
         services.AddOptions<OrleansRaftClientOptions>().Configure(options => configure?.Invoke(options));
         services.AddSingleton<IValidateOptions<OrleansRaftClientOptions>, ClientOptionsValidator>();
-        // A gateway that came back is used again after at most two refreshes.
-        services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
+        services.AddSingleton<GatewayTerms>()
+            .AddSingleton<IClusterConnectionStatusObserver>(provider => provider.GetRequiredService<GatewayTerms>());
         services.AddSingleton<ClusterConnection>();
         services.AddSingleton<IClusterAdministration>(provider =>
         {
@@ -45,9 +47,9 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton(provider => new ClusterName(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
-        var lostGateways = new LostGatewayFilter();
-        services.AddSingleton<IOutgoingGrainCallFilter>(lostGateways)
-            .AddSingleton<IClusterConnectionStatusObserver>(lostGateways);
+        services.AddSingleton<KvGrainShortcut>()
+            .AddSingleton<IKvGrainShortcut>(provider => provider.GetRequiredService<KvGrainShortcut>());
+        if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton(OrleansTie.CheckOf([CallRuntime]));
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

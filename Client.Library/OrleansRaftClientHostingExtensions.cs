@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
@@ -38,7 +39,10 @@ public static class OrleansRaftClientHostingExtensions
         builder.Services.AddSingleton<IGatewayListProvider>(services => new SeedGatewayList(
             services.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId, list,
             services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod,
-            tls: services.GetRequiredService<ClientSecurity>().Tls));
+            tls: services.GetRequiredService<ClientSecurity>().Tls)
+        {
+            Logger = services.GetRequiredService<ILogger<SeedGatewayList>>(),
+        });
         return builder.UseOrleansRaftSecurity();
     }
 

@@ -18,7 +18,10 @@ public interface IBundleGrain : IGrainWithIntegerKey
     [Alias("ExecuteMany"), ResponseTimeout("00:00:02")]
     Task<BundleReplyMessage> ExecuteMany(byte kind, [Immutable] uint[] groups, [Immutable] byte[][] batches);
 
-    /// <summary>Fetches the reply to a batch whose answers were missing from the bundle's reply.</summary>
+    /// <summary>
+    /// Fetches the reply to a batch whose answers were missing from the bundle's reply. With an empty ticket, a client
+    /// asks which silo this grain's key leads to.
+    /// </summary>
     /// <param name="place">The batch's index in its bundle.</param>
     [Alias("Collect"), ResponseTimeout("00:00:02")]
     Task<GroupReplyMessage> Collect(Guid ticket, int place);

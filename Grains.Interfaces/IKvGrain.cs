@@ -3,14 +3,14 @@ using System.ComponentModel;
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
-/// The store, for Orleans applications. The silo that receives a call serves it. The grain's key has no meaning: call
-/// <c>GetGrain&lt;IKvGrain&gt;(0)</c>.
+/// The store, for Orleans applications. Every grain key leads to the same store: call <c>GetGrain&lt;IKvGrain&gt;(0)</c>.
 /// </summary>
 /// <remarks>
 /// A call that fails throws <see cref="KvGrainException"/>, whose <see cref="KvGrainException.Code"/> says whether the
-/// write was applied. If a reply gets lost between silo and client, the client cannot know whether the write was
-/// applied. Where a write must be applied exactly once, use <c>IKeyValueStore</c> of the client library. Reads are
-/// linearizable by default. <see cref="KvGrainExtensions"/> adds conditional writes, time to live and watches.
+/// write was applied. With <c>AddOrleansRaftClient</c>, calls go to their leaders in batches, and a lost write is retried
+/// safely, so that it is applied at most once. Without that package, call <c>AddKvGrainFailover</c>, or else each grain
+/// key keeps to one gateway. Reads are linearizable by default. <see cref="KvGrainExtensions"/> adds conditional
+/// writes, time to live and watches.
 /// </remarks>
 [Alias("Orleans.Raft.IKvGrain")]
 public interface IKvGrain : IGrainWithIntegerKey
@@ -96,7 +96,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// following changes. A failed call can safely be retried. <see cref="KvGrainExtensions.Watch"/> handles the paging
     /// and the retries for you.
     /// </summary>
-    [Alias("GetChanges"), NeedsUpgradedSilo, ResponseTimeout("00:00:30")]
+    [Alias("GetChanges"), NeedsUpgradedSilo, ResponseTimeout("00:00:08")]
     Task<KvChangePage> GetChanges(KvWatch watch) =>
         throw new NotSupportedException($"{GetType().Name} does not implement GetChanges.");
 

@@ -24,6 +24,7 @@ public abstract class RequestForUpgradedSilo<TResult> : TaskRequest<TResult>, IO
 {
     async Task IOutgoingGrainCallFilter.Invoke(IOutgoingGrainCallContext context)
     {
+        if (GetInterfaceType() == typeof(IKvGrain)) CallSizes.Check(this);
         try
         {
             await context.Invoke();

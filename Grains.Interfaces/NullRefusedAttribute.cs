@@ -17,6 +17,13 @@ public abstract class RequestWithoutNull : TaskRequest, IOutgoingGrainCallFilter
 {
     Task IOutgoingGrainCallFilter.Invoke(IOutgoingGrainCallContext context)
     {
+        RefuseNull();
+        CallSizes.Check(this);
+        return context.Invoke();
+    }
+
+    internal void RefuseNull()
+    {
         for (int i = 0; i < GetArgumentCount(); i++)
         {
             if (GetArgument(i) is not null) continue;
@@ -24,6 +31,5 @@ public abstract class RequestWithoutNull : TaskRequest, IOutgoingGrainCallFilter
             throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{name}'; nothing was "
                 + "sent. Pass an empty array for an empty value; Delete removes a key.");
         }
-        return context.Invoke();
     }
 }

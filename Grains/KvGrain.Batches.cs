@@ -57,7 +57,8 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
     }
 
     public async Task<GroupReplyMessage> Collect(Guid ticket, int place) =>
-        ToMessage(await store.Bundles.CollectAsync(ticket, place));
+        ToMessage(await store.Bundles.CollectAsync(ticket, place))
+            with { IsCutOff = isolation.IsCutOff, Silos = silos.Active.Count };
 
     private GroupReplyMessage ToMessage(in GroupReply reply) =>
         MessageConverter.ToMessage(reply, nodes.SiloName, reply.LeaderHint is { } leader ? places.SiloOf(leader) : null)

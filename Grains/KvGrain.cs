@@ -11,8 +11,8 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [StoreGrain("kv")]
 [StatelessWorker, Reentrant, GrainDirectory(NoDirectory.Name), KnowsVersions]
-internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store)
-    : Grain, IKvGrain, IIncomingGrainCallFilter
+internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAddresses silos, SiloStore store,
+    GatewayIsolation isolation) : Grain, IKvGrain, IIncomingGrainCallFilter
 {
     private readonly KvCalls _calls = store.Calls;
 
@@ -47,15 +47,19 @@ internal sealed partial class KvGrain(SiloNodes nodes, NodePlaces places, SiloAd
 
     public async Task<KvChangePage> GetChanges(KvWatch watch)
     {
-        string silo = watch?.Silo is { } keeper && silos.Find(keeper) is not null ? keeper : nodes.SiloName;
+        string silo = watch?.Silo is { } keeper && silos.Find(keeper) is not null && !isolation.IsUnheard(keeper)
+            ? keeper
+            : nodes.SiloName;
         KvChangePage page = await GrainFactory.GetGrain<IWatchGrain>(silo).GetChanges(watch!);
         return page with { Next = page.Next with { Silo = silo } };
     }
 
-    Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context) =>
-        store.Gateway is { } gateway && context.SourceId is { } caller && caller.IsClient() && !SiloVersions.IsSilo(caller)
-            ? gateway.CountReplyAsync(context)
-            : context.Invoke();
+    Task IIncomingGrainCallFilter.Invoke(IIncomingGrainCallContext context)
+    {
+        if (context.SourceId is not { } caller || !caller.IsClient() || SiloVersions.IsSilo(caller)) return context.Invoke();
+        isolation.NoteCall(context, caller);
+        return store.Gateway?.CountReplyAsync(context) ?? context.Invoke();
+    }
 
     /// <summary>
     /// Runs a call that can have a large result. It resumes outside the grain's turns, because results that waited for a

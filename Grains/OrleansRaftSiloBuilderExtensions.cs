@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Hosting;
 
@@ -50,7 +51,8 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SlotHost>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GrainTypeCheck>();
         services.AddTransient<SlotTableStore>();
-        services.AddSingleton<SiloStore>();
+        services.AddSingleton<SiloStore>().AddSingleton<GatewayIsolation>();
+        services.AddSingleton<CallFilters>().AddSingleton<IGrainPropertiesProvider>(new CallFilters.Announcer(services));
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
         services.TryAddSingleton(s => s.GetRequiredService<SiloStore>().Administration);
         services.AddSingleton<Router>().AddSingleton<PeerChannel>().AddSingleton<StatusCollector>();

@@ -1,6 +1,8 @@
 using System.CommandLine;
 using System.Net;
+using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Bench;
 
@@ -55,11 +57,7 @@ internal sealed class RivalsCommand(BenchOptions options)
         var clients = new List<SiloClient>();
         try
         {
-            foreach (DnsEndPoint[] gateways in clusters)
-            {
-                clients.Add(await SiloClient.ConnectAsync(EndpointList.Format(gateways), cancellation));
-                await comparison.AddAsync(new SiloContender(gateways, clients[^1].Silos), cancellation);
-            }
+            foreach (DnsEndPoint[] gateways in clusters) await AddSilosAsync(comparison, gateways, clients, cancellation);
             foreach (IContender rival in rivals) await comparison.AddAsync(rival, cancellation);
             ComparisonReport report = await comparison.RunAsync(parsed.GetValue(_runs), callers, cancellation);
             report.Write(Console.Out);
@@ -69,6 +67,26 @@ internal sealed class RivalsCommand(BenchOptions options)
         {
             foreach (SiloClient client in clients) await client.DisposeAsync();
             foreach (IDisposable rival in rivals.OfType<IDisposable>()) rival.Dispose();
+        }
+    }
+
+    /// <summary>Adds a row for each way in which a client can call the silos.</summary>
+    /// <param name="clients">Gets the clients, which the caller disposes.</param>
+    private static async Task AddSilosAsync(
+        Comparison comparison, DnsEndPoint[] gateways, List<SiloClient> clients, CancellationToken cancellation)
+    {
+        SiloClient library = await ConnectAsync(client => client.AddOrleansRaftClient());
+        await AddAsync("IKvGrain with the client library", library.Grains(keys: 1));
+        await comparison.AddAsync(new SiloContender(gateways, library.Silos), cancellation);
+        await AddAsync("IKvGrain with AddKvGrainFailover", (await ConnectAsync(client => client.AddKvGrainFailover())).Grains(keys: 1));
+        await AddAsync("IKvGrain with 64 keys and no setup", (await ConnectAsync(_ => { })).Grains(keys: 64));
+
+        Task AddAsync(string name, IKvGrain[] grains) => comparison.AddAsync(new KvGrainContender(name, gateways, grains), cancellation);
+
+        async Task<SiloClient> ConnectAsync(Action<IClientBuilder> setUp)
+        {
+            clients.Add(await SiloClient.ConnectWithAsync(EndpointList.Format(gateways), setUp, cancellation));
+            return clients[^1];
         }
     }
 

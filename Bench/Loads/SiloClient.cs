@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
@@ -16,16 +17,25 @@ internal sealed class SiloClient : IAsyncDisposable
     public MeasuredStore Silos => new("orleans", _host.Services.GetRequiredService<IKeyValueStore>(),
         _host.Services.GetRequiredService<IClusterAdministration>());
 
+    public IKvGrain[] Grains(int keys) =>
+        [.. Enumerable.Range(0, keys).Select(key => _host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(key))];
+
     /// <exception cref="BenchException">The silos cannot be reached.</exception>
     public static Task<SiloClient> ConnectAsync(string gateways, CancellationToken cancellationToken) =>
         ConnectAsync(gateways, timeout: null, cancellationToken);
 
     /// <param name="timeout">The deadline of calls; null for the default.</param>
     /// <exception cref="BenchException">The silos cannot be reached.</exception>
-    public static async Task<SiloClient> ConnectAsync(
-        string gateways, TimeSpan? timeout, CancellationToken cancellationToken)
+    public static Task<SiloClient> ConnectAsync(string gateways, TimeSpan? timeout, CancellationToken cancellationToken) =>
+        ConnectWithAsync(gateways, client => client.AddOrleansRaftClient(store =>
+            store.Client = store.Client with { Timeout = timeout ?? store.Client.Timeout }), cancellationToken);
+
+    /// <param name="setUp">Without the client library, only <see cref="Grains"/> can be used.</param>
+    /// <exception cref="BenchException">The silos cannot be reached.</exception>
+    public static async Task<SiloClient> ConnectWithAsync(
+        string gateways, Action<IClientBuilder> setUp, CancellationToken cancellationToken)
     {
-        IHost host = BuildClient(gateways, timeout);
+        IHost host = BuildClient(gateways, setUp);
         try
         {
             await host.StartAsync(cancellationToken);
@@ -43,7 +53,7 @@ internal sealed class SiloClient : IAsyncDisposable
         using (_host) await _host.StopAsync();
     }
 
-    private static IHost BuildClient(string gateways, TimeSpan? timeout)
+    private static IHost BuildClient(string gateways, Action<IClientBuilder> setUp)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.UseOrleansClient(client =>
@@ -51,8 +61,7 @@ internal sealed class SiloClient : IAsyncDisposable
             client.UseGatewayHosts(gateways);
             client.UseConnectionRetryFilter((_, _) => Task.FromResult(false));
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
-            client.AddOrleansRaftClient(store =>
-                store.Client = store.Client with { Timeout = timeout ?? store.Client.Timeout });
+            setUp(client);
         });
         return builder.Build();
     }

@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Our silos, called through an Orleans client in this process.</summary>
+/// <summary>Our silos, called through <see cref="IKeyValueStore"/> by an Orleans client in this process.</summary>
 internal sealed class SiloContender(IReadOnlyList<DnsEndPoint> gateways, MeasuredStore silos) : IContender
 {
     public IReadOnlyList<DnsEndPoint> Endpoints => gateways;
@@ -13,7 +13,7 @@ internal sealed class SiloContender(IReadOnlyList<DnsEndPoint> gateways, Measure
         byte[] value = plan.CreateValue();
         await LoadRunner.FillAsync(plan, async (_, key) => await silos.Store.PutAsync(key, value), cancellationToken);
         ClusterStatus status = await silos.Administration.GetStatusAsync(cancellationToken);
-        return $"Orleans.Raft, {status.Groups.Count} group(s)";
+        return $"IKeyValueStore, {status.Groups.Count} group(s)";
     }
 
     public Task<Measurement> PutAsync(LoadPlan plan, CancellationToken cancellationToken) =>

@@ -16,6 +16,7 @@ internal sealed class ClusterConnection : IStoreConnection
 
     private readonly GatewayKeys _keys = new();
     private readonly IClusterClient _cluster;
+    private readonly GatewayTerms _terms;
     private readonly TimeSpan _attemptTimeout;
     private readonly ILogger _logger;
     private readonly GatewayCalls _calls;
@@ -24,8 +25,9 @@ internal sealed class ClusterConnection : IStoreConnection
     private int _routerKey;
 
     public ClusterConnection(
-        IClusterClient cluster, IOptions<OrleansRaftClientOptions> options, ILogger<ClusterConnection> logger)
+        IClusterClient cluster, GatewayTerms terms, IOptions<OrleansRaftClientOptions> options, ILogger<ClusterConnection> logger)
     {
+        _terms = terms;
         _cluster = cluster;
         _attemptTimeout = options.Value.AttemptTimeout;
         _logger = logger;
@@ -35,6 +37,17 @@ internal sealed class ClusterConnection : IStoreConnection
     }
 
     public bool IsRemote => true;
+
+    /// <summary>Asks one gateway for the routes, and so for the <see cref="GatewayTerms"/>.</summary>
+    /// <returns>False if the gateway cannot be reached.</returns>
+    public async Task<bool> TryAskForTermsAsync()
+    {
+        Task call = AskAsync(NextRouter());
+        await _calls.EndAsync(call);
+        if (!call.IsCompleted || call.Exception?.InnerException is TimeoutException or OrleansException) return false;
+        _terms.NoteAnswered();
+        return true;
+    }
 
     public async ValueTask<StoreRoutes?> GetRoutesAsync()
     {
@@ -72,7 +85,7 @@ internal sealed class ClusterConnection : IStoreConnection
     /// <returns>The version of the new routes; null if nothing changed for some seconds.</returns>
     private async Task<Guid?> FollowOnceAsync(IRouterGrain router, Guid seen, Action<StoreRoutes> changed)
     {
-        if (await router.WaitForRoutes(seen) is not { } message) return null;
+        if (await router.WaitForRoutes(_terms.AreKnown ? seen : Guid.Empty) is not { } message) return null;
         if (DecodeAndLearn(message) is { } routes) changed(routes);
         return message.Version;
     }
@@ -97,7 +110,9 @@ internal sealed class ClusterConnection : IStoreConnection
     private StoreRoutes? DecodeAndLearn(RoutesMessage message)
     {
         StoreRoutes? routes = Decode(message);
-        if (routes is not null) _planner.Learn(routes.Ranges);
+        if (routes is null) return null;
+        _planner.Learn(routes.Ranges);
+        _terms.Learn(message, routes.Limits);
         return routes;
     }
 

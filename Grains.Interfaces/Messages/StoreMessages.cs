@@ -25,6 +25,14 @@ public sealed record GroupReplyMessage(
     /// <summary>Whether that silo has <see cref="IWitnessGrain"/>, and its replicas can be witnesses.</summary>
     [Id(7)]
     public bool IsWitness { get; init; }
+
+    /// <summary>Whether that silo is cut off from the others. Only <see cref="IBundleGrain.Collect"/> sets it.</summary>
+    [Id(8)]
+    internal bool IsCutOff { get; init; }
+
+    /// <summary>How many silos are up. Only <see cref="IBundleGrain.Collect"/> sets it; 0 before version 0.6.0.</summary>
+    [Id(9)]
+    internal int Silos { get; init; }
 }
 
 /// <summary>Which group owns which keys, in the store's own formats.</summary>
@@ -42,6 +50,13 @@ public sealed record RoutesMessage(
     /// <summary>The id that the cluster got when it formed; empty from older silos that lack this field.</summary>
     [Id(4)]
     public Guid Cluster { get; init; }
+
+    /// <summary>
+    /// How long the silo tries a call of <see cref="IKvGrain"/>. Null unless a client may send such calls in batches:
+    /// a silo has an incoming call filter of the application, or runs a version before 0.6.0.
+    /// </summary>
+    [Id(5)]
+    internal TimeSpan? BatchedCallTimeout { get; init; }
 }
 
 /// <summary>The cluster as its nodes see it.</summary>

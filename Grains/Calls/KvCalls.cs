@@ -63,7 +63,7 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
     });
 
     /// <summary>Converts the store's exceptions to one that every Orleans client can deserialize.</summary>
-    internal static async Task<T> GuardAsync<T>(Func<Task<T>> call, [CallerMemberName] string operation = "")
+    private static async Task<T> GuardAsync<T>(Func<Task<T>> call, [CallerMemberName] string operation = "")
     {
         RequestMeasurement measured = RequestMetrics.Begin(operation);
         try

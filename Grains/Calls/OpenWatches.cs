@@ -41,7 +41,7 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
         {
             watch.Dispose();
             if (failure is not OperationCanceledException) throw;
-            throw new UnavailableException("The silo is stopping; ask for the changes again.");
+            throw new UnavailableException("The watch's host is stopping; ask for the changes again.");
         }
     }
 

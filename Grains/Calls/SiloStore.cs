@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Core;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;

@@ -5,13 +5,13 @@ using Orleans.Raft.Grains.Interfaces;
 namespace Orleans.Raft.Grains;
 
 /// <summary>
-/// Gives access to the open watches on the silo named by the grain key. This is needed because a client's calls rotate
-/// through all gateways, while its watch stays on one silo.
+/// Gives access to the open watches on the silo named by the grain key. This is needed because a client's calls may take
+/// any gateway, while its watch stays on one silo.
 /// </summary>
 [Alias("Orleans.Raft.IWatchGrain")]
 internal interface IWatchGrain : IGrainWithStringKey
 {
-    [Alias("GetChanges"), ResponseTimeout("00:00:10")]
+    [Alias("GetChanges"), ResponseTimeout("00:00:07")]
     Task<KvChangePage> GetChanges(KvWatch watch);
 }
 

@@ -12,7 +12,7 @@ internal sealed class SiloVersions(
     IClusterManifestProvider manifests, SiloAddresses silos, IClusterMembershipService membership)
 {
     // The class is found by its name, because an application's class may have its usual grain type.
-    private const string KvGrainClass = "Orleans.Raft.Grains.KvGrain";
+    internal const string KvGrainClass = "Orleans.Raft.Grains.KvGrain";
 
     private readonly Lock _lock = new();
     private volatile Known? _known;
@@ -47,11 +47,14 @@ internal sealed class SiloVersions(
         }
     }
 
-    /// <summary>A silo that does not use the store at all sets no limit.</summary>
-    private static int LevelOf(GrainManifest manifest) =>
-        manifest.Grains.Keys.Where(type => GrainTypeCheck.ClassOf(manifest, type) == KvGrainClass)
-            .Select(type => manifest.Grains[type].Properties.GetValueOrDefault(KnowsVersionsAttribute.Property, "0"))
-            .Select(level => int.Parse(level, CultureInfo.InvariantCulture)).FirstOrDefault(int.MaxValue);
+    /// <summary>Null if the silo does not use the store at all.</summary>
+    public static GrainProperties? FindKvGrain(GrainManifest manifest) =>
+        manifest.Grains.FirstOrDefault(grain => GrainTypeCheck.ClassOf(manifest, grain.Key) == KvGrainClass).Value;
+
+    /// <summary>A silo without the store sets no limit.</summary>
+    private static int LevelOf(GrainManifest manifest) => FindKvGrain(manifest) is { } grain
+        ? int.Parse(grain.Properties.GetValueOrDefault(KnowsVersionsAttribute.Property, "0"), CultureInfo.InvariantCulture)
+        : int.MaxValue;
 
     private sealed record Known(
         MajorMinorVersion Version, Dictionary<SiloAddress, int> Levels, Dictionary<IdSpan, int> BySender);

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Grains;
 /// without one, from another silo, and from the replicas' replies. Clients reach it through <c>RouterGrain</c>. The
 /// silo calls it directly, because a grain call for each request would cost speed. Thread-safe.
 /// </summary>
-internal sealed class Router(SiloNodes nodes, PeerChannel peers)
+internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters filters)
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -30,11 +30,14 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers)
     public StoreRoutes? Routes => Refresh() is null ? null : Map.Current;
 
     /// <summary>The routes for clients. Their <c>Limits</c> are null until this silo knows of a formed cluster.</summary>
-    public RoutesMessage Message => Refresh()?.Message.Value ?? None;
+    public RoutesMessage Message => Refresh()?.Messages.Value is var (plain, batched) ? filters.Exist ? plain : batched : None;
+
+    /// <summary>Whether this silo has no node, and the silos that have one no longer answer it.</summary>
+    public bool IsAbandoned => nodes.FormedStore is null && _told is { IsOutdated: true };
 
     /// <summary>Names the groups that lack a replica, and what the cluster waits for; null if none does.</summary>
     public string? WhyNotRedundant => nodes.FormedStore is { } store ? store.WhyNotRedundant
-        : _told is { IsOutdated: true } ? "no silo that holds the store answers"
+        : IsAbandoned ? "no silo that holds the store answers"
         : _told?.WhyNotRedundant;
 
     /// <summary>One attempt to have a request executed by the group's leader.</summary>
@@ -125,13 +128,19 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers)
             if (view?.Ranges == ranges) return _view = view with { News = news };
             LeaderRouter leaders = view?.Leaders ?? new([]);
             foreach (GroupDescriptor group in ranges.Groups) leaders.Update(group);
-            return _view = new View(cluster, news, ranges, leaders, new(() =>
-                new([.. ranges.Groups.Select(group => group.Encode())], formation.Limits.Encode(), Guid.NewGuid())
-                {
-                    Level = ranges.Level,
-                    Cluster = cluster,
-                }));
+            return _view = new View(cluster, news, ranges, leaders, new(() => Encode(ranges, formation)));
         }
+    }
+
+    /// <summary>The two messages have different versions, so that clients learn when a silo gets or loses a call filter.</summary>
+    private (RoutesMessage Plain, RoutesMessage Batched) Encode(RangeMap ranges, FormationRecord formation)
+    {
+        var plain = new RoutesMessage([.. ranges.Groups.Select(group => group.Encode())], formation.Limits.Encode(), Guid.NewGuid())
+        {
+            Level = ranges.Level,
+            Cluster = formation.Cluster.Value,
+        };
+        return (plain, plain with { Version = Guid.NewGuid(), BatchedCallTimeout = nodes.Options.Client.BoundedTimeout });
     }
 
     private static ConfiguredTaskAwaitable EndOf(Task task) =>
@@ -139,8 +148,9 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers)
 
     /// <param name="News">The ranges of a node that were last added to the map.</param>
     /// <param name="Ranges">The map's ranges after that.</param>
-    /// <param name="Message">Is encoded once, for all clients and silos that ask.</param>
-    private sealed record View(Guid Cluster, RangeMap News, RangeMap Ranges, LeaderRouter Leaders, Lazy<RoutesMessage> Message);
+    /// <param name="Messages">Are encoded once, for all clients and silos that ask.</param>
+    private sealed record View(Guid Cluster, RangeMap News, RangeMap Ranges, LeaderRouter Leaders,
+        Lazy<(RoutesMessage Plain, RoutesMessage Batched)> Messages);
 
     /// <summary>What another silo has told this one.</summary>
     private sealed class Told(StoreKnowledgeMessage message)

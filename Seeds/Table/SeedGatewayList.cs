@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Messaging;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
@@ -5,7 +7,7 @@ using Orleans.Runtime.Messaging;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>Gives a client the gateways of the active silos, from the seeds' membership table.</summary>
-internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
+internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
 {
     private readonly SeedLinks _links;
     private readonly KvClient _store;
@@ -23,6 +25,8 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
         _table = new SeedMembershipTable(_store, clusterId);
         MaxStaleness = refreshPeriod;
     }
+
+    public ILogger Logger { private get; init; } = NullLogger.Instance;
 
     public TimeSpan MaxStaleness { get; }
 
@@ -47,14 +51,14 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
         {
             if (_links.Listed.All(link => link.Contact is { } seed && _links.WhyForeign(seed.Hello) is not null))
                 throw new OrleansConfigurationException($"The seeds belong to another cluster ({_links.Describe()}).");
-            throw new ConnectionFailedException($"No majority of the seeds answers ({_links.Describe()}).", failure);
+            throw NotUp($"No majority of the seeds answers ({_links.Describe()}).", failure);
         }
         Uri[] gateways = [.. table.Members.Select(row => row.Item1)
             .Where(silo => silo.Status == SiloStatus.Active && silo.ProxyPort != 0)
             .Select(silo => SiloAddress.New(silo.SiloAddress.Endpoint.Address, silo.ProxyPort,
                 silo.SiloAddress.Generation).ToGatewayUri())];
         _hasFoundGateways |= gateways.Length > 0;
-        return _hasFoundGateways ? gateways : throw new ConnectionFailedException("No silo accepts clients yet.");
+        return _hasFoundGateways ? gateways : throw NotUp("No silo accepts clients yet.", cause: null);
     }
 
     public async ValueTask DisposeAsync()
@@ -62,4 +66,14 @@ internal sealed class SeedGatewayList : IGatewayListProvider, IAsyncDisposable
         await _store.DisposeAsync();
         await _links.DisposeAsync();
     }
+
+    /// <summary>Orleans logs this failure for a running client. A starting one would try again for minutes, silently.</summary>
+    private ConnectionFailedException NotUp(string reason, Exception? cause)
+    {
+        if (!_hasFoundGateways) LogNotUp(Logger, reason);
+        return new ConnectionFailedException(reason, cause!);
+    }
+
+    [LoggerMessage(157, LogLevel.Warning, "This client cannot connect yet. {Reason} Check the seeds' addresses, and that the silos run.")]
+    private static partial void LogNotUp(ILogger logger, string reason);
 }

@@ -8,10 +8,13 @@ namespace Orleans.Raft.Chaos;
 /// ends.</summary>
 /// <param name="faults">Null if this process cannot inject faults into nodes.</param>
 public sealed class PipeServer(
-    IReadOnlyList<IKeyValueStore> clients, IClusterAdministration administration, IFaultControl? faults) : IDisposable
+    IReadOnlyList<IKeyValueStore> clients, IClusterAdministration? administration, IFaultControl? faults) : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly StreamWriter _output = new(Console.OpenStandardOutput()) { AutoFlush = true };
+
+    private IClusterAdministration Administration =>
+        administration ?? throw new NotSupportedException("A client without the library cannot administer the store.");
 
     public async Task RunAsync()
     {
@@ -80,9 +83,9 @@ public sealed class PipeServer(
                     rows.AddRange([PipeText.Word(row.Key), PipeText.Word(row.Value)]);
                 return rows;
             case "status":
-                return Describe(await administration.GetStatusAsync());
+                return Describe(await Administration.GetStatusAsync());
             case "split":
-                await administration.CompleteAsync(new SplitRequest(Key(words[0])) { IsRepeat = true },
+                await Administration.CompleteAsync(new SplitRequest(Key(words[0])) { IsRepeat = true },
                     TimeProvider.System);
                 return [];
             case "merge":
@@ -92,7 +95,7 @@ public sealed class PipeServer(
                        where check.Value is not { AllAgree: true } || check.Value.Missing.Any()
                        select PipeText.Word($"the replicas of {check.Key} are not known to be equal");
             case "replicas":
-                return (await administration.GetStatusAsync()).Replicas.SelectMany(Describe);
+                return (await Administration.GetStatusAsync()).Replicas.SelectMany(Describe);
             default:
                 await BreakAsync(verb, words);
                 return [];
@@ -103,15 +106,15 @@ public sealed class PipeServer(
     /// <param name="follow">Whether to wait until the merge has finished.</param>
     private async Task<string> MergeAsync(ReadOnlyMemory<byte> key, bool follow)
     {
-        IReadOnlyList<GroupOverview> groups = (await administration.AdministerAsync(new ListGroupsRequest())).Groups;
+        IReadOnlyList<GroupOverview> groups = (await Administration.AdministerAsync(new ListGroupsRequest())).Groups;
         GroupOverview? left = groups.FirstOrDefault(g => g.Descriptor.End.AsSpan().SequenceEqual(key.Span));
         GroupOverview? right = groups.FirstOrDefault(g => g.Descriptor.Start.AsSpan().SequenceEqual(key.Span));
         if (left is null || right is null) return "no groups meet there any more";
         var request = new MergeGroupsRequest(left.Descriptor.Group, right.Descriptor.Group);
-        if (!follow) return (await administration.AdministerAsync(request)).Text;
+        if (!follow) return (await Administration.AdministerAsync(request)).Text;
         try
         {
-            await administration.CompleteAsync(request, TimeProvider.System);
+            await Administration.CompleteAsync(request, TimeProvider.System);
             return PipeText.Merged;
         }
         catch (AdministrationRefusedException refusal)

@@ -79,13 +79,16 @@ internal sealed class CutTrial(int number, IKeyValueStore writer, IKeyValueStore
 
     /// <summary>Checks all answers that the clients received.</summary>
     /// <exception cref="ChaosException">The history is not linearizable.</exception>
-    public string Judge(string directory)
+    public string Judge(string directory) => Judge(_history, Path.Combine(directory, $"cut-{number}.html"));
+
+    /// <inheritdoc cref="Judge(string)"/>
+    /// <param name="picture">The file that shows a violation.</param>
+    public static string Judge(History history, string picture)
     {
-        IReadOnlyList<HistoryEntry> entries = _history.Entries();
+        IReadOnlyList<HistoryEntry> entries = history.Entries();
         LinearizabilityResult result = LinearizabilityChecker.Check(entries);
         int unknown = entries.Count(entry => entry.Outcome == OperationOutcome.Unknown);
         if (result.IsLinearizable) return $"{entries.Count} operations, {unknown} of unknown outcome, linearizable";
-        string picture = Path.Combine(directory, $"cut-{number}.html");
         File.WriteAllText(picture, ViolationPicture.Draw(entries, result));
         throw new ChaosException($"NOT LINEARIZABLE: {result.Explain()}Picture: {picture}");
     }

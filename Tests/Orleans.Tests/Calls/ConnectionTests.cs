@@ -20,7 +20,7 @@ public sealed class ConnectionTests
     {
         var options = new OrleansRaftClientOptions { AttemptTimeout = TimeSpan.FromMilliseconds(20) };
         _connection = new ClusterConnection(
-            NeverAnswers.Of<IClusterClient>(_keys.Add), Options.Create(options),
+            NeverAnswers.Of<IClusterClient>(_keys.Add), new GatewayTerms(), Options.Create(options),
             NullLogger<ClusterConnection>.Instance);
     }
 

@@ -6,14 +6,14 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Tests versions, transactions, time to live and watches through <see cref="IKvGrain"/>.</summary>
 [Collection(nameof(SharedCluster))]
-public sealed class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
+public class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
 {
     // These keys lie in different groups.
-    private static readonly byte[] Low = "!a"u8.ToArray(), High = "za"u8.ToArray();
+    protected static readonly byte[] Low = "!a"u8.ToArray(), High = "za"u8.ToArray();
 
     private readonly CancellationTokenSource _deadline = new(RaftTestCluster.Deadline);
 
-    private IKvGrain Kv => cluster.Client.GetGrain<IKvGrain>(0);
+    protected virtual IKvGrain Kv => cluster.Client.GetGrain<IKvGrain>(0);
 
     public Task InitializeAsync() => cluster.Store.EmptyAsync();
 
@@ -89,20 +89,6 @@ public sealed class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetim
 
         ValueTask<KvChange[]> TakeAsync(KvWatch watch, int count) =>
             Kv.Watch(watch, _deadline.Token).Take(count).ToArrayAsync();
-    }
-
-    [Fact]
-    public async Task A_watch_stays_on_its_silo_and_moves_only_if_that_silo_is_gone()
-    {
-        KvWatch watch = KvWatch.Prefix(High) with { Silo = "gone" };
-        var silos = new HashSet<string?>();
-        for (byte i = 0; i < 6; i++)
-        {
-            watch = (await Kv.GetChanges(watch)).Next;
-            silos.Add(watch.Silo);
-            await Kv.Put(High, [i]);
-        }
-        Assert.Contains(Assert.Single(silos), cluster.SiloNames.Select(name => name.Value));
     }
 
     [Fact]

@@ -56,6 +56,10 @@ internal sealed class ApplicationSilos : IFatalErrorHandler, IAsyncDisposable
     public Task<IHost> ConnectAsync(KeyValue.KvClientOptions calls, params int[] seeds) => StartAsync(new HostBuilder().UseOrleansClient(
         client => client.UseOrleansRaft(ReservedPorts.AsSeeds(seeds), options => options.Client = calls)));
 
+    /// <summary>A client whose calls of <c>IKvGrain</c> reach the grain one by one.</summary>
+    public Task<IHost> ConnectPlainAsync(params int[] seeds) =>
+        StartAsync(new HostBuilder().UseOrleansClient(client => client.UseOrleansRaftClustering(ReservedPorts.AsSeeds(seeds))));
+
     public async Task StopAsync(IHost host, bool isOrderly = true)
     {
         _running.TryRemove(host, out _);

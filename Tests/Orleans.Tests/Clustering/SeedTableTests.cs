@@ -129,6 +129,18 @@ public sealed class SeedTableTests(SeedTableTests.ThreeSeeds seeds) : IClassFixt
         Assert.Equal([new Uri("gwy.tcp://127.0.0.1:30003/3")], await list.GetGateways());
     }
 
+    [Fact]
+    public async Task A_starting_client_logs_which_seeds_it_cannot_reach()
+    {
+        using var logged = new LoggedLines();
+        string closed = ReservedPorts.AsSeeds(ReservedPorts.Next(1));
+        await using var list = new SeedGatewayList(TestSeeds.Cluster, HostAddress.ParseSeeds(closed), TimeSpan.FromSeconds(1),
+            new() { Timeout = TimeSpan.FromMilliseconds(50) }) { Logger = logged };
+        await list.InitializeGatewayListProvider();
+        await Assert.ThrowsAsync<ConnectionFailedException>(list.GetGateways);
+        Assert.Single(logged.With("cannot connect yet", $"{closed}: "));
+    }
+
     private static MembershipEntry Entry(int number, SiloStatus status = SiloStatus.Joining) => new()
     {
         SiloAddress = SiloAddress.New(IPAddress.Loopback, 11111, number),

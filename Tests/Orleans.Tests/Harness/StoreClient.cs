@@ -20,15 +20,21 @@ internal sealed class StoreClient : IAsyncDisposable
 
     public IClusterAdministration Administration => _host.Services.GetRequiredService<IClusterAdministration>();
 
-    public static async Task<StoreClient> ConnectAsync(Action<IClientBuilder> findGateways)
+    public static Task<StoreClient> ConnectAsync(Action<IClientBuilder> findGateways) => ConnectPlainAsync(client =>
+    {
+        findGateways(client);
+        client.AddOrleansRaftClient(options =>
+            (options.Client, options.StatusTimeout) = (RaftTestCluster.Patient, RaftTestCluster.Patient.Timeout / 3));
+    });
+
+    /// <summary>Connects without the client library, so only <see cref="Grains"/> can be used.</summary>
+    public static async Task<StoreClient> ConnectPlainAsync(Action<IClientBuilder> configure)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.UseOrleansClient(client =>
         {
-            findGateways(client);
+            configure(client);
             client.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "orleans-raft");
-            client.AddOrleansRaftClient(options =>
-                (options.Client, options.StatusTimeout) = (RaftTestCluster.Patient, RaftTestCluster.Patient.Timeout / 3));
         });
         IHost host = builder.Build();
         await host.StartAsync();

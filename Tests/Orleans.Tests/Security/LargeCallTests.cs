@@ -93,7 +93,7 @@ public sealed class LargeCallTests : IDisposable
         await using var silos = new ApplicationSilos();
         int[] seeds = [FreePort()];
         IHost silo = await silos.StartAsync("a", seeds[0], seeds), client = await silos.ConnectAsync(seeds);
-        IKvGrain kv = client.Get<IGrainFactory>().GetGrain<IKvGrain>(0);
+        IKvGrain kv = (await silos.ConnectPlainAsync(seeds)).Get<IGrainFactory>().GetGrain<IKvGrain>(0);
         CallMemory memory = silo.Get<SiloStore>().Memory;
         byte[] key = [1];
         Task byLibrary;
@@ -120,7 +120,7 @@ public sealed class LargeCallTests : IDisposable
         await using var silos = new ApplicationSilos();
         int[] seeds = [FreePort()];
         IHost silo = await silos.StartAsync("a", seeds[0], seeds), client = await silos.ConnectAsync(seeds);
-        IKvGrain kv = client.Get<IGrainFactory>().GetGrain<IKvGrain>(0);
+        IKvGrain kv = (await silos.ConnectPlainAsync(seeds)).Get<IGrainFactory>().GetGrain<IKvGrain>(0);
         byte[] small = [1], large = [2];
         silo.Get<GatewayLoad>().AddUnsent(CallMemory.HeapBytes);
         await kv.Batch([new(small, small), new(large, Value)]);
@@ -153,11 +153,13 @@ public sealed class LargeCallTests : IDisposable
             .Configure<ClientMessagingOptions>(calls => calls.ResponseTimeout = RaftTestCluster.Deadline)
             .AddOrleansRaftClient(options => options.Client = RaftTestCluster.Patient)).Build();
         await client.StartAsync();
-        IKvGrain kv = client.Get<IGrainFactory>().GetGrain<IKvGrain>(0);
+        await using StoreClient plain = await StoreClient.ConnectPlainAsync(builder => builder.UseGatewayHosts($"127.0.0.1:{port}")
+            .Configure<ClientMessagingOptions>(calls => calls.ResponseTimeout = RaftTestCluster.Deadline));
+        IKvGrain kv = plain.Grains.GetGrain<IKvGrain>(0);
 
         KvWrite[] tiny = [.. Enumerable.Range(0, 1_500_000).Select(_ => new KvWrite([], null))];
         Assert.Equal(["BatchTooLarge"], await CodesAsync(2, _ => kv.Batch(tiny)));
-        Assert.Equal(["BatchTooLarge"], await CodesAsync(1, _ => kv.Put([1], new byte[90 << 20])));
+        Assert.Equal(["BatchTooLarge"], await CodesAsync(1, _ => kv.Put([1], new byte[60 << 20])));
         string[] overload = ["", "Unavailable", "OutcomeUnknown"];
         await RequireOnlyAsync(overload, 400, n => kv.Put([(byte)(n % 4)], Value));
         await client.Get<IKeyValueStore>().PutAsync(new byte[] { 1 }, Value);

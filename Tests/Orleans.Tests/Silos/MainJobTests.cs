@@ -15,8 +15,7 @@ public sealed class MainJobTests(SharedSilos shared) : IClassFixture<SharedSilos
     public async Task A_client_of_IKvGrain_keeps_its_writes_when_groups_are_added_and_a_leader_is_killed()
     {
         SiloCluster silos = await shared.TakeAsync();
-        // Orleans fails the calls that go through a killed gateway, so the client does not use the first silo's.
-        await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(silos.Gateways.Split(',', 2)[1]));
+        await using StoreClient client = await StoreClient.ConnectAsync(c => c.UseGatewayHosts(silos.Gateways));
         IKvGrain kv = client.Grains.GetGrain<IKvGrain>(0);
         await Task.WhenAll(Keys.Select(key => kv.Put(key, key)));
 

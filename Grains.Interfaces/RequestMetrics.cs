@@ -1,19 +1,20 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
-using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Grains;
+namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Measures how long a silo takes for clients' requests, with the meter and the activity source
+/// <summary>Measures how long clients' requests take, with the meter and the activity source
 /// <c>Orleans.Raft</c>. Nothing is measured while nobody listens to them.</summary>
 internal static class RequestMetrics
 {
     /// <summary>The outcome of a request that ended with an exception that has no error code.</summary>
     public const string UnexpectedError = "UnexpectedError";
 
-    private static readonly ActivitySource s_source = new(StoreMetrics.Name);
-    private static readonly Meter s_meter = new(StoreMetrics.Name);
+    private const string Name = "Orleans.Raft";
+
+    private static readonly ActivitySource s_source = new(Name);
+    private static readonly Meter s_meter = new(Name);
 
     /// <summary>From a read in memory to a call that reaches its deadline, in seconds.</summary>
     public static readonly InstrumentAdvice<double> Bounds = new()

@@ -1,0 +1,119 @@
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Client;
+
+/// <summary>
+/// Runs the calls of <see cref="IKvGrain"/> with the store's client in this process, so that they get its routing,
+/// batches and safe retries. A call travels alone if a silo's call filter must see it. Thread-safe.
+/// </summary>
+/// <param name="services">Most of them need Orleans' client, which needs this object, so they are looked up late.</param>
+internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftClientOptions> options,
+    IOptions<ClientMessagingOptions> messaging, IServiceProvider services) : IKvGrainShortcut, IAsyncDisposable
+{
+    /// <summary>A silo serves this many calls well within their timeout, even while its code is new.</summary>
+    private const int MaxRunningCalls = 4096;
+
+    private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly TimeSpan _responseTimeout = messaging.Value.ResponseTimeout;
+    private readonly SemaphoreSlim _room = new(Math.Min(MaxRunningCalls, options.Value.Client.MaxQueuedOperations));
+    private readonly ConcurrentDictionary<TimeSpan, Lazy<KvCalls>> _byTimeout = new();
+    private readonly ConcurrentBag<KvClient> _ownClients = [];
+    private Task<bool>? _asking;
+
+    public Task InvokeAsync(IOutgoingGrainCallContext call, Func<IOutgoingGrainCallContext, Task> sendAlone)
+    {
+        (call.Request as RequestWithoutNull)?.RefuseNull();
+        if (terms.Current is not { } known) return AskFirstAsync(call, sendAlone);
+        if (known.BatchedCallTimeout is not { } timeout)
+        {
+            CallSizes.Check(call.Request, known.MaxValueBytes);
+            return sendAlone(call);
+        }
+        // Watches, counts and range deletes have response timeouts of their own, and may take long.
+        return call.Request.GetDefaultResponseTimeout() is null
+            ? RunInTurnAsync(call, timeout < _responseTimeout ? timeout : _responseTimeout)
+            : KvGrainDispatch.RunAsync(call, CallsOf(timeout));
+    }
+
+    /// <summary>Lets transactions that have returned unlock their keys.</summary>
+    public Task FinishTransactionsAsync() => Task.WhenAll(_ownClients.Select(client => client.FinishTransactionsAsync()));
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (KvClient client in _ownClients) await client.DisposeAsync();
+    }
+
+    /// <summary>
+    /// The store's timeout begins when a call gets its turn, as it does in a silo. So a burst of calls has all of
+    /// Orleans' response timeout.
+    /// </summary>
+    private async Task RunInTurnAsync(IOutgoingGrainCallContext call, TimeSpan timeout)
+    {
+        TimeSpan wait = _responseTimeout > 2 * timeout ? _responseTimeout - timeout : _responseTimeout / 2;
+        if (!await _room.WaitAsync((int)Math.Min(wait.TotalMilliseconds, int.MaxValue)).ConfigureAwait(false))
+            throw new KvGrainException("Unavailable", "This client has more calls than the store can serve within the "
+                + "response timeout; nothing was sent. Send fewer at a time.");
+        try
+        {
+            await KvGrainDispatch.RunAsync(call, CallsOf(timeout)).ConfigureAwait(false);
+        }
+        finally
+        {
+            _room.Release();
+        }
+    }
+
+    private async Task AskFirstAsync(IOutgoingGrainCallContext call, Func<IOutgoingGrainCallContext, Task> sendAlone)
+    {
+        // Two callers may both begin to ask, which does no harm.
+        if (!await (_asking is { IsCompleted: false } running ? running : _asking = BeginAsking()))
+            throw new KvGrainException("Unavailable", "No gateway has answered; nothing was sent. Check that a silo can "
+                + "be reached, and try again.");
+        await InvokeAsync(call, sendAlone);
+    }
+
+    /// <summary>The question serves all callers, so it must not carry the first one's trace or request context.</summary>
+    private Task<bool> BeginAsking()
+    {
+        using (ExecutionContext.SuppressFlow()) return Task.Run(AskAsync);
+    }
+
+    private async Task<bool> AskAsync()
+    {
+        var connection = services.GetRequiredService<ClusterConnection>();
+        long began = TimeProvider.System.GetTimestamp();
+        while (!await connection.TryAskForTermsAsync() && terms.Current is null)
+        {
+            TimeSpan waited = TimeProvider.System.GetElapsedTime(began);
+            if (waited > _responseTimeout || waited > options.Value.Client.Timeout) return false;
+            await Task.Delay(AskPause);
+        }
+        return true;
+    }
+
+    private KvCalls CallsOf(TimeSpan timeout) =>
+        _byTimeout.GetOrAdd(timeout, static (timeout, self) => new(() => self.Create(timeout)), this).Value;
+
+    /// <summary>The silos set the timeout of these calls. With the same timeout, both interfaces share their batches.</summary>
+    private KvCalls Create(TimeSpan timeout)
+    {
+        KvClient client = services.GetRequiredService<KvClient>();
+        if (client.Options.Timeout != timeout)
+        {
+            _ownClients.Add(client = new KvClient(client.Connection, TimeProvider.System, TaskScheduler.Default,
+                client.Options with { Timeout = timeout }, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))
+            {
+                Known = client.Known,
+            });
+        }
+        return new KvCalls(client, new OpenWatches(client, CancellationToken.None));
+    }
+}

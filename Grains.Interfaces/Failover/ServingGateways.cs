@@ -1,0 +1,173 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Orleans.Raft.Grains.Interfaces;
+
+/// <summary>
+/// Finds a grain key for each gateway, and which of the gateways serve. A client cannot address a silo. But Orleans
+/// gives the gateways in turn to new keys, and a key keeps its gateway for as long as their connection lasts.
+/// Thread-safe.
+/// </summary>
+/// <remarks>It counts rounds and reads no clock, so a pause of the client does not make gateways look lost.</remarks>
+/// <param name="probe">Asks the gateway of a grain key for its silo. Null if the call was answered with an error.</param>
+internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe)
+{
+    /// <summary>After this many rounds without an answer, new calls prefer other gateways.</summary>
+    internal const int SilentRounds = 3;
+
+    /// <summary>After this many rounds without an answer, a gateway's calls are given up.</summary>
+    internal const int LostRounds = 10;
+
+    /// <summary>The last calls of a key that has changed its gateway may have taken the new one. They get time for an election.</summary>
+    internal const int GraceRounds = 5;
+
+    /// <summary>Each key takes one of Orleans' 8,192 buckets, which the application's own grains share.</summary>
+    private const int Keys = 1024;
+
+    /// <summary>The number of silos to look for if none has said how many there are.</summary>
+    private const int UsualSilos = 3;
+
+    private const int MaxSearchPauseRounds = 16;
+
+    private readonly Lock _lock = new();
+    private readonly List<Gateway> _known = [];
+    private readonly List<(Gateway Gateway, long LostAt)> _changed = [];
+    private volatile Gateway[] _best = [];
+    private TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private (long Round, int Pause) _nextSearch;
+    private long _round;
+    private int _lastKey, _turn;
+
+    /// <summary>A deliberate bug: a key counts as unchanged although another silo has answered it.</summary>
+    internal bool IgnoresChangedSilos { get; init; }
+
+    /// <summary>Completes when a gateway that serves has answered, since the last <see cref="Forget"/>.</summary>
+    public Task Found => Volatile.Read(ref _found).Task;
+
+    /// <summary>Takes the best gateways in turn; null if none is known.</summary>
+    /// <param name="silo">Is preferred if it is among them.</param>
+    public Gateway? Choose(string? silo = null) => _best is { Length: > 0 } best
+        ? (silo is null ? null : FindSilo(best, silo)) ?? best[(uint)Interlocked.Increment(ref _turn) % best.Length]
+        : null;
+
+    /// <summary>Records a sign of life. Under load, the answers to calls come even if the probes are too late.</summary>
+    public void NoteAnswered(Gateway gateway) => gateway.HeardAt = Volatile.Read(ref _round);
+
+    /// <summary>Records that a connection has ended. Only a probe's answer could tell whose it was.</summary>
+    public void NoteConnectionEnded()
+    {
+        lock (_lock)
+        {
+            foreach (Gateway unnamed in _known.FindAll(gateway => gateway.Reply is null)) Replace(unnamed);
+            Rank();
+        }
+    }
+
+    /// <summary>Forgets all answers, because no rounds will run for a while. Call it while no call is under way.</summary>
+    public void Forget()
+    {
+        lock (_lock)
+        {
+            _round += SilentRounds;
+            foreach (Gateway gateway in _known) gateway.HeardAt = _round - SilentRounds;
+            (_best, _found) = ([], new(TaskCreationOptions.RunContinuationsAsynchronously));
+        }
+    }
+
+    /// <summary>Gives up lost gateways, probes the others, and looks for missing ones.</summary>
+    /// <returns>Completes when all probes of this round have ended.</returns>
+    public Task RunRoundAsync()
+    {
+        Gateway[] lost;
+        long[] keys;
+        lock (_lock)
+        {
+            _round++;
+            lost = [.. _known.Where(gateway => _round - gateway.HeardAt > LostRounds),
+                .. _changed.Where(one => one.LostAt <= _round).Select(one => one.Gateway)];
+            _changed.RemoveAll(one => one.LostAt <= _round);
+            if (_known.RemoveAll(lost.Contains) > 0) _nextSearch = default;
+            Rank();
+            keys = [.. _known.Select(gateway => gateway.Key), .. TakeNewKeys()];
+        }
+        foreach (Gateway gateway in lost) gateway.Loss.Cancel();
+        return Task.WhenAll(keys.Select(ProbeAsync));
+    }
+
+    private static Gateway? FindSilo(Gateway[] gateways, string silo) =>
+        Array.Find(gateways, gateway => gateway.Reply?.ServedBy == silo);
+
+    /// <summary>As many new keys as there are silos reach them all. The pause doubles while searches find nothing.</summary>
+    private long[] TakeNewKeys()
+    {
+        Gateway[] serving = [.. _known.Where(gateway => RankOf(gateway) == 0)];
+        int silos = serving.Max(gateway => gateway.Reply?.Silos) is > 0 and int told ? told : UsualSilos;
+        if (serving.Length >= silos || _round < _nextSearch.Round) return [];
+        int pause = serving.Length == 0 ? 1 : Math.Clamp(2 * _nextSearch.Pause, 1, MaxSearchPauseRounds);
+        _nextSearch = (_round + pause, pause);
+        // The client library uses the keys from 0 up.
+        return [.. Enumerable.Range(0, silos).Select(_ => -1L - (_lastKey = (_lastKey + 1) % Keys))];
+    }
+
+    private async Task ProbeAsync(long key)
+    {
+        GroupReplyMessage? reply;
+        try
+        {
+            reply = await probe(key);
+        }
+        catch (Exception failure) when (failure is TimeoutException or OrleansException)
+        {
+            // The rounds count how long the gateway has been silent.
+            return;
+        }
+        lock (_lock) Learn(key, reply);
+    }
+
+    private void Learn(long key, GroupReplyMessage? reply)
+    {
+        Gateway? gateway = _known.Find(known => known.Key == key);
+        if (gateway is not null && gateway.Reply?.ServedBy != reply?.ServedBy && !IgnoresChangedSilos)
+        {
+            Replace(gateway);
+            gateway = null;
+        }
+        // Keys whose silo has no name cannot be told apart, so a few of them are kept.
+        if (gateway is null && _known.Count(known => known.Reply?.ServedBy == reply?.ServedBy) < (reply is null ? UsualSilos : 1))
+        {
+            _known.Add(gateway = new Gateway(key));
+            _nextSearch = default;
+        }
+        if (gateway is null) return;
+        (gateway.Reply, gateway.HeardAt) = (reply, _round);
+        Rank();
+        if (RankOf(gateway) == 0) _found.TrySetResult();
+    }
+
+    private void Replace(Gateway gateway)
+    {
+        _known.Remove(gateway);
+        _changed.Add((gateway, _round + GraceRounds));
+        _nextSearch = default;
+    }
+
+    /// <summary>A silo that is cut off still serves stale reads, so it is better than one that does not answer.</summary>
+    private int RankOf(Gateway gateway) =>
+        _round - gateway.HeardAt >= SilentRounds ? 2 : gateway.Reply is { IsCutOff: true } ? 1 : 0;
+
+    private void Rank() => _best = [.. _known.GroupBy(RankOf).MinBy(rank => rank.Key)?.AsEnumerable() ?? []];
+
+    /// <summary>A gateway, for as long as one grain key leads to it.</summary>
+    [SuppressMessage("Design", "CA1001", Justification = "Its source has no timer, and calls may use it at any time.")]
+    internal sealed class Gateway(long key)
+    {
+        public long Key => key;
+
+        /// <summary>The last probe's answer. Null if it was an error, as from a call filter or a silo of 0.1.0.</summary>
+        public GroupReplyMessage? Reply { get; set; }
+
+        public long HeardAt { get; set; }
+
+        /// <summary>Is cancelled when the calls that took this gateway will get no answer.</summary>
+        public CancellationTokenSource Loss { get; } = new();
+    }
+}
