@@ -26,8 +26,8 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
 
     private static readonly TimeSpan UnheardLimit = TimeSpan.FromSeconds(2);
 
-    private static readonly MethodInfo? s_stopSending =
-        Type.GetType("Orleans.ClientObservers.IClientGatewayObserver, Orleans.Core")?.GetMethod("StopSendingToGateway", [typeof(SiloAddress)]);
+    private static readonly MethodInfo? s_stopSending = Type.GetType("Orleans.ClientObservers.IClientGatewayObserver, Orleans.Core")
+        ?.GetMethod("StopSendingToGateway", [typeof(SiloAddress), typeof(CancellationToken)]);
 
     private readonly ConcurrentDictionary<GrainId, bool> _told = new();
     private long _judgedAt, _toldSince;
@@ -62,7 +62,7 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         if (s_stopSending is null || !_told.TryAdd(client, true)) return;
         IAddressable observer = grains.GetGrain(GrainId.Create(client.Type, $"{client.Key}+ClientGatewayObserver"),
             interfaces.GetGrainInterfaceType(s_stopSending.DeclaringType!));
-        s_stopSending.Invoke(observer, [self.GatewayAddress]);
+        s_stopSending.Invoke(observer, [self.GatewayAddress, CancellationToken.None]);
     }
 
     /// <summary>The client library's batches do not count, because it changes gateways by itself.</summary>

@@ -43,9 +43,10 @@ internal sealed class GatewayTrial(string fault, TimeSpan duration, string direc
         long start, end;
         try
         {
-            await UntilAsync(() => running.IsCompleted || probes.All(probe => probe.AreAllServed), cancellation);
+            await UntilAsync("not every caller is served before the fault",
+                () => Task.FromResult(running.IsCompleted || probes.All(probe => probe.AreAllServed)), cancellation);
             await Task.Delay(LeadIn, cancellation);
-            string leader = (await StoreLink.ReplicasAsync()).First(replica => replica is { Group: "g1", Leads: true }).Node;
+            string leader = await FindLeaderAsync(cancellation);
             say($"{fault}: {leader}");
             using IDisposable? paused = Break(Enumerable.Range(0, Silos).Single(silo => SiloCluster.NameOf(silo) == leader));
             start = Stopwatch.GetTimestamp();
@@ -70,10 +71,19 @@ internal sealed class GatewayTrial(string fault, TimeSpan duration, string direc
         _network.Dispose();
     }
 
-    private static async Task UntilAsync(Func<bool> holds, CancellationToken cancellation)
+    private static async Task UntilAsync(string failure, Func<Task<bool>> holdsAsync, CancellationToken cancellation)
     {
-        for (long start = Stopwatch.GetTimestamp(); !holds(); await Task.Delay(Pause, cancellation))
-            if (Stopwatch.GetElapsedTime(start) > CutTrial.Deadline) throw new ChaosException("not every caller is served before the fault");
+        for (long start = Stopwatch.GetTimestamp(); !await holdsAsync(); await Task.Delay(Pause, cancellation))
+            if (Stopwatch.GetElapsedTime(start) > CutTrial.Deadline) throw new ChaosException(failure);
+    }
+
+    /// <summary>On a busy machine, a status can lack the leader's silo.</summary>
+    private async Task<string> FindLeaderAsync(CancellationToken cancellation)
+    {
+        string? leader = null;
+        await UntilAsync("the first group has no leader", async () => (leader = (await StoreLink.ReplicasAsync())
+            .FirstOrDefault(replica => replica is { Group: "g1", Leads: true })?.Node) is not null, cancellation);
+        return leader!;
     }
 
     private async Task StartAsync(CancellationToken cancellation)
