@@ -20,7 +20,6 @@ internal static partial class ReadmeExamples
     public static PackageUser[] Read(string path)
     {
         string readme = File.ReadAllText(path).ReplaceLineEndings("\n");
-        string template = Assert.Single(Find(Template()).Distinct());
         return [.. Example().Matches(readme).Select(example =>
         {
             Group usings = example.Groups["usings"], body = example.Groups["body"];
@@ -29,10 +28,14 @@ internal static partial class ReadmeExamples
                 : "return;\nabstract class Example : Orleans.Grain { "
                     + $"public async Task RunAsync({GivenValues}) {{\n{Located(body)}}} }}\n";
             return new PackageUser(
-                $"ReadmeLine{LineOf(example)}", template, PackagesOf(body.Value), Located(usings) + code + GivenTypes);
+                $"ReadmeLine{LineOf(example)}", TemplateOf(body.Value), PackagesOf(body.Value), Located(usings) + code + GivenTypes);
         })];
 
-        string[] PackagesOf(string code) => code.Contains("UseOrleansClient", StringComparison.Ordinal)
+        static bool IsClient(string code) => code.Contains("UseOrleansClient", StringComparison.Ordinal);
+
+        string TemplateOf(string code) => Assert.Single(Find(IsClient(code) ? ClientTemplate() : Template()));
+
+        string[] PackagesOf(string code) => IsClient(code)
             ? Find(ClientPackage())
             : [.. Find(AddedPackage()).Except(EventOrFeed().IsMatch(code) ? [] : Find(EventPackage()))];
 
@@ -51,7 +54,10 @@ internal static partial class ReadmeExamples
     [GeneratedRegex(@"```(?:csharp|cs|[cC]#)\n(?<usings>(?:using [\w.]+;\n)*)(?<body>.*?)```", RegexOptions.Singleline)]
     private static partial Regex Example();
 
-    [GeneratedRegex(@"dotnet new (\w+)")]
+    [GeneratedRegex(@"client, for a project from\s+`dotnet new (\w+)")]
+    private static partial Regex ClientTemplate();
+
+    [GeneratedRegex(@"add them to a project from\s+`dotnet new (\w+)")]
     private static partial Regex Template();
 
     [GeneratedRegex(@"dotnet add .*package Orleans\.Raft\.([\w.]+)")]
