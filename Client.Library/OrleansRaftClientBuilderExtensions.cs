@@ -13,9 +13,6 @@ namespace Orleans.Raft.Client;
 /// <summary>Adds the store's client to an Orleans client.</summary>
 public static class OrleansRaftClientBuilderExtensions
 {
-    private static readonly OrleansTie CallRuntime = new("Orleans.Runtime.GrainReferenceRuntime, Orleans.Core",
-        "IEnumerable`1 outgoingCallFilters", "calls of IKvGrain travel one by one, and stay with a gateway that is lost");
-
     /// <summary>
     /// Registers <see cref="IKeyValueStore"/> and <see cref="IClusterAdministration"/>, to be injected where they are
     /// needed. Writes are applied at most once, and every call ends by its deadline. Calls of <see cref="IKvGrain"/> get
@@ -49,7 +46,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
         services.AddSingleton<KvGrainShortcut>()
             .AddSingleton<IKvGrainShortcut>(provider => provider.GetRequiredService<KvGrainShortcut>());
-        if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton(OrleansTie.CheckOf([CallRuntime]));
+        if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton<IConfigurationValidator, NoFailoverWarning>();
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

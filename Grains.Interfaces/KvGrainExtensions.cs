@@ -67,9 +67,7 @@ public static class KvGrainExtensions
             {
                 page = await grain.GetChanges(watch).WaitAsync(cancellationToken);
             }
-            catch (Exception failure) when (failure is KvGrainException { Code: "Unavailable" } or TimeoutException
-                or OrleansMessageRejectionException or GatewayTooBusyException
-                or Runtime.Messaging.ConnectionFailedException)
+            catch (Exception failure) when (failure is KvGrainException { Code: "Unavailable" } || failure.IsOfTransport())
             {
                 watch = watch with { Silo = null };
                 await Task.Delay(s_watchRetryPause, cancellationToken);

@@ -29,7 +29,7 @@ public static class OrleansRaftSiloBuilderExtensions
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
         services.AddOptions<ClusterMembershipOptions>().Configure<IOptions<OrleansRaftOptions>>(TuneMembership);
         ProtectionReport.AddTo(services);
-        services.TryAddSingleton<IStoreHost, BareStoreHost>();
+        services.TryAddSingleton<IStoreHost>(s => s.GetRequiredService<ProtectionReport>());
         SiloEnd.AddTo(services);
         services.AddSingleton(s => new StorageFailures(() =>
             s.GetRequiredService<SiloNodes>().Hosted.Select(node => node.Store?.Storage.Failure)));

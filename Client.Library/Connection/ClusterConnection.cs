@@ -44,7 +44,7 @@ internal sealed class ClusterConnection : IStoreConnection
     {
         Task call = AskAsync(NextRouter());
         await _calls.EndAsync(call);
-        if (!call.IsCompleted || call.Exception?.InnerException is TimeoutException or OrleansException) return false;
+        if (!call.IsCompleted || call.Exception?.InnerException?.IsOfTransport() == true) return false;
         _terms.NoteAnswered();
         return true;
     }
@@ -62,11 +62,12 @@ internal sealed class ClusterConnection : IStoreConnection
     /// </summary>
     public async Task FollowRoutesAsync(Action<StoreRoutes> changed, CancellationToken stop)
     {
-        Guid seen = Guid.Empty;
+        (Guid Version, GatewayTerms.Terms? Terms) seen = default;
         IRouterGrain router = NextRouter();
         while (!stop.IsCancellationRequested)
         {
-            Task<Guid?> call = FollowOnceAsync(router, seen, changed);
+            // Another silo's answer may have replaced the terms with outdated ones. This silo is then asked for its own again.
+            Task<(Guid, GatewayTerms.Terms?)?> call = FollowOnceAsync(router, seen.Terms == _terms.Current ? seen.Version : Guid.Empty, changed);
             await ((Task)call).WaitAsync(stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             if (call.IsCompletedSuccessfully)
@@ -82,12 +83,13 @@ internal sealed class ClusterConnection : IStoreConnection
         }
     }
 
-    /// <returns>The version of the new routes; null if nothing changed for some seconds.</returns>
-    private async Task<Guid?> FollowOnceAsync(IRouterGrain router, Guid seen, Action<StoreRoutes> changed)
+    /// <returns>The version of the new routes, and their terms; null if nothing changed for some seconds.</returns>
+    private async Task<(Guid, GatewayTerms.Terms?)?> FollowOnceAsync(IRouterGrain router, Guid seen, Action<StoreRoutes> changed)
     {
-        if (await router.WaitForRoutes(_terms.AreKnown ? seen : Guid.Empty) is not { } message) return null;
-        if (DecodeAndLearn(message) is { } routes) changed(routes);
-        return message.Version;
+        if (await router.WaitForRoutes(seen) is not { } message) return null;
+        if (DecodeAndLearn(message) is not { } routes) return (message.Version, _terms.Current);
+        changed(routes);
+        return (message.Version, GatewayTerms.Terms.Of(message, routes.Limits));
     }
 
     public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
@@ -112,7 +114,7 @@ internal sealed class ClusterConnection : IStoreConnection
         StoreRoutes? routes = Decode(message);
         if (routes is null) return null;
         _planner.Learn(routes.Ranges);
-        _terms.Learn(message, routes.Limits);
+        _terms.Learn(GatewayTerms.Terms.Of(message, routes.Limits));
         return routes;
     }
 

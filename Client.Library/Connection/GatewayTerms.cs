@@ -3,7 +3,8 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
-/// <summary>Keeps what the cluster has last said about calls of <see cref="IKvGrain"/>. Thread-safe.</summary>
+/// <summary>Keeps what the cluster has last said about calls of <see cref="IKvGrain"/>: whether they may travel in
+/// batches, and their limits. Thread-safe.</summary>
 internal sealed class GatewayTerms : IClusterConnectionStatusObserver
 {
     private Terms? _current;
@@ -11,11 +12,7 @@ internal sealed class GatewayTerms : IClusterConnectionStatusObserver
     /// <summary>Null at the start, and after all connections were lost: the silos may have a new build then.</summary>
     public Terms? Current => Volatile.Read(ref _current);
 
-    /// <summary>Whether the terms came with the routes.</summary>
-    public bool AreKnown => Current is { } terms && !ReferenceEquals(terms, Terms.Untold);
-
-    public void Learn(RoutesMessage message, StoreLimits limits) =>
-        Volatile.Write(ref _current, new Terms(message.BatchedCallTimeout, limits.MaxValueBytes));
+    public void Learn(Terms terms) => Volatile.Write(ref _current, terms);
 
     /// <summary>Records that a gateway has answered, unless its answer has brought terms.</summary>
     public void NoteAnswered() => Interlocked.CompareExchange(ref _current, Terms.Untold, null);
@@ -31,5 +28,7 @@ internal sealed class GatewayTerms : IClusterConnectionStatusObserver
     {
         /// <summary>The store has not formed, or a call filter of the application refuses to send the routes.</summary>
         public static Terms Untold { get; } = new(null, CallSizes.MaxValueBytes);
+
+        public static Terms Of(RoutesMessage message, StoreLimits limits) => new(message.BatchedCallTimeout, limits.MaxValueBytes);
     }
 }

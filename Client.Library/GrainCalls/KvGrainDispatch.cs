@@ -7,38 +7,35 @@ namespace Orleans.Raft.Client;
 /// <summary>Does in a client what Orleans and <c>KvGrain</c> do in a silo: it passes a call's arguments to its method.</summary>
 internal static class KvGrainDispatch
 {
-    public static Task RunAsync(IOutgoingGrainCallContext call, KvCalls calls)
+    /// <returns>The running call, and a function that makes the response from it once it has succeeded.</returns>
+    public static (Task Running, Func<Task, Response> ResponseOf) Start(IInvokable call, KvCalls calls)
     {
-        return call.MethodName switch
+        return call.GetMethodName() switch
         {
-            nameof(IKvGrain.Put) => EndAsync(call, calls.Put(Bytes(0), Bytes(1), Family(2))),
-            nameof(IKvGrain.Get) => EndAsync(call, calls.Get(Bytes(0), Family(1), At<KvConsistency>(2))),
-            nameof(IKvGrain.Delete) => EndAsync(call, calls.Delete(Bytes(0), Family(1))),
-            nameof(IKvGrain.Append) => EndAsync(call, calls.Append(Bytes(0), Bytes(1), Family(2))),
-            nameof(IKvGrain.CompareAndSet) => EndAsync(call, calls.CompareAndSet(Bytes(0), Bytes(1), Bytes(2), Family(3))),
-            nameof(IKvGrain.Batch) => EndAsync(call, calls.Batch(At<KvWrite[]>(0))),
-            nameof(IKvGrain.Scan) => EndAsync(call, calls.Scan(At<KvScan>(0))),
-            nameof(IKvGrain.DeleteRange) => EndAsync(call, calls.DeleteRange(At<KvRange>(0), Family(1))),
-            nameof(IKvGrain.Count) => EndAsync(call, calls.Count(At<KvRange>(0), Family(1), At<KvConsistency>(2))),
-            nameof(IKvGrain.Read) => EndAsync(call, calls.Read(Bytes(0), Family(1), At<KvConsistency>(2))),
-            nameof(IKvGrain.ReadMany) => EndAsync(call, calls.ReadMany(At<byte[][]>(0), Family(1), At<KvConsistency>(2))),
-            nameof(IKvGrain.Commit) => EndAsync(call, calls.Commit(At<KvTransaction>(0))),
-            nameof(IKvGrain.GetChanges) => EndAsync(call, calls.GetChanges(At<KvWatch>(0))),
+            nameof(IKvGrain.Put) => Started(calls.Put(Bytes(0), Bytes(1), Family(2))),
+            nameof(IKvGrain.Get) => Started(calls.Get(Bytes(0), Family(1), At<KvConsistency>(2))),
+            nameof(IKvGrain.Delete) => Started(calls.Delete(Bytes(0), Family(1))),
+            nameof(IKvGrain.Append) => Started(calls.Append(Bytes(0), Bytes(1), Family(2))),
+            nameof(IKvGrain.CompareAndSet) => Started(calls.CompareAndSet(Bytes(0), Bytes(1), Bytes(2), Family(3))),
+            nameof(IKvGrain.Batch) => Started(calls.Batch(At<KvWrite[]>(0))),
+            nameof(IKvGrain.Scan) => Started(calls.Scan(At<KvScan>(0))),
+            nameof(IKvGrain.DeleteRange) => Started(calls.DeleteRange(At<KvRange>(0), Family(1))),
+            nameof(IKvGrain.Count) => Started(calls.Count(At<KvRange>(0), Family(1), At<KvConsistency>(2))),
+            nameof(IKvGrain.Read) => Started(calls.Read(Bytes(0), Family(1), At<KvConsistency>(2))),
+            nameof(IKvGrain.ReadMany) => Started(calls.ReadMany(At<byte[][]>(0), Family(1), At<KvConsistency>(2))),
+            nameof(IKvGrain.Commit) => Started(calls.Commit(At<KvTransaction>(0))),
+            nameof(IKvGrain.GetChanges) => Started(calls.GetChanges(At<KvWatch>(0))),
             var other => throw new NotSupportedException(
                 $"This client library does not know IKvGrain.{other}. Use the same version of all Orleans.Raft packages."),
         };
 
-        T At<T>(int index) => (T)call.Request.GetArgument(index)!;
+        T At<T>(int index) => (T)call.GetArgument(index)!;
         byte[] Bytes(int index) => At<byte[]>(index);
         KvFamily Family(int index) => At<KvFamily>(index);
     }
 
-    private static async Task EndAsync(IOutgoingGrainCallContext call, Task running)
-    {
-        await running.ConfigureAwait(false);
-        call.Response = Response.Completed;
-    }
+    private static (Task, Func<Task, Response>) Started(Task running) => (running, static _ => Response.Completed);
 
-    private static async Task EndAsync<T>(IOutgoingGrainCallContext call, Task<T> running) =>
-        call.Response = Response.FromResult(await running.ConfigureAwait(false));
+    private static (Task, Func<Task, Response>) Started<T>(Task<T> running) =>
+        (running, static ended => Response.FromResult(((Task<T>)ended).Result));
 }

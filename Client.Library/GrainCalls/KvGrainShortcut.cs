@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Client;
 
@@ -17,13 +18,15 @@ namespace Orleans.Raft.Client;
 internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftClientOptions> options,
     IOptions<ClientMessagingOptions> messaging, IServiceProvider services) : IKvGrainShortcut, IAsyncDisposable
 {
-    /// <summary>A silo serves this many calls well within their timeout, even while its code is new.</summary>
-    private const int MaxRunningCalls = 4096;
+    /// <summary>A silo serves this much well within its timeout, even while its code is new.</summary>
+    private const int MaxRunningCalls = 4096, MaxRunningBytes = 16 << 20;
 
     private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(100);
 
     private readonly TimeSpan _responseTimeout = messaging.Value.ResponseTimeout;
-    private readonly SemaphoreSlim _room = new(Math.Min(MaxRunningCalls, options.Value.Client.MaxQueuedOperations));
+    private readonly TimeSpan _clientTimeout = options.Value.Client.BoundedTimeout;
+    private readonly CallWindow _window = new(MaxRunningBytes);
+    private readonly int _leastCallBytes = (MaxRunningBytes / Math.Min(MaxRunningCalls, options.Value.Client.MaxQueuedOperations)) + 1;
     private readonly ConcurrentDictionary<TimeSpan, Lazy<KvCalls>> _byTimeout = new();
     private readonly ConcurrentBag<KvClient> _ownClients = [];
     private Task<bool>? _asking;
@@ -37,10 +40,11 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
             CallSizes.Check(call.Request, known.MaxValueBytes);
             return sendAlone(call);
         }
-        // Watches, counts and range deletes have response timeouts of their own, and may take long.
+        if (_clientTimeout > timeout) timeout = _clientTimeout;
+        // Watches, counts and range deletes have response timeouts of their own. They may take long, and so need no turn.
         return call.Request.GetDefaultResponseTimeout() is null
-            ? RunInTurnAsync(call, timeout < _responseTimeout ? timeout : _responseTimeout)
-            : KvGrainDispatch.RunAsync(call, CallsOf(timeout));
+            ? RunAsync(call, timeout < _responseTimeout ? timeout : _responseTimeout, Math.Max(_leastCallBytes, CallSizes.Measure(call.Request).Bytes))
+            : RunAsync(call, timeout, bytes: 0);
     }
 
     /// <summary>Lets transactions that have returned unlock their keys.</summary>
@@ -55,19 +59,23 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
     /// The store's timeout begins when a call gets its turn, as it does in a silo. So a burst of calls has all of
     /// Orleans' response timeout.
     /// </summary>
-    private async Task RunInTurnAsync(IOutgoingGrainCallContext call, TimeSpan timeout)
+    private async Task RunAsync(IOutgoingGrainCallContext call, TimeSpan timeout, long bytes)
     {
-        TimeSpan wait = _responseTimeout > 2 * timeout ? _responseTimeout - timeout : _responseTimeout / 2;
-        if (!await _room.WaitAsync((int)Math.Min(wait.TotalMilliseconds, int.MaxValue)).ConfigureAwait(false))
+        if (bytes > 0 && !_window.TryEnter(bytes) && !await _window.TryEnterAsync(bytes,
+            _responseTimeout > 2 * timeout ? _responseTimeout - timeout : _responseTimeout / 2).ConfigureAwait(false))
+        {
             throw new KvGrainException("Unavailable", "This client has more calls than the store can serve within the "
                 + "response timeout; nothing was sent. Send fewer at a time.");
+        }
         try
         {
-            await KvGrainDispatch.RunAsync(call, CallsOf(timeout)).ConfigureAwait(false);
+            (Task running, Func<Task, Response> responseOf) = KvGrainDispatch.Start(call.Request, CallsOf(timeout));
+            await running.ConfigureAwait(false);
+            call.Response = responseOf(running);
         }
         finally
         {
-            _room.Release();
+            _window.Leave(bytes);
         }
     }
 
@@ -93,7 +101,7 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
         while (!await connection.TryAskForTermsAsync() && terms.Current is null)
         {
             TimeSpan waited = TimeProvider.System.GetElapsedTime(began);
-            if (waited > _responseTimeout || waited > options.Value.Client.Timeout) return false;
+            if (waited > _responseTimeout || waited > _clientTimeout) return false;
             await Task.Delay(AskPause);
         }
         return true;
@@ -102,11 +110,11 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
     private KvCalls CallsOf(TimeSpan timeout) =>
         _byTimeout.GetOrAdd(timeout, static (timeout, self) => new(() => self.Create(timeout)), this).Value;
 
-    /// <summary>The silos set the timeout of these calls. With the same timeout, both interfaces share their batches.</summary>
+    /// <summary>Both interfaces share one client and its batches, unless the silos or Orleans give these calls another timeout.</summary>
     private KvCalls Create(TimeSpan timeout)
     {
         KvClient client = services.GetRequiredService<KvClient>();
-        if (client.Options.Timeout != timeout)
+        if (_clientTimeout != timeout)
         {
             _ownClients.Add(client = new KvClient(client.Connection, TimeProvider.System, TaskScheduler.Default,
                 client.Options with { Timeout = timeout }, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))

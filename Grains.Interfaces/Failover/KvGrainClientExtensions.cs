@@ -27,14 +27,14 @@ public static class KvGrainClientExtensions
     /// <returns>False if Orleans' runtime for calls is not the known one.</returns>
     internal static bool TryAddFailover(IServiceCollection services)
     {
-        if (services.Any(service => service.ServiceType == typeof(FailoverFilter))) return true;
+        if (services.Any(service => service.ServiceType == typeof(GatewayFailover))) return true;
         // A gateway that came back is used again after at most two refreshes.
         services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainReferenceRuntime))?.ImplementationType is not { } orleans
             || !orleans.GetConstructors().SelectMany(constructor => constructor.GetParameters())
                 .Any(parameter => parameter.ParameterType == typeof(IEnumerable<IOutgoingGrainCallFilter>))) return false;
-        services.AddSingleton<FailoverFilter>()
-            .AddSingleton<IClusterConnectionStatusObserver>(provider => provider.GetRequiredService<FailoverFilter>())
+        services.AddSingleton<GatewayFailover>()
+            .AddSingleton<IClusterConnectionStatusObserver>(provider => provider.GetRequiredService<GatewayFailover>())
             .AddSingleton(provider => CreateRuntime(provider, orleans));
         return true;
     }
@@ -45,7 +45,7 @@ public static class KvGrainClientExtensions
     /// </summary>
     private static IGrainReferenceRuntime CreateRuntime(IServiceProvider services, Type orleans)
     {
-        var last = new LastFilter(services.GetService<IKvGrainShortcut>(), services.GetRequiredService<FailoverFilter>(), With([]));
+        var last = new LastFilter(services.GetService<IKvGrainShortcut>(), services.GetRequiredService<GatewayFailover>(), With([]));
         return With([.. services.GetServices<IOutgoingGrainCallFilter>(), last]);
 
         IGrainReferenceRuntime With(IOutgoingGrainCallFilter[] filters) =>
@@ -57,11 +57,11 @@ public static class KvGrainClientExtensions
         private readonly IKvGrainShortcut? _shortcut;
         private readonly Func<IOutgoingGrainCallContext, Task> _sendAlone;
 
-        public LastFilter(IKvGrainShortcut? shortcut, FailoverFilter failover, IGrainReferenceRuntime sender) =>
+        public LastFilter(IKvGrainShortcut? shortcut, GatewayFailover failover, IGrainReferenceRuntime sender) =>
             (_shortcut, _sendAlone) = (shortcut, call => failover.InvokeAsync(call, sender));
 
         public Task Invoke(IOutgoingGrainCallContext context) =>
-            !FailoverFilter.IsKvCall(context) ? context.Invoke() : _shortcut?.InvokeAsync(context, _sendAlone) ?? _sendAlone(context);
+            !GatewayFailover.IsKvCall(context) ? context.Invoke() : _shortcut?.InvokeAsync(context, _sendAlone) ?? _sendAlone(context);
     }
 }
 

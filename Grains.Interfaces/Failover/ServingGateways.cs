@@ -7,14 +7,17 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// gives the gateways in turn to new keys, and a key keeps its gateway for as long as their connection lasts.
 /// Thread-safe.
 /// </summary>
-/// <remarks>It counts rounds and reads no clock, so a pause of the client does not make gateways look lost.</remarks>
+/// <remarks>
+/// It counts rounds and reads no clock, so a pause of the client does not make gateways look lost. The client library's
+/// <c>GatewayKeys</c> cannot do this job: it learns from the replies to batches, and a plain client sends none.
+/// </remarks>
 /// <param name="probe">Asks the gateway of a grain key for its silo. Null if the call was answered with an error.</param>
 internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe)
 {
     /// <summary>After this many rounds without an answer, new calls prefer other gateways.</summary>
     internal const int SilentRounds = 3;
 
-    /// <summary>After this many rounds without an answer, a gateway's calls are given up.</summary>
+    /// <summary>After this many rounds without an answer, a gateway's calls are given up, unless it may only be slow.</summary>
     internal const int LostRounds = 10;
 
     /// <summary>The last calls of a key that has changed its gateway may have taken the new one. They get time for an election.</summary>
@@ -34,7 +37,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     private volatile Gateway[] _best = [];
     private TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (long Round, int Pause) _nextSearch;
-    private long _round;
+    private long _round, _connectionEndedAt = long.MinValue;
     private int _lastKey, _turn;
 
     /// <summary>A deliberate bug: a key counts as unchanged although another silo has answered it.</summary>
@@ -57,6 +60,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     {
         lock (_lock)
         {
+            _connectionEndedAt = _round;
             foreach (Gateway unnamed in _known.FindAll(gateway => gateway.Reply is null)) Replace(unnamed);
             Rank();
         }
@@ -82,7 +86,10 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
         lock (_lock)
         {
             _round++;
-            lost = [.. _known.Where(gateway => _round - gateway.HeardAt > LostRounds),
+            // If no gateway answers and all connections are open, the silos are overloaded or paused.
+            bool doesAnotherServe = _known.Exists(gateway => RankOf(gateway) == 0);
+            lost = [.. _known.Where(gateway => _round - gateway.HeardAt > LostRounds
+                    && (doesAnotherServe || _connectionEndedAt >= gateway.HeardAt)),
                 .. _changed.Where(one => one.LostAt <= _round).Select(one => one.Gateway)];
             _changed.RemoveAll(one => one.LostAt <= _round);
             if (_known.RemoveAll(lost.Contains) > 0) _nextSearch = default;
@@ -115,7 +122,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
         {
             reply = await probe(key);
         }
-        catch (Exception failure) when (failure is TimeoutException or OrleansException)
+        catch (Exception failure) when (failure.IsOfTransport())
         {
             // The rounds count how long the gateway has been silent.
             return;

@@ -17,8 +17,7 @@ internal static class CallSizes
     /// <exception cref="KvGrainException">A value is too large, or the whole call is.</exception>
     public static void Check(IInvokable call, int maxValueBytes = MaxValueBytes, long maxCallBytes = long.MaxValue)
     {
-        var size = new Size();
-        for (int i = 0; i < call.GetArgumentCount(); i++) size.AddArgument(call.GetArgument(i), isKey: i == 0);
+        Size size = Measure(call);
         if (size.LargestValue > maxValueBytes)
         {
             throw new KvGrainException("ValueTooLarge", $"The value has {size.LargestValue} bytes; " + (maxValueBytes == MaxValueBytes
@@ -32,7 +31,16 @@ internal static class CallSizes
         }
     }
 
-    private struct Size
+    public static Size Measure(IInvokable call)
+    {
+        var size = new Size();
+        // The arrays come first, and the enums after them would be boxed.
+        for (int i = 0; i < call.GetArgumentCount() && call.GetArgument(i) is var argument and not Enum; i++)
+            size.AddArgument(argument, isKey: i == 0);
+        return size;
+    }
+
+    internal struct Size
     {
         public long Bytes { get; private set; }
 

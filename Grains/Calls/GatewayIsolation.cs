@@ -21,8 +21,11 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
 {
     private const long VerdictMilliseconds = 250;
 
-    /// <summary>A client that comes back may have no other gateway, and must still get its stale reads.</summary>
-    private const long RepeatMilliseconds = 10_000;
+    /// <summary>
+    /// A client that comes back is told again after this time, which then doubles. It may have no other gateway, and must
+    /// still get its stale reads.
+    /// </summary>
+    private const long FirstRepeatMilliseconds = 10_000;
 
     private static readonly TimeSpan UnheardLimit = TimeSpan.FromSeconds(2);
 
@@ -30,7 +33,7 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         ?.GetMethod("StopSendingToGateway", [typeof(SiloAddress), typeof(CancellationToken)]);
 
     private readonly ConcurrentDictionary<GrainId, bool> _told = new();
-    private long _judgedAt, _toldSince;
+    private long _judgedAt, _repeatAt, _repeatMilliseconds;
     private volatile bool _isCutOff;
 
     public bool IsCutOff
@@ -38,7 +41,9 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         get
         {
             long now = Environment.TickCount64;
-            if (now - _judgedAt >= VerdictMilliseconds) (_judgedAt, _isCutOff) = (now, Judge());
+            if (now - _judgedAt < VerdictMilliseconds) return _isCutOff;
+            (_judgedAt, _isCutOff) = (now, Judge());
+            if (!_isCutOff) (_repeatAt, _repeatMilliseconds) = (0, 0);
             return _isCutOff;
         }
     }
@@ -52,9 +57,9 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
     {
         if (!IsCutOff || !NeedsMajority(call)) return;
         long now = Environment.TickCount64;
-        if (now - _toldSince >= RepeatMilliseconds)
+        if (now >= _repeatAt)
         {
-            _toldSince = now;
+            _repeatAt = now + (_repeatMilliseconds = Math.Max(FirstRepeatMilliseconds, 2 * _repeatMilliseconds));
             _told.Clear();
             if (s_stopSending is null) LogCannotTell(logger);
             else LogTells(logger);
@@ -76,7 +81,8 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
     {
         if (nodes.FormedStore is not { } store) return router.IsAbandoned;
         int all = store.Directory.Nodes.Count(), unheard = store.Directory.Nodes.Count(node => IsUnheard(store, node.Name));
-        return unheard > 0 && (unheard == all - 1 || (2 * unheard >= all && store.Replicas.All(replica => replica.Leader is null)));
+        // One silo alone cannot serve instead of this one.
+        return unheard > 1 && (unheard == all - 1 || (2 * unheard >= all && store.Replicas.All(replica => replica.Leader is null)));
     }
 
     /// <summary>An overloaded silo waits longer, and the time in which it was paused does not count.</summary>

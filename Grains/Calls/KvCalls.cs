@@ -16,6 +16,7 @@ internal interface ICallShare : IDisposable
 /// Checks the calls of <see cref="IKvGrain"/>, and runs them with a client of the store. Each method is named as the
 /// grain's, because its name is the operation in metrics and traces. Thread-safe.
 /// </summary>
+/// <remarks>The client library compiles this class too, with <see cref="OpenWatches"/>.</remarks>
 /// <param name="reserve">Takes memory for a call's arguments, or throws; null if memory is not counted.</param>
 internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<long, ICallShare>? reserve = null)
 {

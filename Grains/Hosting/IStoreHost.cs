@@ -23,20 +23,9 @@ internal interface IStoreHost
     /// <summary>Reads the rows to restore from the backup with a given name; null without <c>RestoreFrom</c>.</summary>
     Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup => null;
 
-    /// <summary>When the silo's present certificate expires, for the status; null without TLS.</summary>
-    DateTimeOffset? CertificateEnd { get; }
-
-    /// <summary>A warning about the silo's settings, for the status; null if there is none.</summary>
-    string? Notice { get; }
+    /// <summary>When the silo's certificate expires, and a warning about its security, for the status. Both may be null.</summary>
+    (DateTimeOffset? CertificateEnd, string? Notice) Protection { get; }
 
     /// <summary>The background jobs of this silo, which has the given name, for the status.</summary>
     JobStatus[] ListJobs(string silo) => [];
-}
-
-/// <summary>The host of a silo that only calls <c>AddOrleansRaft</c>.</summary>
-internal sealed class BareStoreHost(ProtectionReport protection) : IStoreHost
-{
-    public DateTimeOffset? CertificateEnd => protection.CertificateEnd;
-
-    public string? Notice => protection.Notice;
 }

@@ -21,19 +21,16 @@ internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func
 
 /// <summary>
 /// Reports the silo's security setup in the log and in the node's status. Fails the silo's startup if security settings
-/// are present but would be ignored.
+/// are present but would be ignored. It is the whole host of a silo that only calls <c>AddOrleansRaft</c>.
 /// </summary>
 internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints,
     ILogger<ProtectionReport> logger, IConfiguration? configuration = null, SiloProtection? protection = null)
-    : ILifecycleParticipant<ISiloLifecycle>
+    : ILifecycleParticipant<ISiloLifecycle>, IStoreHost
 {
     private IPAddress? _exposed;
 
-    /// <inheritdoc cref="IStoreHost.CertificateEnd"/>
-    public DateTimeOffset? CertificateEnd => protection?.CertificateEnd();
-
-    /// <inheritdoc cref="IStoreHost.Notice"/>
-    public string? Notice => _exposed is { } open ? $"listens on {open} without TLS" : protection?.Notice();
+    public (DateTimeOffset? CertificateEnd, string? Notice) Protection =>
+        (protection?.CertificateEnd(), _exposed is { } open ? $"listens on {open} without TLS" : protection?.Notice());
 
     /// <summary>A second call does nothing.</summary>
     public static void AddTo(IServiceCollection services)
@@ -49,7 +46,7 @@ internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoin
             .FirstOrDefault(setting => SiloProtection.IsSecurityKey(setting.Key)) is { } ignored)
             throw new OrleansConfigurationException($"{ignored.Path} is set, but AddOrleansRaft alone does not apply "
                 + "it. Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.");
-        _exposed = CertificateEnd is null ? FindOpenAddress(endpoints.Value) : null;
+        _exposed = protection?.CertificateEnd() is null ? FindOpenAddress(endpoints.Value) : null;
         if (_exposed is not null) LogExposed(logger, _exposed);
     }
 

@@ -35,8 +35,8 @@ internal static class MessageConverter
             Work = (status.Health?.Work ?? []).Concat(silo.Work.All ?? []).Select(work =>
                 FormattableString.Invariant($"{work.What}\n{work.Share}\n{work.Left?.TotalSeconds}")).ToArray(),
             Time = TimeProvider.System.GetUtcNow(),
-            CertificateEnd = silo.Host.CertificateEnd,
-            Notice = string.Join("; ", new[] { status.Health?.Notice, silo.Host.Notice }.OfType<string>())
+            CertificateEnd = silo.Host.Protection.CertificateEnd,
+            Notice = string.Join("; ", new[] { status.Health?.Notice, silo.Host.Protection.Notice }.OfType<string>())
                 is { Length: > 0 } notices ? notices : null,
         };
 

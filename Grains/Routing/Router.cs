@@ -122,7 +122,8 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
         Guid cluster = formation.Cluster.Value;
         lock (_lock)
         {
-            // Only a silo without data can outlive its store. The id makes each write of its client a little longer.
+            // With the cluster's id, the map and its clients notice a new store. Only a silo without data can outlive the old
+            // one, and the id costs each write a few bytes (KvClient.FirstNumber).
             RangeMap ranges = Map.Adopt(new(news, formation.Limits) { Cluster = nodes.Options.StoresData ? Guid.Empty : cluster }).Ranges;
             view = _view?.Cluster == cluster ? _view : null;
             if (view?.Ranges == ranges) return _view = view with { News = news };
@@ -146,8 +147,9 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
     private static ConfiguredTaskAwaitable EndOf(Task task) =>
         task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
-    /// <param name="News">The ranges of a node that were last added to the map.</param>
-    /// <param name="Ranges">The map's ranges after that.</param>
+    /// <summary>What the router derives from one version of the map.</summary>
+    /// <param name="News">The ranges that a node had when they were last added to the map.</param>
+    /// <param name="Ranges">The map's ranges, which may know more.</param>
     /// <param name="Messages">Are encoded once, for all clients and silos that ask.</param>
     private sealed record View(Guid Cluster, RangeMap News, RangeMap Ranges, LeaderRouter Leaders,
         Lazy<(RoutesMessage Plain, RoutesMessage Batched)> Messages);

@@ -23,8 +23,6 @@ internal sealed class CallerProbes(Caller caller, StoreLink link, History histor
     private readonly List<ConcurrentQueue<long>> _calls = [], _watches = [];
     private readonly Dictionary<int, string[]> _watched = [];
 
-    public Caller Caller => caller;
-
     public bool AreAllServed => _calls.Concat(_watches).All(times => !times.IsEmpty);
 
     /// <param name="watchedKey">Is written several times a second, with the values 1, 2, 3 and so on.</param>
@@ -42,9 +40,10 @@ internal sealed class CallerProbes(Caller caller, StoreLink link, History histor
         return Task.WhenAll(running);
     }
 
-    /// <summary>The longest time between two moments in which a caller, and a watch, got nothing.</summary>
-    public (TimeSpan Calls, TimeSpan? Watches) FindGaps(long from, long to) =>
-        (_calls.Max(times => GapOf(times, from, to)), _watches.Max(times => (TimeSpan?)GapOf(times, from, to)));
+    /// <summary>Judges the time between two timestamps.</summary>
+    public GatewayReport Report(string fault, long start, long end) => new(fault, caller,
+        _calls.Max(times => GapOf(times, start, end)), _watches.Max(times => (TimeSpan?)GapOf(times, start, end)),
+        HasResumed: _calls.Concat(_watches).All(times => times.Any(time => time > (start + end) / 2 && time < end)));
 
     /// <exception cref="ChaosException">A watch has left out an acknowledged write, or delivered one twice or too late.</exception>
     public void CheckWatches(IReadOnlyCollection<int> acknowledged)

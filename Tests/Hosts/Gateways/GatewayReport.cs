@@ -5,7 +5,8 @@ namespace Orleans.Raft.Hosts;
 
 /// <summary>The longest times in which one fault left a client's callers, and its watches, without service.</summary>
 /// <param name="Watches">Null if the client had none.</param>
-internal sealed record GatewayReport(string Fault, Caller Caller, TimeSpan Calls, TimeSpan? Watches)
+/// <param name="HasResumed">Whether every caller and watch was served in the second half of the fault.</param>
+internal sealed record GatewayReport(string Fault, Caller Caller, TimeSpan Calls, TimeSpan? Watches, bool HasResumed)
 {
     /// <summary>A bare client is promised only that it leaves a gateway that is cut off from the other silos.</summary>
     public TimeSpan? Bound => Caller switch

@@ -61,7 +61,7 @@ internal sealed class GatewayTrial(string fault, TimeSpan duration, string direc
         }
         say($"{fault}: {CutTrial.Judge(_history, Path.Combine(directory, "history.html"))}");
         foreach (CallerProbes probe in probes) probe.CheckWatches(_acknowledged);
-        return [.. from probe in probes let gaps = probe.FindGaps(start, end) select new GatewayReport(fault, probe.Caller, gaps.Calls, gaps.Watches)];
+        return [.. probes.Select(probe => probe.Report(fault, start, end))];
     }
 
     public void Dispose()

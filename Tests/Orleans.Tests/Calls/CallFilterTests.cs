@@ -20,6 +20,8 @@ public sealed class CallFilterTests : IAsyncLifetime
         Configure = raft => (raft.Groups, raft.Client) = (1, RaftTestCluster.Patient),
         ConfigureSilo = silo =>
         {
+            // Orleans' own filter does not count.
+            silo.AddActivityPropagation();
             if (_hasIncomingFilter) silo.AddIncomingGrainCallFilter(call => RecordAsync(_incoming, call, call.Invoke));
         },
         // These are added after the library's own filter.
@@ -51,10 +53,11 @@ public sealed class CallFilterTests : IAsyncLifetime
         await _cluster.KillAsync(silo);
         await _cluster.DeclareDeadAsync(address);
         await _cluster.StartAsync(silo);
-        await RaftTestCluster.WaitAsync("the other silos tell their clients of the filter", () =>
-            _cluster.SiloNames.All(name => _cluster.RouterOf(name).Message.BatchedCallTimeout is null));
-        await RaftTestCluster.WaitAsync("the client knows of it", () =>
-            _cluster.Client.ServiceProvider.GetRequiredService<Client.GatewayTerms>().Current is { BatchedCallTimeout: null });
+        await RaftTestCluster.WaitAsync("the client's calls reach the new filter", async () =>
+        {
+            await Kv.Put([1], [1]);
+            return _incoming.Contains("Put ann");
+        });
     }
 
     [Fact]
@@ -68,6 +71,7 @@ public sealed class CallFilterTests : IAsyncLifetime
         Assert.Equal("ValueTooLarge", (await Assert.ThrowsAsync<KvGrainException>(() => Kv.Put([1], new byte[2 << 20]))).Code);
         Assert.Equal("BatchTooLarge", (await Assert.ThrowsAsync<KvGrainException>(() => Kv.Get(new byte[101 << 20]))).Code);
         Assert.Equal(50, _incoming.Count(call => call.EndsWith("ann", StringComparison.Ordinal)));
+        await KvGrainBothWaysTests.RequireSameAsync(_cluster);
 
         GatewayIsolation last = _cluster.ServicesOf(RaftTestCluster.Names[0]).GetRequiredService<GatewayIsolation>();
         await Task.WhenAll(RaftTestCluster.Names.Skip(1).Select(_cluster.KillAsync));

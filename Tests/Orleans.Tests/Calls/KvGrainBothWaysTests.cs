@@ -49,7 +49,7 @@ public sealed class KvGrainBothWaysTests(RaftTestCluster cluster)
     {
         Assert.All(typeof(IKvGrain).GetMethods().Where(method => method.Name != nameof(IKvGrain.Execute)),
             method => Assert.Contains(Calls, call => call.Text.Contains($"kv.{method.Name}(", StringComparison.Ordinal)));
-        Assert.Equal(await RunAllAsync(cluster.GrainsOf(RaftTestCluster.Names[0]).GetGrain<IKvGrain>(0)), await RunAllAsync(InClient));
+        await RequireSameAsync(cluster);
     }
 
     [Fact]
@@ -86,9 +86,14 @@ public sealed class KvGrainBothWaysTests(RaftTestCluster cluster)
     private static (string, Func<IKvGrain, Task>) Call(Func<IKvGrain, Task> run, [CallerArgumentExpression(nameof(run))] string text = "") =>
         (text, run);
 
-    private async Task<List<string>> RunAllAsync(IKvGrain kv)
+    /// <summary>Makes every call through the cluster's client, and inside a silo.</summary>
+    internal static async Task RequireSameAsync(RaftTestCluster cluster) => Assert.Equal(
+        await RunAllAsync(cluster.GrainsOf(RaftTestCluster.Names[0]), cluster.Store), await RunAllAsync(cluster.Client, cluster.Store));
+
+    private static async Task<List<string>> RunAllAsync(IGrainFactory grains, IKeyValueStore store)
     {
-        await cluster.Store.EmptyAsync();
+        IKvGrain kv = grains.GetGrain<IKvGrain>(0);
+        await store.EmptyAsync();
         List<string> outcomes = [];
         foreach ((string text, Func<IKvGrain, Task> run) in Calls)
         {

@@ -26,17 +26,16 @@ public sealed class LostGatewayTests(SharedSilos shared, ITestOutputHelper outpu
         using PausedProcess paused = silos.Stop(0);
         Task<Exception>[] writes = [.. Enumerable.Range(0, 30).Select(_ => Record.ExceptionAsync(() => alone.Put([3], [4])))];
         Task<Exception>[] appends = [.. Enumerable.Range(0, 30).Select(_ => Record.ExceptionAsync(() => batched.Append([5], [6])))];
-        Task<byte[]?>[] reads = [.. Enumerable.Range(0, 30).Select(_ => alone.Get([1], consistency: KvConsistency.Stale))];
+        Task<byte[]?>[] reads = [.. Enumerable.Range(0, 30).Select(_ => alone.Get([1]))];
         await Task.WhenAny(reads);
         silos.Kill(0);
         long killed = Stopwatch.GetTimestamp();
 
-        await Task.WhenAll(reads);
+        Assert.All(await Task.WhenAll(reads), value => Assert.Equal([2], value));
         Exception[] failures = [.. (await Task.WhenAll(writes)).OfType<Exception>()];
         output.WriteLine($"All calls have ended {Stopwatch.GetElapsedTime(killed).TotalSeconds:F1} s after the kill.");
         Assert.Contains("OutcomeUnknown", failures.Select(one => Assert.IsType<KvGrainException>(one).Code).ToList());
-        // On a busy machine, the election can outlast the silos' timeout.
-        int failed = (await Task.WhenAll(appends)).OfType<KvGrainException>().Count();
-        Assert.InRange((await library.Store.GetAsync(new byte[] { 5 }))?.Length ?? 0, appends.Length - failed, appends.Length);
+        Assert.Empty((await Task.WhenAll(appends)).OfType<Exception>());
+        Assert.Equal(appends.Length, (await batched.Get([5]))?.Length);
     }
 }

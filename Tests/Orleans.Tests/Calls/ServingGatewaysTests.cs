@@ -41,6 +41,23 @@ public sealed class ServingGatewaysTests
         Assert.False(gateways.Choose()!.Loss.IsCancellationRequested);
     }
 
+    [Fact]
+    public async Task The_calls_of_a_silent_gateway_wait_while_no_other_serves_and_its_connection_is_open()
+    {
+        bool answers = true;
+        var gateways = new ServingGateways(_ => answers
+            ? Task.FromResult<GroupReplyMessage?>(new(0, [], null, "only"))
+            : Task.FromException<GroupReplyMessage?>(new TimeoutException()));
+        await gateways.RunRoundAsync();
+        ServingGateways.Gateway taken = gateways.Choose()!;
+        answers = false;
+        for (int round = 0; round < RoundsToSettle; round++) await gateways.RunRoundAsync();
+        Assert.False(taken.Loss.IsCancellationRequested);
+        gateways.NoteConnectionEnded();
+        await gateways.RunRoundAsync();
+        Assert.True(taken.Loss.IsCancellationRequested);
+    }
+
     private sealed class Model
     {
         private readonly Random _random;

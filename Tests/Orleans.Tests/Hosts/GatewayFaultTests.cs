@@ -11,7 +11,6 @@ public sealed class GatewayFaultTests(ITestOutputHelper output)
     {
         List<GatewayReport> reports = await GatewaysCommand.RunAsync(GatewayTrial.Faults, output.WriteLine, CancellationToken.None);
         Assert.Equal(GatewayTrial.Faults, reports.Select(report => report.Fault).Distinct());
-        Assert.All(reports.Where(report => report.Bound is not null),
-            report => Assert.True(report.Calls < GatewaysCommand.Duration, $"A caller was never served again: {report}"));
+        Assert.All(reports.Where(report => report.Bound is not null), report => Assert.True(report.HasResumed, $"{report}"));
     }
 }

@@ -85,7 +85,7 @@ public sealed class SecuritySettingsTests : IDisposable
             GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
         }), NullLogger<ProtectionReport>.Instance, null, security.Protection);
         report.Participate(null!);
-        Assert.Equal(notice, report.Notice);
+        Assert.Equal(notice, report.Protection.Notice);
     }
 
     [Fact]

@@ -94,7 +94,7 @@ public sealed class TlsPortTests(SecuredCluster cluster)
         File.Move(next.TlsCert!, used.TlsCert!, overwrite: true);
         File.Move(next.TlsKey!, used.TlsKey!, overwrite: true);
         await RaftTestCluster.WaitAsync("the silo has the new certificate", () => Task.FromResult(
-            cluster.Silos[0].Get<SiloNodes>().Host.CertificateEnd == TestAuthority.EndAfter(200)));
+            cluster.Silos[0].Get<SiloNodes>().Host.Protection.CertificateEnd == TestAuthority.EndAfter(200)));
         foreach ((_, int port) in Ports)
         {
             TlsHandshake handshake = Begin(used)!;

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// that gateway is lost, a read is repeated and a write's outcome is unknown. Orleans itself would keep the gateway
 /// while its connection looks open, and let each call wait for the response timeout. Thread-safe.
 /// </summary>
-internal sealed class FailoverFilter : IClusterConnectionStatusObserver
+internal sealed class GatewayFailover : IClusterConnectionStatusObserver
 {
     private const int MaxReadAttempts = 3;
 
@@ -30,7 +30,7 @@ internal sealed class FailoverFilter : IClusterConnectionStatusObserver
     // Null while the probes pause. Completes when their first answers have come.
     private Task? _awake;
 
-    public FailoverFilter(IServiceProvider services, IOptions<ClientMessagingOptions> messaging) =>
+    public GatewayFailover(IServiceProvider services, IOptions<ClientMessagingOptions> messaging) =>
         (_services, _maxMessageBytes, _gateways) = (services, messaging.Value.MaxMessageBodySize, new(ProbeAsync));
 
     /// <summary>Whether a call is one that applications make, and not a batch of the client library.</summary>
@@ -137,7 +137,7 @@ internal sealed class FailoverFilter : IClusterConnectionStatusObserver
             return await GrainOf(key).AsReference<IBundleGrain>().Collect(Guid.Empty, 0);
         }
         // The application's call filter may refuse the probe with any exception. That shows a living gateway too.
-        catch (Exception failure) when (failure is not (TimeoutException or OrleansException))
+        catch (Exception failure) when (!failure.IsOfTransport())
         {
             return null;
         }
