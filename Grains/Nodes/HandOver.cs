@@ -32,25 +32,17 @@ internal sealed class HandOver(NodeName node, ILogger logger, CancellationToken 
         SiloNodeLog.HandsOver(logger, node);
         var none = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Ended = Task.WhenAll(Ended, Task.Run(() => ContinueAsync(store, none), CancellationToken.None));
-        await none.Task.WaitAsync(limit)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await none.Task.WaitAsync(limit).Ended();
         return none.Task.IsCompleted ? 0 : store.Replicas.Count(replica => replica.Status.Role == "leader");
     }
 
     private async Task ContinueAsync(StoreNode store, TaskCompletionSource none)
     {
-        try
+        do
         {
-            using var timer = new PeriodicTimer(Period);
-            do
-            {
-                if (store.HandOver(_leaves) == 0) none.TrySetResult();
-            }
-            while (await timer.WaitForNextTickAsync(stopping));
+            if (store.HandOver(_leaves) == 0) none.TrySetResult();
+            await Task.Delay(Period, stopping).Ended();
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-        {
-            // The node is stopping.
-        }
+        while (!stopping.IsCancellationRequested);
     }
 }

@@ -213,17 +213,10 @@ public sealed class SiloNode : IAsyncDisposable
     /// <summary>Ticks the node itself. Its replicas are ticked by the timers of their grains.</summary>
     private async Task TickAsync()
     {
-        try
+        while (!_stopping.IsCancellationRequested)
         {
-            while (true)
-            {
-                await Task.Delay(Ticks.UntilNext(), _stopping.Token);
-                _store!.Tick();
-            }
-        }
-        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
-        {
-            // The silo is stopping.
+            await Task.Delay(Ticks.UntilNext(), _stopping.Token).Ended();
+            if (!_stopping.IsCancellationRequested) _store!.Tick();
         }
     }
 

@@ -218,12 +218,6 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     private bool Leaves(NodeName node) => _nodes.ContainsKey(node) || _departures.IsLeaving(node);
 
-    private SiloNode Add(NodeName name)
-    {
-        SiloNode node = Make(name);
-        return _nodes.TryAdd(name, node) ? node : throw HostedAlready(name);
-    }
-
     private SiloNode Make(NodeName name) => new(name, this, _grains, _surroundings, _logger);
 
     /// <summary>Shows long work in the silo's status, until <see cref="EndWork"/>.</summary>
@@ -235,7 +229,9 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private InvalidOperationException HostedAlready(NodeName name) => new($"{SiloName} hosts {name} already.");
 
     /// <summary>Opens the node that has the silo's name.</summary>
-    internal Task OpenOwnAsync() => Add(new NodeName(SiloName)).OpenStoreAsync();
+    internal Task OpenOwnAsync() => Make(new NodeName(SiloName)) is var node && _nodes.TryAdd(node.Name, node)
+        ? node.OpenStoreAsync()
+        : throw HostedAlready(new NodeName(SiloName));
 
     internal Task StopWatchesAsync() => Task.WhenAll(Hosted.Select(node => node.StopWatchAsync()));
 
@@ -244,7 +240,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         foreach (SiloNode node in Hosted)
         {
             node.StartWatch();
-            _ = FollowAsync(node.Serving);
+            _ = node.Serving.ContinueWith(_serving.TrySetFromTask, TaskScheduler.Default);
         }
         return Task.CompletedTask;
     }
@@ -252,14 +248,5 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     internal async Task StopStoresAsync(CancellationToken cancellationToken)
     {
         foreach (SiloNode node in Hosted) await node.StopStoreAsync(cancellationToken.IsCancellationRequested);
-    }
-
-    private async Task FollowAsync(Task serving)
-    {
-        await serving
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        if (serving.IsFaulted) NoteCannotServe(serving.Exception!.InnerException!);
-        else if (serving.IsCanceled) _serving.TrySetCanceled();
-        else NoteServing();
     }
 }

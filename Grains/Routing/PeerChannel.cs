@@ -30,9 +30,7 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
         using Activity? hidden = OwnTraffic.Hide();
         OldSiloGuard.Introduce(request.Batch.Span);
         Task<GroupReplyMessage> call = TryLeavingSilo(group, node, request) ?? CallPeerGrain(group, node, request);
-        // This wait does not throw; the call's outcome is checked below.
-        await ((Task)call).WaitAsync(nodes.AttemptTimeout)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await call.WaitAsync(nodes.AttemptTimeout).Ended();
         return call.IsCompletedSuccessfully ? MessageConverter.ToReply(await call) : GroupReply.Of(GroupReplyStatus.Unknown);
     }
 

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -62,7 +61,7 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
     public async Task<RoutesMessage?> NextAsync(Guid seen)
     {
         Task news = nodes.FormedStore is { } store ? store.WaitForRangesAsync(store.Ranges) : Task.Delay(WaitLimit);
-        if (!IsNews(Message)) await EndOf(news.WaitAsync(WaitLimit));
+        if (!IsNews(Message)) await news.WaitAsync(WaitLimit).Ended();
         return Message is var message && IsNews(message) ? message : null;
 
         bool IsNews(RoutesMessage routes) => routes.Limits is not null && routes.Version != seen;
@@ -88,7 +87,7 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
         {
             // The silos that ask should not all choose the same one.
             foreach (SiloAddress silo in findSilos().Shuffle()) await FollowAsync(silo, learned, stopping);
-            await EndOf(Task.Delay(RetryPause, stopping));
+            await Task.Delay(RetryPause, stopping).Ended();
         }
     }
 
@@ -99,7 +98,7 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
         while (nodes.FormedStore is null && !stopping.IsCancellationRequested)
         {
             Task<StoreKnowledgeMessage?> call = nodes.Network.WaitForKnowledgeAsync(silo, seen);
-            await EndOf(call.WaitAsync(stopping));
+            await call.WaitAsync(stopping).Ended();
             if (!call.IsCompletedSuccessfully || await call is not { } message) return;
             _told = new Told(message);
             seen = message.Routes.Version;
@@ -143,9 +142,6 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
         };
         return (plain, plain with { Version = Guid.NewGuid(), BatchedCallTimeout = nodes.Options.Client.BoundedTimeout });
     }
-
-    private static ConfiguredTaskAwaitable EndOf(Task task) =>
-        task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     /// <summary>What the router derives from one version of the map.</summary>
     /// <param name="News">The ranges that a node had when they were last added to the map.</param>

@@ -69,8 +69,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         await EndAllAsync(crashes);
         if (crashes) return;
         Task leaving = _registry.LeaveAsync(_self);
-        await leaving.WaitAsync(LeaveLimit, CancellationToken.None)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await leaving.WaitAsync(LeaveLimit, CancellationToken.None).Ended();
         if (leaving.IsFaulted) SlotLog.NotTold(logger, _self.Silo, leaving.Exception!.InnerException!.Message);
     }
 
@@ -178,8 +177,7 @@ internal sealed class SlotHost(SiloNodes nodes, NodePlaces places, SiloAddresses
         nodes.NoteServing();
     }
 
-    private async Task DelayAsync(TimeSpan time) => await Task.Delay(time, _stopping.Token)
-        .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    private async Task DelayAsync(TimeSpan time) => await Task.Delay(time, _stopping.Token).Ended();
 
     /// <summary>Delays reopening a slot after a failure, or after the slot was fenced.</summary>
     /// <param name="Question">A request number. The slot stays closed until a request with a higher number has

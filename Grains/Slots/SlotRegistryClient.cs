@@ -55,8 +55,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
             (long question, long seen, CancellationToken asking) = BeginQuestion(stopping);
             long start = TimeProvider.System.GetTimestamp();
             Task<SlotTable?> call = WaitForTableAsync(self, seen);
-            await ((Task)call).WaitAsync(AnswerLimit, asking)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await ((Task)call).WaitAsync(AnswerLimit, asking).Ended();
             if (call.IsCompletedSuccessfully)
             {
                 SlotTable? table = await call;
@@ -66,8 +65,7 @@ internal sealed class SlotRegistryClient(NodePlaces places, SiloAddresses silos,
                 if (table is not null || TimeProvider.System.GetElapsedTime(start) > RetryPause) continue;
             }
             if (call.IsFaulted) SlotLog.NoTable(logger, self.Silo.Silo, call.Exception!.InnerException!.Message);
-            await Task.Delay(RetryPause, stopping)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Task.Delay(RetryPause, stopping).Ended();
         }
     }
 

@@ -60,8 +60,7 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
         await ReviewAsync(rows => rows);
         Task changed = _changed.Task;
         if (_isKeeper && _table.Version <= seen)
-            await changed.WaitAsync(WaitLimit).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await changed.WaitAsync(WaitLimit).Ended();
         return _isKeeper && _table.Version > seen ? _table : null;
     }
 
