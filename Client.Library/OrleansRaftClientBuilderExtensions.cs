@@ -44,9 +44,8 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton(provider => new ClusterName(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
         services.AddSingleton<IStateEditor, RemoteStateEditor>();
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
-        services.AddSingleton<KvGrainShortcut>()
-            .AddSingleton<IKvGrainShortcut>(provider => provider.GetRequiredService<KvGrainShortcut>());
         if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton<IConfigurationValidator, NoFailoverWarning>();
+        services.AddSingleton<KvGrainShortcut>().AddSingleton<IKvCallPath>(provider => provider.GetRequiredService<KvGrainShortcut>());
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

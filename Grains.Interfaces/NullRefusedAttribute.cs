@@ -22,14 +22,18 @@ public abstract class RequestWithoutNull : TaskRequest, IOutgoingGrainCallFilter
         return context.Invoke();
     }
 
-    internal void RefuseNull()
+    /// <summary>The index of the first argument that is null; null if there is none.</summary>
+    internal int? FindNull()
     {
         for (int i = 0; i < GetArgumentCount(); i++)
-        {
-            if (GetArgument(i) is not null) continue;
-            string name = GetMethod().GetParameters()[i].Name!;
-            throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{name}'; nothing was "
-                + "sent. Pass an empty array for an empty value; Delete removes a key.");
-        }
+            if (GetArgument(i) is null) return i;
+        return null;
+    }
+
+    internal void RefuseNull()
+    {
+        if (FindNull() is not { } index) return;
+        throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{GetMethod().GetParameters()[index].Name}'; "
+            + "nothing was sent. Pass an empty array for an empty value; Delete removes a key.");
     }
 }

@@ -7,8 +7,8 @@ namespace Orleans.Raft.Client;
 /// <summary>Does in a client what Orleans and <c>KvGrain</c> do in a silo: it passes a call's arguments to its method.</summary>
 internal static class KvGrainDispatch
 {
-    /// <returns>The running call, and a function that makes the response from it once it has succeeded.</returns>
-    public static (Task Running, Func<Task, Response> ResponseOf) Start(IInvokable call, KvCalls calls)
+    /// <returns>The running call, and a function that takes its result once it has succeeded.</returns>
+    public static (Task Running, Func<Task, object?> ResultOf) Start(IInvokable call, KvCalls calls)
     {
         return call.GetMethodName() switch
         {
@@ -34,8 +34,8 @@ internal static class KvGrainDispatch
         KvFamily Family(int index) => At<KvFamily>(index);
     }
 
-    private static (Task, Func<Task, Response>) Started(Task running) => (running, static _ => Response.Completed);
+    private static (Task, Func<Task, object?>) Started(Task running) => (running, static _ => null);
 
-    private static (Task, Func<Task, Response>) Started<T>(Task<T> running) =>
-        (running, static ended => Response.FromResult(((Task<T>)ended).Result));
+    private static (Task, Func<Task, object?>) Started<T>(Task<T> running) =>
+        (running, static ended => ((Task<T>)ended).Result);
 }

@@ -16,7 +16,7 @@ namespace Orleans.Raft.Client;
 /// </summary>
 /// <param name="services">Most of them need Orleans' client, which needs this object, so they are looked up late.</param>
 internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftClientOptions> options,
-    IOptions<ClientMessagingOptions> messaging, IServiceProvider services) : IKvGrainShortcut, IAsyncDisposable
+    IOptions<ClientMessagingOptions> messaging, IServiceProvider services) : IKvCallPath, IAsyncDisposable
 {
     /// <summary>A silo serves this much well within its timeout, even while its code is new.</summary>
     private const int MaxRunningCalls = 4096, MaxRunningBytes = 16 << 20;
@@ -25,27 +25,19 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
 
     private readonly TimeSpan _responseTimeout = messaging.Value.ResponseTimeout;
     private readonly TimeSpan _clientTimeout = options.Value.Client.BoundedTimeout;
-    private readonly CallWindow _window = new(MaxRunningBytes);
-    private readonly int _leastCallBytes = (MaxRunningBytes / Math.Min(MaxRunningCalls, options.Value.Client.MaxQueuedOperations)) + 1;
+    private readonly CallWindow _window =
+        new(MaxRunningBytes, (MaxRunningBytes / Math.Min(MaxRunningCalls, options.Value.Client.MaxQueuedOperations)) + 1);
+
     private readonly ConcurrentDictionary<TimeSpan, Lazy<KvCalls>> _byTimeout = new();
     private readonly ConcurrentBag<KvClient> _ownClients = [];
     private Task<bool>? _asking;
 
-    public Task InvokeAsync(IOutgoingGrainCallContext call, Func<IOutgoingGrainCallContext, Task> sendAlone)
-    {
-        (call.Request as RequestWithoutNull)?.RefuseNull();
-        if (terms.Current is not { } known) return AskFirstAsync(call, sendAlone);
-        if (known.BatchedCallTimeout is not { } timeout)
-        {
-            CallSizes.Check(call.Request, known.MaxValueBytes);
-            return sendAlone(call);
-        }
-        if (_clientTimeout > timeout) timeout = _clientTimeout;
-        // Watches, counts and range deletes have response timeouts of their own. They may take long, and so need no turn.
-        return call.Request.GetDefaultResponseTimeout() is null
-            ? RunAsync(call, timeout < _responseTimeout ? timeout : _responseTimeout, Math.Max(_leastCallBytes, CallSizes.Measure(call.Request).Bytes))
-            : RunAsync(call, timeout, bytes: 0);
-    }
+    private GatewayFailover OneByOne => field ??= services.GetRequiredService<GatewayFailover>();
+
+    public Task InvokeAsync(GrainReference grain, IInvokable call) => TryStart(call) ?? RunAsync<object>(grain, call);
+
+    public Task<T?> InvokeAsync<T>(GrainReference grain, IInvokable call) =>
+        typeof(T) != typeof(object) && TryStart(call) is { } running ? (Task<T?>)running : RunAsync<T>(grain, call);
 
     /// <summary>Lets transactions that have returned unlock their keys.</summary>
     public Task FinishTransactionsAsync() => Task.WhenAll(_ownClients.Select(client => client.FinishTransactionsAsync()));
@@ -55,37 +47,52 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
         foreach (KvClient client in _ownClients) await client.DisposeAsync();
     }
 
+    /// <summary>The usual call needs no task of its own here; null if this one must take <see cref="RunAsync"/>.</summary>
+    private Task? TryStart(IInvokable call) =>
+        terms.Current?.BatchedCallTimeout is { } timeout && _window.HasRoom && (call as RequestWithoutNull)?.FindNull() is null
+            ? KvGrainDispatch.Start(call, CallsOf(TimeoutOf(call, timeout))).Running
+            : null;
+
+    private async Task<T?> RunAsync<T>(GrainReference grain, IInvokable call)
+    {
+        (call as RequestWithoutNull)?.RefuseNull();
+        GatewayTerms.Terms known = terms.Current ?? await AskFirstAsync().ConfigureAwait(false);
+        if (known.BatchedCallTimeout is not { } ofSilos)
+        {
+            CallSizes.Check(call, known.MaxValueBytes);
+            return await OneByOne.InvokeAsync<T>(grain, call).ConfigureAwait(false);
+        }
+        TimeSpan timeout = TimeoutOf(call, ofSilos);
+        (Task Running, Func<Task, object?> ResultOf) started;
+        using (_window.HasRoom || TakesLong(call) ? null : await WaitForTurnAsync(call, timeout).ConfigureAwait(false))
+            started = KvGrainDispatch.Start(call, CallsOf(timeout));
+        await started.Running.ConfigureAwait(false);
+        return (T?)started.ResultOf(started.Running);
+    }
+
+    /// <summary>Watches, counts and range deletes have response timeouts of their own, and take no room in the window.</summary>
+    private static bool TakesLong(IInvokable call) => call.GetDefaultResponseTimeout() is not null;
+
+    private TimeSpan TimeoutOf(IInvokable call, TimeSpan ofSilos) =>
+        new(Math.Min(Math.Max(ofSilos.Ticks, _clientTimeout.Ticks), TakesLong(call) ? long.MaxValue : _responseTimeout.Ticks));
+
     /// <summary>
     /// The store's timeout begins when a call gets its turn, as it does in a silo. So a burst of calls has all of
     /// Orleans' response timeout.
     /// </summary>
-    private async Task RunAsync(IOutgoingGrainCallContext call, TimeSpan timeout, long bytes)
-    {
-        if (bytes > 0 && !_window.TryEnter(bytes) && !await _window.TryEnterAsync(bytes,
-            _responseTimeout > 2 * timeout ? _responseTimeout - timeout : _responseTimeout / 2).ConfigureAwait(false))
-        {
-            throw new KvGrainException("Unavailable", "This client has more calls than the store can serve within the "
-                + "response timeout; nothing was sent. Send fewer at a time.");
-        }
-        try
-        {
-            (Task running, Func<Task, Response> responseOf) = KvGrainDispatch.Start(call.Request, CallsOf(timeout));
-            await running.ConfigureAwait(false);
-            call.Response = responseOf(running);
-        }
-        finally
-        {
-            _window.Leave(bytes);
-        }
-    }
+    private async Task<IDisposable> WaitForTurnAsync(IInvokable call, TimeSpan timeout) =>
+        await _window.WaitForTurnAsync(
+            CallSizes.Measure(call).Bytes, _responseTimeout > 2 * timeout ? _responseTimeout - timeout : _responseTimeout / 2)
+        ?? throw new KvGrainException("Unavailable", "This client has more calls than the store can serve within the "
+            + "response timeout; nothing was sent. Send fewer at a time.");
 
-    private async Task AskFirstAsync(IOutgoingGrainCallContext call, Func<IOutgoingGrainCallContext, Task> sendAlone)
+    private async Task<GatewayTerms.Terms> AskFirstAsync()
     {
         // Two callers may both begin to ask, which does no harm.
         if (!await (_asking is { IsCompleted: false } running ? running : _asking = BeginAsking()))
             throw new KvGrainException("Unavailable", "No gateway has answered; nothing was sent. Check that a silo can "
                 + "be reached, and try again.");
-        await InvokeAsync(call, sendAlone);
+        return terms.Current ?? GatewayTerms.Terms.Untold;
     }
 
     /// <summary>The question serves all callers, so it must not carry the first one's trace or request context.</summary>
@@ -122,6 +129,6 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
                 Known = client.Known,
             });
         }
-        return new KvCalls(client, new OpenWatches(client, CancellationToken.None));
+        return new KvCalls(client, new OpenWatches(client, CancellationToken.None), _window.Enter);
     }
 }

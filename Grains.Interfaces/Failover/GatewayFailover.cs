@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
@@ -10,7 +11,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// that gateway is lost, a read is repeated and a write's outcome is unknown. Orleans itself would keep the gateway
 /// while its connection looks open, and let each call wait for the response timeout. Thread-safe.
 /// </summary>
-internal sealed class GatewayFailover : IClusterConnectionStatusObserver
+internal sealed class GatewayFailover : IKvCallPath, IClusterConnectionStatusObserver
 {
     private const int MaxReadAttempts = 3;
 
@@ -22,6 +23,7 @@ internal sealed class GatewayFailover : IClusterConnectionStatusObserver
     private readonly ConcurrentDictionary<long, IKvGrain> _grains = new();
     private readonly Lock _lock = new();
     private readonly IServiceProvider _services;
+    private readonly OrleansRuntimes _orleans;
     private readonly ServingGateways _gateways;
     private readonly int _maxMessageBytes;
     private int _calls;
@@ -30,12 +32,9 @@ internal sealed class GatewayFailover : IClusterConnectionStatusObserver
     // Null while the probes pause. Completes when their first answers have come.
     private Task? _awake;
 
-    public GatewayFailover(IServiceProvider services, IOptions<ClientMessagingOptions> messaging) =>
-        (_services, _maxMessageBytes, _gateways) = (services, messaging.Value.MaxMessageBodySize, new(ProbeAsync));
-
-    /// <summary>Whether a call is one that applications make, and not a batch of the client library.</summary>
-    public static bool IsKvCall(IOutgoingGrainCallContext call) =>
-        call.Request.GetInterfaceType() == typeof(IKvGrain) && call.MethodName != nameof(IKvGrain.Execute);
+    /// <param name="services">The grain factory needs this object, so it is looked up late.</param>
+    public GatewayFailover(OrleansRuntimes orleans, IOptions<ClientMessagingOptions> messaging, IServiceProvider services) =>
+        (_orleans, _maxMessageBytes, _services, _gateways) = (orleans, messaging.Value.MaxMessageBodySize, services, new(ProbeAsync));
 
     public void NotifyGatewayCountChanged(int currentNumberOfGateways, int previousNumberOfGateways, bool connectionRecovered)
     {
@@ -46,23 +45,32 @@ internal sealed class GatewayFailover : IClusterConnectionStatusObserver
     {
     }
 
-    /// <param name="sender">Sends a call without running the filters again.</param>
-    public async Task InvokeAsync(IOutgoingGrainCallContext call, IGrainReferenceRuntime sender)
+    public async Task<T?> InvokeAsync<T>(GrainReference grain, IInvokable call)
     {
-        CallSizes.Check(call.Request, maxCallBytes: _maxMessageBytes);
+        CallSizes.Check(call, maxCallBytes: _maxMessageBytes);
         Interlocked.Increment(ref _calls);
         _wasCalled = true;
         try
         {
-            await (Volatile.Read(ref _awake) ?? Wake());
-            for (int attempt = 1; !await TrySendAsync(call, sender); attempt++)
+            await (Volatile.Read(ref _awake) ?? Wake()).ConfigureAwait(false);
+            for (int attempt = 1; attempt <= MaxReadAttempts; attempt++)
             {
-                if (!IsRead(call.MethodName))
+                // An open watch stays on its silo, and any other gateway would have to forward the call.
+                ServingGateways.Gateway? gateway = _gateways.Choose((call.GetArgument(0) as KvWatch)?.Silo);
+                Task<T?> sent = _orleans.Unfiltered.InvokeMethodAsync<T>(
+                    gateway is null ? grain : (GrainReference)GrainOf(gateway.Key), call, ((IRequest)call).Options).AsTask();
+                await ((Task)sent).WaitAsync(gateway?.Loss.Token ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (sent.IsCompleted)
+                {
+                    if (gateway is not null && sent.Exception?.InnerException is null or KvGrainException) _gateways.NoteAnswered(gateway);
+                    return await sent;
+                }
+                sent.Ignore();
+                if (!IsRead(call.GetMethodName()))
                     throw new KvGrainException("OutcomeUnknown", "The call's gateway was lost before it answered; the write "
                         + "may or may not be applied. Read before writing again.");
-                if (attempt == MaxReadAttempts)
-                    throw new KvGrainException("Unavailable", $"{attempt} gateways were lost before they answered. Try again.");
             }
+            throw new KvGrainException("Unavailable", $"{MaxReadAttempts} gateways were lost before they answered. Try again.");
         }
         finally
         {
@@ -72,24 +80,6 @@ internal sealed class GatewayFailover : IClusterConnectionStatusObserver
 
     private static bool IsRead(string method) => method is nameof(IKvGrain.Get) or nameof(IKvGrain.Read)
         or nameof(IKvGrain.ReadMany) or nameof(IKvGrain.Scan) or nameof(IKvGrain.Count) or nameof(IKvGrain.GetChanges);
-
-    /// <returns>False if the gateway was lost before it answered.</returns>
-    private async ValueTask<bool> TrySendAsync(IOutgoingGrainCallContext call, IGrainReferenceRuntime sender)
-    {
-        // An open watch stays on its silo, and any other gateway would have to forward the call.
-        ServingGateways.Gateway? gateway = _gateways.Choose((call.Request.GetArgument(0) as KvWatch)?.Silo);
-        Task<object?> sent = sender.InvokeMethodAsync<object>((GrainReference)(gateway is null ? call.Grain : GrainOf(gateway.Key)),
-            call.Request, ((IRequest)call.Request).Options).AsTask();
-        await ((Task)sent).WaitAsync(gateway?.Loss.Token ?? default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!sent.IsCompleted)
-        {
-            sent.Ignore();
-            return false;
-        }
-        if (gateway is not null && sent.Exception?.InnerException is null or KvGrainException) _gateways.NoteAnswered(gateway);
-        call.Result = await sent;
-        return true;
-    }
 
     private Task Wake()
     {

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.GrainReferences;
 using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Hosting;
@@ -31,43 +32,13 @@ public static class KvGrainClientExtensions
         // A gateway that came back is used again after at most two refreshes.
         services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainReferenceRuntime))?.ImplementationType is not { } orleans
-            || !orleans.GetConstructors().SelectMany(constructor => constructor.GetParameters())
-                .Any(parameter => parameter.ParameterType == typeof(IEnumerable<IOutgoingGrainCallFilter>))) return false;
+            || !OrleansRuntimes.CanCreate(orleans)) return false;
+        services.AddSingleton(provider => new OrleansRuntimes(provider, orleans));
+        // Orleans asks the providers in their order.
+        services.Insert(0, ServiceDescriptor.Singleton<IGrainReferenceActivatorProvider, KvGrainReferences>());
         services.AddSingleton<GatewayFailover>()
             .AddSingleton<IClusterConnectionStatusObserver>(provider => provider.GetRequiredService<GatewayFailover>())
-            .AddSingleton(provider => CreateRuntime(provider, orleans));
+            .AddSingleton<IKvCallPath>(provider => provider.GetRequiredService<GatewayFailover>());
         return true;
     }
-
-    /// <summary>
-    /// Orleans runs filters in the order of their registration. Ours must come last, or the application's later filters
-    /// would not see the calls that ours sends in another way.
-    /// </summary>
-    private static IGrainReferenceRuntime CreateRuntime(IServiceProvider services, Type orleans)
-    {
-        var last = new LastFilter(services.GetService<IKvGrainShortcut>(), services.GetRequiredService<GatewayFailover>(), With([]));
-        return With([.. services.GetServices<IOutgoingGrainCallFilter>(), last]);
-
-        IGrainReferenceRuntime With(IOutgoingGrainCallFilter[] filters) =>
-            (IGrainReferenceRuntime)ActivatorUtilities.CreateInstance(services, orleans, (object)filters);
-    }
-
-    private sealed class LastFilter : IOutgoingGrainCallFilter
-    {
-        private readonly IKvGrainShortcut? _shortcut;
-        private readonly Func<IOutgoingGrainCallContext, Task> _sendAlone;
-
-        public LastFilter(IKvGrainShortcut? shortcut, GatewayFailover failover, IGrainReferenceRuntime sender) =>
-            (_shortcut, _sendAlone) = (shortcut, call => failover.InvokeAsync(call, sender));
-
-        public Task Invoke(IOutgoingGrainCallContext context) =>
-            !GatewayFailover.IsKvCall(context) ? context.Invoke() : _shortcut?.InvokeAsync(context, _sendAlone) ?? _sendAlone(context);
-    }
-}
-
-/// <summary>The client library's way to run calls of <see cref="IKvGrain"/> in batches.</summary>
-internal interface IKvGrainShortcut
-{
-    /// <param name="sendAlone">Sends the call as a message of its own.</param>
-    Task InvokeAsync(IOutgoingGrainCallContext call, Func<IOutgoingGrainCallContext, Task> sendAlone);
 }

@@ -12,13 +12,24 @@ internal sealed partial class KvCalls
     /// <summary>Limits how many values a call reads after its result has become too large.</summary>
     private const int ReadsAtOnce = 128;
 
-    public Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency) => GuardAsync(async () =>
+    // The most frequent read does without GuardAsync, which would cost it a closure and a second task.
+    public async Task<byte[]?> Get(byte[] key, KvFamily family, KvConsistency consistency)
     {
-        using ICallShare? share = reserve?.Invoke(SizeOf(key));
-        if (await store.GetAsync(key, OptionsOf(family, consistency)) is not { } value) return null;
-        share?.CountResult(value.Length);
-        return Payload.Of(value);
-    });
+        RequestMeasurement measured = RequestMetrics.Begin();
+        try
+        {
+            using ICallShare? share = reserve?.Invoke(SizeOf(key));
+            ReadOnlyMemory<byte>? value = await store.GetAsync(key, OptionsOf(family, consistency));
+            if (value is { } counted) share?.CountResult(counted.Length);
+            measured.End(Answered);
+            return value is { } found ? Payload.Of(found) : null;
+        }
+        catch (Exception failure)
+        {
+            EndWith(measured, failure);
+            throw;
+        }
+    }
 
     public Task<KvVersionedValue?> Read(byte[] key, KvFamily family, KvConsistency consistency) => GuardAsync(async () =>
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orleans.Metadata;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Grains;
 
@@ -11,9 +12,6 @@ namespace Orleans.Raft.Grains;
 internal sealed class SiloVersions(
     IClusterManifestProvider manifests, SiloAddresses silos, IClusterMembershipService membership)
 {
-    // The class is found by its name, because an application's class may have its usual grain type.
-    internal const string KvGrainClass = "Orleans.Raft.Grains.KvGrain";
-
     private readonly Lock _lock = new();
     private volatile Known? _known;
 
@@ -49,7 +47,7 @@ internal sealed class SiloVersions(
 
     /// <summary>Null if the silo does not use the store at all.</summary>
     public static GrainProperties? FindKvGrain(GrainManifest manifest) =>
-        manifest.Grains.FirstOrDefault(grain => GrainTypeCheck.ClassOf(manifest, grain.Key) == KvGrainClass).Value;
+        manifest.Grains.FirstOrDefault(grain => GrainTypeCheck.ClassOf(manifest, grain.Key) == KvGrainReferences.GrainClass).Value;
 
     /// <summary>A silo without the store sets no limit.</summary>
     private static int LevelOf(GrainManifest manifest) => FindKvGrain(manifest) is { } grain

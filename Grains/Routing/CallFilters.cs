@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Grains;
 
@@ -43,7 +44,7 @@ internal sealed class CallFilters(IClusterManifestProvider manifests, IServicePr
     {
         public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
         {
-            if (grainClass.FullName == SiloVersions.KvGrainClass && services
+            if (grainClass.FullName == KvGrainReferences.GrainClass && services
                 .Where(service => service.ServiceType == typeof(IIncomingGrainCallFilter) && !service.IsKeyedService)
                 .All(service => IsHarmless(service.ImplementationType))) properties[NoFilters] = "true";
         }
