@@ -26,7 +26,7 @@ public sealed class StoreQueue(IKeyValueStore store, string prefix)
         return QueueKeys.Of(_prefix, sequence);
     }
 
-    /// <summary>Adds a row at the end, exactly once, and returns its sequence number.</summary>
+    /// <summary>Adds a row at the end, at most once, and returns its sequence number.</summary>
     public Task<long> EnqueueAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         store.EnqueueAsync(_prefix, value, cancellationToken);
 
