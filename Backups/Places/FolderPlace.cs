@@ -128,7 +128,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
             });
             bool isNew = await CallAsync(() =>
             {
-                file.Flush(flushToDisk: true);
+                DiskFlush.FlushFile(file.SafeFileHandle, unfinished);
                 file.Dispose();
                 return Busy.Run(() => tryName(unfinished, complete));
             }, token);
@@ -198,19 +198,15 @@ internal sealed class FolderPlace(string path) : IBackupPlace
     {
         file.Write(bytes);
         if (!endsStep) return;
-        file.Flush(flushToDisk: true);
+        DiskFlush.FlushFile(file.SafeFileHandle, file.Name);
         if (FreeSpace.Of(_root) is not { } space) return;
         long spared = Math.Min(MostSparedBytes, space.TotalBytes / 3);
         if (space.FreeBytes < spared)
             throw new IOException($"The disk of '{_root}' is full; backups leave {spared >> 20} MiB of it free.");
     }
 
-    private async Task FlushFolderAsync(string folder, CancellationToken token) => await CallAsync(async () =>
-    {
-        await using var disk = new LocalDisk(folder);
-        await disk.FlushDirectoryAsync("");
-        return true;
-    }, token);
+    private Task FlushFolderAsync(string folder, CancellationToken token) =>
+        CallAsync(() => DiskFlush.FlushDirectory(folder), token);
 
     private async Task CallAsync(Action call, CancellationToken token) => await CallAsync(() =>
     {
@@ -218,10 +214,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         return true;
     }, token);
 
-    private Task<T> CallAsync<T>(Func<T> call, CancellationToken token) =>
-        CallAsync(() => Task.FromResult(call()), token);
-
-    private async Task<T> CallAsync<T>(Func<Task<T>> call, CancellationToken token)
+    private async Task<T> CallAsync<T>(Func<T> call, CancellationToken token)
     {
         try
         {

@@ -61,9 +61,11 @@ internal sealed class FileMembershipTable(string path) : IMembershipTable
             {
                 await written.WriteAsync(file.ToJson());
                 // Otherwise a power failure could leave an empty file, which would keep all silos from starting.
-                written.Flush(flushToDisk: true);
+                await written.FlushAsync();
+                DiskFlush.FlushFile(written.SafeFileHandle, next);
             }
             BusyFiles.OfThisSystem.Run(() => File.Move(next, _path, overwrite: true));
+            DiskFlush.FlushDirectory(Path.GetDirectoryName(_path)!);
         }
         return result;
     }

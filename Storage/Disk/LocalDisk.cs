@@ -136,7 +136,7 @@ public sealed class LocalDisk : IDisk
 
     private bool FlushDirectory(string fullPath)
     {
-        if (_flushToDisk && !OperatingSystem.IsWindows()) UnixSystemCalls.FlushDirectory(fullPath);
+        if (_flushToDisk) DiskFlush.FlushDirectory(fullPath);
         return true;
     }
 

@@ -85,9 +85,7 @@ internal sealed class LocalDiskFile(string path, SafeFileHandle handle, DiskThre
     private void Flush()
     {
         if (!flushToDisk) return;
-        // RandomAccess.FlushToDisk is not used, because it ignores errors such as "read-only file system".
-        if (OperatingSystem.IsWindows()) WindowsSystemCalls.Flush(handle, path);
-        else UnixSystemCalls.Flush(handle, path, hasNewLength: _lengthChanged);
+        DiskFlush.FlushFile(handle, path, hasNewLength: _lengthChanged);
         _lengthChanged = false;
     }
 }
