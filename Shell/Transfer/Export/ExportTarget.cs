@@ -35,11 +35,8 @@ internal sealed class ExportTarget : IAsyncDisposable
     {
         await Stream.FlushAsync();
         if (_temporary is null) return;
+        await Task.Run(() => DiskFlush.FlushFile(((FileStream)Stream).SafeFileHandle, _temporary));
         await Stream.DisposeAsync();
-        // .NET's flush ignores some errors. The store's own flush reports all of them.
-        await using var disk = new LocalDisk(Path.GetDirectoryName(_temporary)!);
-        await using (IDiskFile file = await disk.OpenAsync(Path.GetFileName(_temporary), create: false))
-            await file.FlushAsync();
         if (!OperatingSystem.IsWindows() && File.Exists(_replaced))
         {
             UnixFile.Of(_replaced)?.GiveToOwner(_temporary);
@@ -48,7 +45,7 @@ internal sealed class ExportTarget : IAsyncDisposable
         if (OperatingSystem.IsWindows() && keepsMode && File.Exists(_replaced)) OwnerOnly.CopyPermissions(_replaced, _temporary);
         BusyFiles.OfThisSystem.Run(() => File.Move(_temporary, _replaced!, overwrite: true));
         _temporary = null;
-        await disk.FlushDirectoryAsync("");
+        await Task.Run(() => DiskFlush.FlushDirectory(Path.GetDirectoryName(_replaced)!));
     }
 
     public async ValueTask DisposeAsync()
