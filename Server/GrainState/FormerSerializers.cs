@@ -18,6 +18,11 @@ internal static class FormerSerializers
             StateJson or JsonGrainStorageSerializer => stored => IsBinary(stored.Span)
                 ? new OrleansGrainStorageSerializer(services.GetRequiredService<Serializer>())
                 : null,
+            SystemTextJsonGrainStorageSerializer => stored => IsBinary(stored.Span)
+                ? new OrleansGrainStorageSerializer(services.GetRequiredService<Serializer>())
+                : SystemTextJsonStates.IsDefaultJson(stored.Span)
+                    ? services.GetRequiredKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey)
+                    : null,
             _ => null,
         };
 

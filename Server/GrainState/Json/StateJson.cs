@@ -40,6 +40,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     /// <returns>False if the names of members, or else of classes, must be looked up first.</returns>
     private bool TryRead<T>(ReadOnlyMemory<byte> stored, NameMatcher names, bool mayLackClass, out T? state)
     {
+        SystemTextJsonStates.RequireUsualNames(stored, typeof(T), services);
         try
         {
             state = (T?)LargeStack.IfNeeded(
