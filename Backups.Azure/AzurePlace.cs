@@ -68,6 +68,11 @@ internal sealed class AzurePlace(AzureAddress address) : IBackupPlace
     public Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
         TryCreateAsync(name, write => write(content).AsTask(), inParts: true, token);
 
+    /// <remarks>Azure checks the condition of every upload, so only an imitation of it can get this call.</remarks>
+    public Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+        throw new BackupException("Unsupported", $"'{Describe("")}' lets an upload in parts overwrite a file although "
+            + "it is told not to, so it cannot keep continuous backups; use a server that supports If-None-Match");
+
     private async Task<bool> TryCreateAsync(
         string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, bool inParts, CancellationToken token)
     {

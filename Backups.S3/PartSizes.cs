@@ -7,10 +7,9 @@ namespace Orleans.Raft.Backups.S3;
 /// <param name="ExpectedBytes">The longest object so far.</param>
 internal readonly record struct PartSizes(long ExpectedBytes)
 {
-    public const int MostParts = 10_000;
+    public const int MostParts = 10_000, StepBytes = 8 << 20;
 
-    private const int EqualParts = 5_000;
-    private const int StepBytes = 8 << 20, PartsPerStep = 32;
+    private const int EqualParts = 5_000, PartsPerStep = 32;
 
     /// <summary>One part is held in memory. Parts of up to this many steps hold more than 1.6 TiB.</summary>
     private const int MostSteps = 56;

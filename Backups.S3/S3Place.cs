@@ -24,6 +24,7 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     private readonly ConcurrentQueue<(string Key, string Upload)> _unfinished = new();
     private AmazonS3Client? _client;
     private object? _connecting;
+    private volatile bool _hasArchived;
 
     /// <summary>The longest object that was listed or whose upload was tried.</summary>
     private long _longestBytes;
@@ -36,8 +37,8 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     public async Task<IReadOnlyList<PlacedFile>> ListAsync(string folder, bool isDeep, CancellationToken token)
     {
         if (!isDeep) return (await ListLevelAsync(folder, after: null, token)).Files;
-        ListObjectsV2Response page = await CallAsync((s3, limit) =>
-            s3.ListObjectsV2Async(new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder) }, limit), token);
+        ListObjectsV2Response page =
+            await ListPageAsync(new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder) }, token);
         if (page.IsTruncated != true) return FilesIn(page);
         // Pages come one after the other, but folders can be listed side by side.
         List<PlacedFile> files = [];
@@ -76,6 +77,13 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         {
             GetObjectMetadataResponse found = await s3.GetObjectMetadataAsync(address.Bucket, address.KeyOf(name), limit);
             return new PlacedFile(name, found.ContentLength, found.LastModified?.ToUniversalTime()) { IsArchived = true };
+        }
+        // Older versions of Ceph give this answer for a missing object too. A name sorts first among those that it begins.
+        catch (AmazonS3Exception denied) when (denied.ErrorCode == "AccessDenied" && !IsDirectoryBucket)
+        {
+            var first = new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(name), MaxKeys = 1 };
+            if (Array.Exists(FilesIn(await s3.ListObjectsV2Async(first, limit)), file => file.Name == name)) throw;
+            return null;
         }
     }, token);
 
@@ -121,17 +129,22 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         UploadAsync(name, fillAsync, ifNoneMatch: null, inParts: false, token);
 
     public Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
-        TryCreateAsync(name, fillAsync, inParts: false, token);
+        IsCreatedAsync(UploadAsync(name, fillAsync, ifNoneMatch: "*", inParts: false, token));
 
     public Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
-        TryCreateAsync(name, write => write(content).AsTask(), inParts: true, token);
+        IsCreatedAsync(UploadAsync(name, write => write(content).AsTask(), ifNoneMatch: "*", inParts: true, token));
 
-    private async Task<bool> TryCreateAsync(
-        string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, bool inParts, CancellationToken token)
+    public async Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token)
+    {
+        await using var upload = new S3Upload(this, address.Bucket, address.KeyOf(name), default, token);
+        return await IsCreatedAsync(upload.PutAsync(content, ifNoneMatch: "*"));
+    }
+
+    private static async Task<bool> IsCreatedAsync(Task upload)
     {
         try
         {
-            await UploadAsync(name, fillAsync, ifNoneMatch: "*", inParts, token);
+            await upload;
             return true;
         }
         catch (IOException failure) when (failure.InnerException is AmazonS3Exception { StatusCode: HttpStatusCode.PreconditionFailed })
@@ -211,10 +224,12 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
     }
 
     /// <summary>Limits a request's time, and throws its failures as <see cref="IOException"/>.</summary>
-    public async Task<T> CallAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> call, CancellationToken token)
+    /// <param name="bytes">A long request gets as much time as its parts would.</param>
+    public async Task<T> CallAsync<T>(
+        Func<AmazonS3Client, CancellationToken, Task<T>> call, CancellationToken token, int bytes = 0)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
-        limit.CancelAfter(CallLimit);
+        limit.CancelAfter(CallLimit * (1 + (bytes / PartSizes.StepBytes)));
         try
         {
             return await call(LazyInitializer.EnsureInitialized(ref _client, ref _connecting, Connect), limit.Token);
@@ -238,7 +253,7 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         var request = new ListObjectsV2Request { BucketName = address.Bucket, Prefix = address.KeyOf(folder), Delimiter = "/", StartAfter = after };
         do
         {
-            ListObjectsV2Response page = await CallAsync((s3, limit) => s3.ListObjectsV2Async(request, limit), token);
+            ListObjectsV2Response page = await ListPageAsync(request, token);
             files.AddRange(FilesIn(page));
             folders.AddRange((page.CommonPrefixes ?? []).Select(NameOf).Where(inner => inner != folder));
             (request.ContinuationToken, request.StartAfter) = (page.IsTruncated == true ? page.NextContinuationToken : null, null);
@@ -247,12 +262,26 @@ internal sealed class S3Place(S3Address address) : IBackupPlace
         return (files, folders);
     }
 
+    /// <summary>Only a server with archive classes is asked which objects are thawed. Others may not know the header.</summary>
+    private async Task<ListObjectsV2Response> ListPageAsync(ListObjectsV2Request request, CancellationToken token)
+    {
+        bool asks = _hasArchived;
+        if (asks) request.OptionalObjectAttributes = ["RestoreStatus"];
+        ListObjectsV2Response page = await CallAsync((s3, limit) => s3.ListObjectsV2Async(request, limit), token);
+        if (asks || page.S3Objects?.Exists(IsArchived) != true) return page;
+        _hasArchived = true;
+        return await ListPageAsync(request, token);
+    }
+
+    private static bool IsArchived(S3Object found) => found.StorageClass?.Value is "GLACIER" or "DEEP_ARCHIVE";
+
     private PlacedFile[] FilesIn(ListObjectsV2Response page)
     {
         PlacedFile[] files = [.. (page.S3Objects ?? []).Where(found => !found.Key.EndsWith('/')).Select(found =>
             new PlacedFile(NameOf(found.Key), found.Size ?? 0, found.LastModified?.ToUniversalTime())
             {
-                IsArchived = found.StorageClass?.Value is "GLACIER" or "DEEP_ARCHIVE",
+                IsArchived = IsArchived(found),
+                IsThawed = found.RestoreStatus is { IsRestoreInProgress: not true, RestoreExpiryDate: not null },
             })];
         foreach (PlacedFile file in files.Where(file => file.Length > _longestBytes)) _longestBytes = file.Length;
         return files;

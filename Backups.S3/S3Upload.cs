@@ -15,6 +15,8 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
 
     public long Length { get; private set; }
 
+    private ArraySegment<byte> Part => new(_part.GetBuffer(), 0, (int)_part.Length);
+
     public async ValueTask AddAsync(ReadOnlyMemory<byte> bytes)
     {
         Length += bytes.Length;
@@ -32,18 +34,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
     {
         if (_upload is null && !inParts)
         {
-            _part.Position = 0;
-            var whole = new PutObjectRequest
-            {
-                BucketName = bucket,
-                Key = key,
-                InputStream = _part,
-                MD5Digest = Digest(),
-                IfNoneMatch = ifNoneMatch,
-                AutoCloseStream = false,
-                UseChunkEncoding = false,
-            };
-            await place.CallAsync((s3, limit) => s3.PutObjectAsync(whole, limit), token);
+            await PutAsync(Part, ifNoneMatch);
             return;
         }
         if (_part.Length > 0) await SendPartAsync();
@@ -59,6 +50,22 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
         _upload = null;
     }
 
+    /// <summary>Sends the whole object in one request.</summary>
+    public async Task PutAsync(ArraySegment<byte> content, string? ifNoneMatch)
+    {
+        var whole = new PutObjectRequest
+        {
+            BucketName = bucket,
+            Key = key,
+            InputStream = new MemoryStream(content.Array!, content.Offset, content.Count, writable: false),
+            MD5Digest = Digest(content),
+            IfNoneMatch = ifNoneMatch,
+            AutoCloseStream = false,
+            UseChunkEncoding = false,
+        };
+        await place.CallAsync((s3, limit) => s3.PutObjectAsync(whole, limit), token, content.Count);
+    }
+
     /// <summary>Aborts an unfinished upload, whose parts cost money.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -68,9 +75,8 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
 
     /// <summary>A bucket with Object Lock needs this checksum.</summary>
 #pragma warning disable CA5351 // The protocol asks for MD5, and it only detects damage.
-    private string? Digest() => place.IsDirectoryBucket
-        ? null
-        : Convert.ToBase64String(MD5.HashData(_part.GetBuffer().AsSpan(0, (int)_part.Length)));
+    private string? Digest(ReadOnlySpan<byte> content) =>
+        place.IsDirectoryBucket ? null : Convert.ToBase64String(MD5.HashData(content));
 #pragma warning restore CA5351
 
     private async Task SendPartAsync()
@@ -88,7 +94,7 @@ internal sealed class S3Upload(S3Place place, string bucket, string key, PartSiz
             PartNumber = _parts.Count + 1,
             InputStream = _part,
             PartSize = _part.Length,
-            MD5Digest = Digest(),
+            MD5Digest = Digest(Part),
             UseChunkEncoding = false,
         };
         UploadPartResponse sent = await place.CallAsync((s3, limit) => s3.UploadPartAsync(part, limit), token);

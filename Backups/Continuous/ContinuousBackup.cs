@@ -124,7 +124,7 @@ internal sealed class ContinuousBackup(
         LogStatus status = record.Log is { } known && record.Place == place.Describe(folder) ? known with { IsIdle = false } : new();
         record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = status, Chains = null };
         if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
-        var log = new SegmentLog(place, folder, readKey);
+        var log = new SegmentLog(place, folder, readKey) { MaxRequestBytes = settings.MaxRequestBytes };
         (Record, _turn) = (record, new ShippingTurn(record.Store, log,
             new SegmentShipper(client, log, record.Store, Folder, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
         _idle.Wake();

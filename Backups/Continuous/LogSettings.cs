@@ -26,6 +26,9 @@ internal sealed record LogSettings(TimeSpan Every, TimeSpan KeepAll, TimeSpan Ke
     /// <summary>Another silo takes over if the one that ships shows no progress for this long, plus a period.</summary>
     public TimeSpan TakeOverAfter { get; init; } = TimeSpan.FromSeconds(4);
 
+    /// <inheritdoc cref="SegmentLog.MaxRequestBytes"/>
+    public int MaxRequestBytes { get; init; } = SegmentLog.DefaultMaxRequestBytes;
+
     public FaultPoints Faults { get; init; }
 }
 

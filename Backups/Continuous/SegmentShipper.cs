@@ -94,7 +94,16 @@ internal sealed class SegmentShipper(
         {
             _isSealed = cut.IsSealed;
             if (forFull) await cut.KeepAsync(client, token);
-            return shipped = await WriteAsync(cut, forFull, onProgress, token);
+            // A full backup makes the changes needless if the log is broken anyway.
+            BackupHead? parent = forFull && _tip?.Log!.Marks is null ? null : _tip;
+            return shipped = await WriteAsync(cut, parent, forFull, onProgress, token);
+        }
+        catch (SegmentTooLargeException large)
+        {
+            // A segment that builds on no cut breaks the log, so a full backup follows.
+            events.Warn($"{large.Message}, and the server of {log} ignores If-None-Match for uploads in parts; "
+                + "a full backup replaces them");
+            return shipped = await WriteAsync(cut, parent: null, forFull, onProgress, token);
         }
         finally
         {
@@ -141,16 +150,15 @@ internal sealed class SegmentShipper(
         for (; hasRow; hasRow = await rows.MoveNextAsync()) yield return rows.Current;
     }
 
-    private async Task<ShippedCut?> WriteAsync(ClusterCut cut, bool forFull, Func<ValueTask> onProgress, CancellationToken token)
+    private async Task<ShippedCut?> WriteAsync(
+        ClusterCut cut, BackupHead? parent, bool forFull, Func<ValueTask> onProgress, CancellationToken token)
     {
-        // A full backup makes the changes needless if the log is broken anyway.
-        BackupHead? parent = forFull && _tip?.Log!.Marks is null ? null : _tip;
         long read = 0, position = _position + 1;
         await using IAsyncEnumerator<BackupRow> rows = Filter(parent is null
             ? AsyncEnumerable.Empty<BackupRow>()
             : cut.ReadChangesAsync(token).Where(_ => ++read > 0)).GetAsyncEnumerator(token);
         bool hasRow = await rows.MoveNextAsync();
-        if (!hasRow && !forFull && read < MostUnshippedRows && cut.IsSealed == IsComplete
+        if (parent is not null && !hasRow && !forFull && read < MostUnshippedRows && cut.IsSealed == IsComplete
             && cut.Sections.All(section => section.PassedMilliseconds is not null))
         {
             _cutter!.Accept(cut, isWritten: false);

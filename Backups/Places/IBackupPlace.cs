@@ -54,6 +54,10 @@ internal interface IBackupPlace : IDisposable
     Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
         TryCreateAsync(name, write => write(content).AsTask(), token);
 
+    /// <summary>Like <see cref="TryCreateAsync"/>, with the one request that a small file would take.</summary>
+    Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+        TryCreateAsync(name, write => write(content).AsTask(), token);
+
     /// <exception cref="UnauthorizedAccessException">The place works, but refuses to remove this file.</exception>
     Task DeleteAsync(string name, CancellationToken token);
 }
@@ -63,6 +67,9 @@ internal sealed record PlacedFile(string Name, long Length, DateTimeOffset? Writ
 {
     /// <summary>Whether a listing shows it in a storage class that cannot be read. Not every such class shows there.</summary>
     public bool IsArchived { get; init; }
+
+    /// <summary>Whether an archived file can be read for some days. New backups must not build on it.</summary>
+    public bool IsThawed { get; init; }
 
     public IBackupBytes In(IBackupPlace place) => new Bytes(place, this);
 

@@ -7,6 +7,8 @@ namespace Orleans.Raft.Backups;
 /// <param name="readKey">Is called for each file, so that a new key needs no restart.</param>
 internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupKey?> readKey)
 {
+    public const int DefaultMaxRequestBytes = 128 << 20;
+
     /// <summary>A long log is listed less often, so that listing it costs about the same in each hour.</summary>
     private static readonly TimeSpan PausePerFile = TimeSpan.FromMilliseconds(5);
 
@@ -21,6 +23,12 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
 
     /// <summary>The least time between two full listings.</summary>
     public TimeSpan ListingPause { get; private set; }
+
+    /// <summary>Whether the server lets an upload in parts overwrite a file, as Ceph does up to version 19.</summary>
+    public bool OverwritesInParts { get; private set; }
+
+    /// <summary>The longest segment for such a server. It is held in memory, and sent in one request.</summary>
+    public int MaxRequestBytes { get; init; } = DefaultMaxRequestBytes;
 
     private string MarkerName => $"{folder}log/promoted";
 
@@ -142,12 +150,13 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     /// <summary>Writes a file unless it exists. The file leads to the position in its head.</summary>
     /// <param name="onWritten">Is called after each block, with the size of the keys and values so far.</param>
     /// <returns>The file and the number of its rows; null if it exists.</returns>
+    /// <exception cref="SegmentTooLargeException">Nothing was written.</exception>
     public async Task<(LogFile File, long Rows)?> TryAddAsync(LogFileKind kind, long from, BackupHead head,
         IAsyncEnumerable<BackupRow> rows, Func<long, ValueTask>? onWritten, CancellationToken token)
     {
         string name = LogFile.NameOf(folder, kind, from, head.Log!.Position);
         (long count, long length) = (0, 0);
-        bool isNew = await place.TryCreateAsync(name, async write =>
+        bool isNew = await TryCreateAsync(kind, name, async write =>
         {
             BackupWriter? writer = null;
             using (writer = new BackupWriter(readKey(), async bytes =>
@@ -211,8 +220,8 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         {
             if (await TryAddTextAsync(name, Text, token) && await TryAddTextAsync(name, Text, token))
                 throw Unsupported("overwrites a file although it is told not to");
-            if (inParts && await place.TryCreateInPartsAsync(name, System.Text.Encoding.ASCII.GetBytes(Text), token))
-                throw Unsupported("lets an upload in parts overwrite a file although it is told not to");
+            if (inParts)
+                OverwritesInParts = await place.TryCreateInPartsAsync(name, System.Text.Encoding.ASCII.GetBytes(Text), token);
         }
         catch (IOException failure) when (failure.InnerException is NotSupportedException refusal)
         {
@@ -221,6 +230,23 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
 
         BackupException Unsupported(string why) => new("Unsupported",
             $"'{place.Describe("")}' {why}, so it cannot keep continuous backups; use a server that supports If-None-Match");
+    }
+
+    /// <summary>
+    /// Only segments decide between two writers. All other files of one name hold the same rows, so a look before the
+    /// upload is enough for them.
+    /// </summary>
+    private async Task<bool> TryCreateAsync(
+        LogFileKind kind, string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token)
+    {
+        if (!OverwritesInParts) return await place.TryCreateAsync(name, fillAsync, token);
+        if (kind != LogFileKind.Second)
+            return await place.FindAsync(name, token) is null && await place.TryCreateAsync(name, fillAsync, token);
+        using var content = new MemoryStream();
+        await fillAsync(bytes => content.Length + bytes.Length > MaxRequestBytes
+            ? throw new SegmentTooLargeException($"the changes exceed the {MaxRequestBytes >> 20} MiB of one request")
+            : content.WriteAsync(bytes, token));
+        return await place.TryCreateAtOnceAsync(name, new(content.GetBuffer(), 0, (int)content.Length), token);
     }
 
     private Task<bool> TryAddTextAsync(string name, string text, CancellationToken token) =>

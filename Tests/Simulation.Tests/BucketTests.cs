@@ -17,7 +17,27 @@ public sealed class BucketTests
     public void A_lost_moment_is_reported_by_every_shipper_until_the_next_full_backup() => LoseOldSegment(default);
 
     [Fact]
-    public void A_server_that_lets_large_uploads_overwrite_is_refused() => ShipToCarelessServer(default);
+    public void A_server_that_lets_large_uploads_overwrite_gets_backups_and_still_fences() => ShipToCarelessServer(default);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Changes_that_exceed_one_request_to_such_a_server_become_a_full_backup(bool changesShipper)
+    {
+        Scene scene = Busy(new Scene { Place = { IgnoresConditionOfParts = true, PartBytes = 100 } }, seconds: 3);
+        GoodBackup? before = scene.Backup.Record!.Good;
+        byte[] noise = new byte[2 * scene.Settings.MaxRequestBytes];
+        new Random(1).NextBytes(noise);
+        scene.Write("B", Convert.ToBase64String(noise));
+        scene.Ship(seconds: 1);
+        Assert.Contains(scene.Warnings, warning => warning.Contains("a full backup replaces", StringComparison.Ordinal));
+        Assert.Equal(before, scene.Backup.Record.Good);
+
+        if (changesShipper) scene.Backup = scene.NewSilo("silo");
+        Busy(scene, seconds: 6);
+        Assert.Equal($"A=5 B={Convert.ToBase64String(noise)}", scene.Restore());
+        Assert.True(scene.Backup.Record is { Failure: null, Log: { AwaitsFull: false, Problem: null } });
+    }
 
     [Fact]
     public void An_unreadable_store_is_skipped_only_if_it_was_replaced() => HideStore(default);
@@ -215,8 +235,17 @@ public sealed class BucketTests
 
     internal static void ShipToCarelessServer(FaultPoints faults)
     {
-        Scene scene = Busy(new Scene(faults: faults) { Place = { IgnoresConditionOfParts = true } }, seconds: 2);
-        Assert.True(scene.Backup.Record is { Good: null, Failure.Code: "Unsupported" }, "the silo has shipped");
+        Scene scene = new(faults: faults) { Place = { IgnoresConditionOfParts = true, PartBytes = 100 } };
+        Assert.Equal("A=7", Busy(scene, seconds: 8).Restore());
+
+        // A rival takes the position after the shipper has seen that it is free.
+        (string? taken, byte[] claim) = (null, [1]);
+        scene.Place.OnCreate = name =>
+        {
+            if (taken is null && name.Contains("/seconds/", StringComparison.Ordinal)) scene.Files[taken = name] = claim;
+        };
+        Busy(scene, seconds: 1);
+        Assert.True(scene.Files[taken!] == claim, "the silo has shipped over another writer's segment");
     }
 
     internal static void HideStore(FaultPoints faults)

@@ -199,6 +199,7 @@ public sealed class ShippingTests
             {
                 Merged = (3, 6),
                 KeeperPause = TimeSpan.FromSeconds(1),
+                MaxRequestBytes = 64 << 10,
                 Faults = faults,
             };
             Place = new SimulatedPlace(Files);

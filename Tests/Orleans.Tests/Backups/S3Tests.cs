@@ -163,7 +163,7 @@ public sealed class S3Tests
         foreach ((LogFileKind kind, int length) in new[] { (LogFileKind.Second, 1), (LogFileKind.Minute, 60), (LogFileKind.Hour, 3600) })
             for (int to = length; to <= Last; to += length) bucket.TryPut(LogFile.NameOf("app/store/", kind, to - length, to), [1]);
         await log.ListRecentAsync(default);
-        Assert.Equal((Last, true, 5), (log.Index.Tip, log.Index.IsWhole, bucket.Requests.Count));
+        Assert.Equal((Last, true, 6), (log.Index.Tip, log.Index.IsWhole, bucket.Requests.Count));
         await log.ListAsync(default);
         Assert.Equal(bucket.Objects.Count, log.Index.All().Length);
 
@@ -173,8 +173,19 @@ public sealed class S3Tests
 
         await ProbeAsync();
         Assert.Empty(bucket.Uploads);
+        Assert.False(log.OverwritesInParts);
         bucket.IgnoresConditionOfParts = true;
-        Assert.Contains("upload in parts", (await Assert.ThrowsAsync<BackupException>(ProbeAsync)).Message);
+        await ProbeAsync();
+        Assert.True(log.OverwritesInParts);
+        byte[] large = RandomNumberGenerator.GetBytes(9 << 20);
+        Assert.True(await place.TryCreateAtOnceAsync("large", large, default));
+        Assert.False(await place.TryCreateAtOnceAsync("large", new byte[large.Length], default));
+        Assert.True(large.AsSpan().SequenceEqual(bucket.Objects["app/large"]));
+
+        bucket.DeniesReads = true;
+        Assert.Null(await place.FindAsync("lar", default));
+        await Assert.ThrowsAsync<IOException>(() => place.FindAsync("large", default));
+
         bucket.PutError = "NotImplemented";
         Assert.Contains("no conditional writes", (await Assert.ThrowsAsync<BackupException>(ProbeAsync)).Message);
         bucket.PutError = "InvalidRequest";

@@ -50,6 +50,12 @@ internal sealed class StrictBucket : IAsyncDisposable
     /// <summary>The key of an object in Glacier.</summary>
     public string? Archived { get; set; }
 
+    /// <summary>Whether a copy of that object can be read.</summary>
+    public bool IsThawed { get; set; }
+
+    /// <summary>Whether reads are denied, also those of missing objects.</summary>
+    public bool DeniesReads { get; set; }
+
     public bool IgnoresConditionOfParts { get; set; }
 
     /// <summary>The error code with which uploads fail; null if they succeed.</summary>
@@ -117,8 +123,10 @@ internal sealed class StrictBucket : IAsyncDisposable
         return (http.Request.Method, http.Request.Query.ContainsKey("uploads")) switch
         {
             ("GET", true) => http.Response.WriteAsync("<ListMultipartUploadsResult/>"),
-            ("GET", _) when key.Length == 0 => http.Response.WriteAsync(List(http.Request.Query)),
-            ("GET", _) when key == Archived => RefuseAsync(http.Response, StatusCodes.Status403Forbidden, "InvalidObjectState"),
+            ("GET", _) when key.Length == 0 => http.Response.WriteAsync(List(http.Request.Query,
+                showsThaw: IsThawed && http.Request.Headers["x-amz-optional-object-attributes"] == "RestoreStatus")),
+            ("GET", _) when DeniesReads => RefuseAsync(http.Response, StatusCodes.Status403Forbidden, "AccessDenied"),
+            ("GET", _) when key == Archived && !IsThawed => RefuseAsync(http.Response, StatusCodes.Status403Forbidden, "InvalidObjectState"),
             ("GET", _) when _objects.TryGetValue(key, out byte[]? content) => GetAsync(http, content, range!),
             ("GET", _) => RefuseAsync(http.Response, StatusCodes.Status404NotFound, "NoSuchKey"),
             ("HEAD", _) => Task.FromResult(http.Response.ContentLength = _objects[key].Length),
@@ -129,8 +137,10 @@ internal sealed class StrictBucket : IAsyncDisposable
         };
     }
 
-    private string List(IQueryCollection query)
+    private string List(IQueryCollection query, bool showsThaw)
     {
+        const string Thaw = "<RestoreStatus><IsRestoreInProgress>false</IsRestoreInProgress>"
+            + "<RestoreExpiryDate>2999-01-01T00:00:00.000Z</RestoreExpiryDate></RestoreStatus>";
         string prefix = query["prefix"].ToString(), after = (string?)query["continuation-token"] ?? query["start-after"].ToString();
         List<string> rows = [];
         lock (_lock)
@@ -146,6 +156,7 @@ internal sealed class StrictBucket : IAsyncDisposable
                 int slash = query.ContainsKey("delimiter") ? key.IndexOf('/', prefix.Length) : -1;
                 rows.Add(slash >= 0 ? $"<CommonPrefixes><Prefix>{key[..slash]}/</Prefix></CommonPrefixes>"
                     : $"<Contents><Key>{key}</Key><Size>{_objects[key].Length}</Size><LastModified>{_written:s}Z</LastModified>"
+                        + (key == Archived && showsThaw ? Thaw : "")
                         + $"<StorageClass>{(key == Archived ? "GLACIER" : "STANDARD")}</StorageClass></Contents>");
                 next = slash >= 0 ? IndexFrom(key[..slash] + (char)('/' + 1)) : next + 1;
             }

@@ -37,6 +37,12 @@ internal sealed class SimulatedPlace(
     /// <summary>Whether an upload in parts succeeds although its file exists.</summary>
     public bool IgnoresConditionOfParts { get; set; }
 
+    /// <summary>A longer file is uploaded in parts.</summary>
+    public int PartBytes { get; set; } = 8 << 20;
+
+    /// <summary>Is called with the name of each file that is about to be created.</summary>
+    public Action<string>? OnCreate { get; set; }
+
     public bool RefusesDeletes { get; set; }
 
     /// <summary>Files that are listed like all others, but cannot be read.</summary>
@@ -83,16 +89,14 @@ internal sealed class SimulatedPlace(
     {
         using var content = new MemoryStream();
         await fillAsync(bytes => content.WriteAsync(bytes, token));
-        return await CallAsync(() =>
-        {
-            if (!files.TryAdd(name, content.ToArray())) return false;
-            written?.Invoke(name, content.ToArray());
-            return true;
-        }, token);
+        return await TryPutAsync(name, content.ToArray(), inParts: content.Length > PartBytes, token);
     }
 
-    public async Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
-        await TryCreateAsync(name, write => write(content).AsTask(), token) || IgnoresConditionOfParts;
+    public Task<bool> TryCreateInPartsAsync(string name, ReadOnlyMemory<byte> content, CancellationToken token) =>
+        TryPutAsync(name, content.ToArray(), inParts: true, token);
+
+    public Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+        TryPutAsync(name, [.. content], inParts: false, token);
 
     public Task DeleteAsync(string name, CancellationToken token) =>
         CallAsync(() => RefusesDeletes ? throw new UnauthorizedAccessException("The file is locked.") : files.Remove(name), token);
@@ -100,6 +104,15 @@ internal sealed class SimulatedPlace(
     public void Dispose()
     {
     }
+
+    private Task<bool> TryPutAsync(string name, byte[] content, bool inParts, CancellationToken token) => CallAsync(() =>
+    {
+        OnCreate?.Invoke(name);
+        if (files.ContainsKey(name) && !(inParts && IgnoresConditionOfParts)) return false;
+        files[name] = content;
+        written?.Invoke(name, [.. content]);
+        return true;
+    }, token);
 
     private async Task<T> CallAsync<T>(Func<T> request, CancellationToken token)
     {
