@@ -94,6 +94,7 @@ internal sealed class BackupsCommand : ShellCommand
         {
             (List<PlacedFile> files, unreadable) = await PlaceListing.ReadAsync(place, cancellationToken);
             if (files is [] && unreadable is [var only, ..]) throw new UnauthorizedAccessException(only.Reason);
+            files = files.ConvertAll(file => file.IsThawed ? file with { IsArchived = false } : file);
             catalog = new BackupCatalog(files);
             cutShort = await FindCutShortAsync(place, catalog.All.Select(backup => backup.File), cancellationToken);
             foreach (SegmentLog log in SegmentLog.AllIn(place, files, key: null)) logs.Add(await LogSpan.OfAsync(log, cancellationToken));

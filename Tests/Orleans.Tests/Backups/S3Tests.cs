@@ -194,6 +194,23 @@ public sealed class S3Tests
         Task ProbeAsync() => log.RequireConditionalWritesAsync(inParts: true, default);
     });
 
+    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    public Task An_archived_backup_is_restorable_while_it_is_thawed() => OwnNetwork.RunAsync(static async () =>
+    {
+        await using StrictBucket bucket = await StrictBucket.StartAsync();
+        await using var silos = new ApplicationSilos();
+        IHost silo = await StartAsync(silos, bucket.Place);
+        await RestoreAtStartTests.WaitForBackupAsync(silo);
+        await silos.StopAsync(silo);
+
+        bucket.Archived = bucket.Objects.Keys.First(key => key.EndsWith("-full.bak", StringComparison.Ordinal));
+        Assert.Contains("restorable=no", (await ProgramProcess.RunAsync("Client", "backups", bucket.Place)).Output);
+        bucket.IsThawed = true;
+        string listed = (await ProgramProcess.RunAsync("Client", "backups", bucket.Place)).Output;
+        Assert.Contains("restorable=yes", listed);
+        Assert.DoesNotContain("restorable=no", listed);
+    });
+
     [Theory]
     [InlineData(0L)]
     [InlineData(19L << 30)]
