@@ -64,13 +64,22 @@ internal sealed record ServingState(StoreSource Source, ServingPhase Phase, stri
         : null;
 
     /// <summary>Why the gateway passes no call to the application's grains, which another silo may already activate.</summary>
-    public string? WhyNoClients => WasStandby && Phase is < ServingPhase.Starting or ServingPhase.Refused ? Why : null;
+    public string? WhyNoClients => AwaitsApplication ? Why : null;
+
+    /// <summary>Whether callers can reach this silo although its application has not started.</summary>
+    public bool AwaitsApplication => WasStandby && Phase is < ServingPhase.Serving or ServingPhase.Refused;
+
+    /// <summary>Whether the silo is between its promotion and the end of its application's start.</summary>
+    public bool IsBeingPromoted => WasStandby && Phase is < ServingPhase.Serving and not ServingPhase.Standby;
+
+    /// <summary>Whether a client's call to the application's grains waits for the startup tasks.</summary>
+    public bool HoldsGrainCalls => WasStandby && !IsStopping && Phase == ServingPhase.Starting;
 
     /// <summary>Whether all calls of clients wait, until an ordinary start would open the gateway. An outage needs the operator's.</summary>
     public bool HoldsClients =>
         WasStandby && !IsOutage && !IsStopping && Phase is ServingPhase.Deciding or ServingPhase.CheckingProviders;
 
-    public string? WhyNotReady => Phase > ServingPhase.Serving ? Why : WhyHeldBack;
+    public string? WhyNotReady => Phase > ServingPhase.Serving || IsBeingPromoted ? Why : WhyHeldBack;
 
     /// <summary>Whether the start has nothing more to wait for.</summary>
     public bool IsSettled => HasLeaders && Phase is ServingPhase.Standby or >= ServingPhase.Serving;

@@ -13,6 +13,7 @@ internal static class BackupServices
     {
         IServiceCollection services = silo.Services;
         DeferringLifecycle.AddTo(silo);
+        HeldGrainCalls.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, KeepAllWarning>();
         services.AddSingleton(settings).AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ServingDriver>(provider,

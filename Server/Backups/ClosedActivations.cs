@@ -24,12 +24,16 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
 
     public void Configure(GrainType grainType, GrainProperties properties, GrainTypeSharedContext shared)
     {
-        if (!classes.TryGetGrainClass(grainType, out Type? type)
-            || type.Assembly == typeof(SiloNodes).Assembly || type.Assembly == typeof(ClosedActivations).Assembly
-            || type.Assembly == typeof(SiloLifecycleSubject).Assembly)
-            return;
+        if (!classes.TryGetGrainClass(grainType, out Type? type) || !IsOfApplication(type)) return;
         shared.SetComponent<IGrainActivator>(new Guarded(shared.GetComponent<IGrainActivator>()!, this, _active));
     }
+
+    /// <summary>A grain whose class only other silos have counts too.</summary>
+    public bool IsOfApplication(GrainId grain) => !grain.IsClient() && !grain.IsSystemTarget()
+        && (!classes.TryGetGrainClass(grain.Type, out Type? type) || IsOfApplication(type));
+
+    private static bool IsOfApplication(Type grain) => grain.Assembly != typeof(SiloNodes).Assembly
+        && grain.Assembly != typeof(ClosedActivations).Assembly && grain.Assembly != typeof(SiloLifecycleSubject).Assembly;
 
     private sealed class Guarded(IGrainActivator inner, ClosedActivations owner, ConcurrentDictionary<IGrainContext, bool> active)
         : IGrainActivator

@@ -5,19 +5,12 @@ using Orleans.Raft.Backups;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Lets a silo start while its store is closed, so that its gateway, page and probes answer. The steps of the start that use
-/// the store for the application wait for the promotion. It also gives the <see cref="EarlyGateway"/> its step.
+/// Lets a silo start while its store is closed, so that its gateway, page and probes answer. The application's
+/// <see cref="LifecycleSteps"/> wait for the promotion. It also gives the <see cref="EarlyGateway"/> its step.
 /// </summary>
 internal sealed class DeferringLifecycle(IServiceCollection registered, IServiceProvider services, EarlyGateway gateway,
     ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo) : SiloLifecycleSubject(logger, silo)
 {
-    /// <summary>Parts of those steps' private names, each with a service that shows that the step must exist.</summary>
-    private static readonly (string Step, string? Service)[] s_deferred =
-    [
-        ("StartupTask", nameof(EarlyGateway)), ("PersistentStreamProvider", "IQueueAdapterFactory"),
-        ("DurableJobManager", "ILocalDurableJobManager"), ("OrleansRaft.Streams.", null),
-    ];
-
     private readonly HashSet<string> _found = [];
     private readonly List<Deferred> _waiting = [];
     private bool _hasResumed;
@@ -29,7 +22,7 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
                 services.GetRequiredService<ILogger<SiloLifecycleSubject>>(), services.GetRequiredService<ILocalSiloDetails>())
             : ActivatorUtilities.CreateInstance<DeferringLifecycle>(services, silo.Services));
 
-    public override Task OnStart(CancellationToken cancellationToken = default) => Array.Find(s_deferred,
+    public override Task OnStart(CancellationToken cancellationToken = default) => LifecycleSteps.ForApplication.FirstOrDefault(
         kind => !_found.Contains(kind.Step) && registered.Any(one => one.ServiceType.Name == kind.Service)).Step is { } missing
         && services.GetRequiredService<BackupSettings>().Follow is not null
         ? throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby must hold "
@@ -50,9 +43,9 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
             // Orleans' step ends its subscription when it runs. It gets an empty one, because its replacement must still run in its stage.
             return default(CancellationTokenRegistration);
         }
-        string? step = Array.Find(s_deferred, kind => observerName.Contains(kind.Step, StringComparison.Ordinal)).Step;
-        if (step is not null) _found.Add(step);
-        return base.Subscribe(observerName, stage, step is null ? observer : new Deferred(this, stage, observer));
+        _found.UnionWith(LifecycleSteps.ForApplication.Select(kind => kind.Step).Where(observerName.Contains));
+        return base.Subscribe(observerName, stage,
+            LifecycleSteps.IsOfApplication(observerName, stage, observer) ? new Deferred(this, stage, observer) : observer);
     }
 
     private List<Deferred> TakeStage(int lastStage)

@@ -75,8 +75,10 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
                     log.RefusedCall(caller.ToString(), "further calls", "a client with a valid token");
                     break;
                 }
-                input.AdvanceTo(Pass(read.Buffer, output, access), read.Buffer.End);
+                SequencePosition passed = Pass(read.Buffer, output, access, out bool isHeld);
+                input.AdvanceTo(passed, isHeld ? passed : read.Buffer.End);
                 if ((await output.FlushAsync(ended)).IsCompleted || read.IsCompleted) break;
+                if (isHeld) await Serving!.UntilAsync(state => !state.HoldsGrainCalls, ended);
                 if (LargeCalls is { } large) await large.PaceAsync(ended);
             }
             await output.CompleteAsync();
@@ -90,9 +92,11 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         await input.CompleteAsync();
     }
 
-    /// <returns>Where the first incomplete message begins.</returns>
-    private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
+    /// <param name="isHeld">Whether the next message must wait for the application's start.</param>
+    /// <returns>Where the first incomplete or held message begins.</returns>
+    private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access, out bool isHeld)
     {
+        isHeld = false;
         if (!_hasPreamble)
         {
             if (FindPreamble(bytes) is not { } preamble) return bytes.Start;
@@ -109,8 +113,13 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
             Exception? refusal = message.IsResponse ? null : LargeCalls?.Check(message);
             if (refusal is null && !message.IsComplete) break;
             if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message);
-            if (Serving?.State.WhyNoClients is { } why && !message.IsResponse && IsForApplication(message))
-                refusal ??= new UnavailableException($"The grain is not called: {why.TrimEnd('.')}.");
+            if (refusal is null && Serving?.State is { WhyNoClients: { } why } state && !message.IsResponse
+                && IsForApplication(message))
+            {
+                isHeld = state.HoldsGrainCalls;
+                if (isHeld) break;
+                refusal = new UnavailableException($"The grain is not called: {why.TrimEnd('.')}.");
+            }
             if (refusal is null)
             {
                 Copy(message.Bytes, output);

@@ -96,7 +96,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     {
         ServingPhase.Restoring => services.GetRequiredService<EarlyGateway>().OpenAsync(DescribeRestoreAsync, token),
         ServingPhase.CheckingProviders => CheckProvidersAsync(token),
-        ServingPhase.Starting => ResumeAsync(ServiceLifecycleStage.Last, token),
+        ServingPhase.Starting => StartApplicationAsync(token),
         ServingPhase.Demoting => DrainAsync(token),
         _ => throw new ArgumentOutOfRangeException(nameof(phase)),
     }).WaitAsync(token);
@@ -170,8 +170,15 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     private Task ResumeAsync(int lastStage, CancellationToken token) =>
         (services.GetRequiredService<SiloLifecycleSubject>() as DeferringLifecycle)?.ResumeAsync(lastStage, token) ?? Task.CompletedTask;
 
+    private async Task StartApplicationAsync(CancellationToken token)
+    {
+        if (Driver.State.WasStandby) HeldGrainCalls.LetPass();
+        await ResumeAsync(ServiceLifecycleStage.Last, token);
+    }
+
     private async Task CheckProvidersAsync(CancellationToken token)
     {
+        if (Driver.State.WasStandby) HeldGrainCalls.LetPass();
         await ResumeAsync(ServiceLifecycleStage.BecomeActive, token);
         while (!KnowsLevel()) await Task.Delay(CheckPeriod, token);
         // Side by side, an outage of the store delays the start only once.

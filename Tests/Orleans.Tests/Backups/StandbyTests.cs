@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -200,6 +201,32 @@ public sealed class StandbyTests : IAsyncLifetime
         Assert.Contains("It serves the store", await promotion);
     }
 
+    [Fact]
+    public async Task After_a_promotion_grain_calls_and_readiness_wait_for_every_step_of_the_application()
+    {
+        var steps = new ApplicationSteps();
+        IHost standby = await _silos.StartAsync("standby", options => options.Follow = Place, silo =>
+        {
+            ContinuousSilos.AddApplication(silo);
+            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(steps.In);
+        });
+        await standby.CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
+        IHost client = await ConnectAsync(standby, RaftTestCluster.Patient), tool = await ConnectAsync(standby, RaftTestCluster.Patient);
+        Assert.Equal(["before grains"], steps.Begun);
+        Assert.Null(standby.Get<OrleansRaftHealth>().WhyNotReady);
+
+        await tool.RunAsync(["promote", "--yes"]);
+        await RaftTestCluster.WaitAsync("the last step begins", () => steps.Begun.Contains("last"));
+        Task<string> inside = standby.Draft().Type(""), outside = client.Draft().Type("");
+        await tool.Store().PutAsync("a", "1");
+        Assert.Equal("the promoted cluster starts", standby.Get<OrleansRaftHealth>().WhyNotReady);
+        steps.MayEnd.SetResult();
+
+        Assert.Equal(("started", "started"), (await inside, await outside));
+        Assert.Equal(["before grains", "callback", "observer", "notice", "last"], steps.Begun);
+        await RaftTestCluster.WaitAsync("the silo is ready", () => standby.Get<OrleansRaftHealth>().WhyNotReady is null);
+    }
+
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
         _silos.ConnectAsync(calls, silo.Get<IOptions<OrleansRaftSiloOptions>>().Value.SeedPort!.Value);
 
@@ -224,5 +251,45 @@ public sealed class StandbyTests : IAsyncLifetime
             if (await Record.ExceptionAsync(() => store.PutAsync("count", $"{count + 1}", cancellationToken: CancellationToken.None)) is null) count++;
         }
         return count;
+    }
+
+    /// <summary>Joins the lifecycle in every way but as a startup task.</summary>
+    private sealed class ApplicationSteps : ILifecycleParticipant<ISiloLifecycle>, ILifecycleObserver
+    {
+        private IServiceProvider _services = null!;
+
+        public ConcurrentQueue<string> Begun { get; } = new();
+
+        public TaskCompletionSource MayEnd { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ApplicationSteps In(IServiceProvider services)
+        {
+            _services = services;
+            return this;
+        }
+
+        public void Participate(ISiloLifecycle lifecycle)
+        {
+            lifecycle.Subscribe("keys", ServiceLifecycleStage.RuntimeServices, _ => BeginAsync("before grains"));
+            lifecycle.Subscribe("cache", ServiceLifecycleStage.ApplicationServices, _ => BeginAsync("callback"), OnStop);
+            lifecycle.Subscribe(ServiceLifecycleStage.ApplicationServices + 1, this);
+            _services.GetRequiredService<IServiceLifecycle>().Started.Register((_, _) => BeginAsync("notice"));
+            lifecycle.Subscribe("rates", ServiceLifecycleStage.Last, async token =>
+            {
+                await BeginAsync("last");
+                await MayEnd.Task.WaitAsync(token);
+                await _services.GetRequiredService<IGrainFactory>().GetGrain<IDraftGrain>(0).Type("started");
+            });
+        }
+
+        public Task OnStart(CancellationToken cancellationToken = default) => BeginAsync("observer");
+
+        public Task OnStop(CancellationToken cancellationToken = default) => Task.CompletedTask;
+
+        private Task BeginAsync(string step)
+        {
+            Begun.Enqueue(step);
+            return Task.CompletedTask;
+        }
     }
 }
