@@ -13,6 +13,14 @@ internal static class MetricsRoute
 {
     public static Route Of(IEndpointRouteBuilder endpoints, IHostApplicationLifetime lifetime)
     {
+        RequestDelegate scrape = ScraperOf(endpoints, lifetime);
+        return new Route("GET", "/metrics", Right.Read, "Returns this process's metrics, for Prometheus.",
+            call => scrape(call.Context))
+        { Answer = "text/plain" };
+    }
+
+    public static RequestDelegate ScraperOf(IEndpointRouteBuilder endpoints, IHostApplicationLifetime lifetime)
+    {
         // Listening makes silos time each request, so it begins with the first scrape.
         var scrape = new Lazy<RequestDelegate>(() =>
         {
@@ -22,8 +30,6 @@ internal static class MetricsRoute
             return endpoints.CreateApplicationBuilder().UseOpenTelemetryPrometheusScrapingEndpoint(
                 metrics, _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();
         });
-        return new Route("GET", "/metrics", Right.Read, "Returns this process's metrics, for Prometheus.",
-            call => scrape.Value(call.Context))
-        { Answer = "text/plain" };
+        return context => scrape.Value(context);
     }
 }
