@@ -4,11 +4,12 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Web;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Answers probes over HTTP. It runs from before the silo looks for its cluster until after the silo has
-/// stopped.</summary>
+/// <summary>Answers probes and Prometheus over HTTP. It runs from before the silo looks for its cluster until after the
+/// silo has stopped.</summary>
 internal sealed class HealthServer : IAsyncDisposable
 {
     private WebApplication? _application;
@@ -19,7 +20,8 @@ internal sealed class HealthServer : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(server => server.ListenAnyIP(endpoint.Port));
         builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
         _application = builder.Build();
-        _application.Run(context => AnswerAsync(context, health));
+        RequestDelegate scrape = MetricsRoute.ScraperOf(_application, _application.Lifetime);
+        _application.Run(context => context.Request.Path == "/metrics" ? scrape(context) : AnswerAsync(context, health));
         await _application.StartAsync(cancellationToken);
     }
 

@@ -38,7 +38,7 @@ internal sealed record SiloSettings
             + "resolves to one (default 127.0.0.1)."),
         ("ListenAny", "--listen-any", "Listen on all addresses of this machine, not only on --address."),
         .. SecuritySettings.All,
-        ("HealthPort", "--health-port", "The port of the probes under /health, on all addresses "
+        ("HealthPort", "--health-port", "The port of the probes under /health and of /metrics, on all addresses "
             + "(default: none)."),
         ("Http", "--http", "The port of the page and the HTTP API. Unless callers need a token or a certificate, it is "
             + "open on loopback only (default: none)."),

@@ -110,6 +110,7 @@ public sealed partial class TelemetryTests
                 && collector.Has("/v1/metrics", "raft.request_duration_seconds"));
             await RaftTestCluster.WaitAsync("traces arrive", () => collector.Has("/v1/traces", "Execute"));
             Assert.True(collector.Has("/v1/metrics", "silo-1"));
+            Assert.Contains("\nraft_led_groups", (await AskAsync(http, "/metrics")).Text);
             other.Kill();
             // silo-1 still leads the groups that it led before.
             Assert.Equal(HttpStatusCode.OK, (await AskAsync(http, "/health/live")).Status);
