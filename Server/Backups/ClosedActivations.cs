@@ -8,18 +8,34 @@ namespace Orleans.Raft.Server;
 /// <summary>Refuses to activate the application's grains while the store is closed, also those that have no state.</summary>
 internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) : IConfigureGrainTypeComponents
 {
+    private const string WhyPaused = "a silo stops, and the store loses its majority";
+
     private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
+    private readonly GrainPauses _pauses = new();
+    private readonly long _began = TimeProvider.System.GetTimestamp();
+    private readonly Lock _pausing = new();
+    private Task _paused = Task.CompletedTask;
     private volatile string? _whyEnded;
 
-    public string? WhyRefused => host.Gate.WhyClosed ?? _whyEnded;
+    public string? WhyRefused => host.Gate.WhyClosed ?? _whyEnded ?? (_pauses.IsPaused(Now) ? WhyPaused : null);
+
+    /// <summary>How many of the application's grains are active.</summary>
+    public int Count => _active.Count;
+
+    private TimeSpan Now => TimeProvider.System.GetElapsedTime(_began);
 
     /// <summary>An activation would otherwise answer from its memory and get its reminders, beside its twin in the other cluster.</summary>
     public Task DeactivateAllAsync(string reason)
     {
         _whyEnded = reason;
-        ICollection<IGrainContext> active = _active.Keys;
-        foreach (IGrainContext context in active) context.Deactivate(new DeactivationReason(DeactivationReasonCode.ShuttingDown, reason));
-        return Task.WhenAll(active.Select(context => context.Deactivated));
+        return DeactivateAsync(reason);
+    }
+
+    /// <summary>Deactivates the application's grains, and refuses new ones for a time. See <see cref="GrainPauses"/>.</summary>
+    /// <returns>Completes when the grains are gone.</returns>
+    public Task PauseAsync(SiloAddress stopping, TimeSpan duration)
+    {
+        lock (_pausing) return _pauses.Note(stopping, duration, Now) ? _paused = DeactivateAsync(WhyPaused) : _paused;
     }
 
     public void Configure(GrainType grainType, GrainProperties properties, GrainTypeSharedContext shared)
@@ -31,6 +47,13 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
     /// <summary>A grain whose class only other silos have counts too.</summary>
     public bool IsOfApplication(GrainId grain) => !grain.IsClient() && !grain.IsSystemTarget()
         && (!classes.TryGetGrainClass(grain.Type, out Type? type) || IsOfApplication(type));
+
+    private Task DeactivateAsync(string reason)
+    {
+        ICollection<IGrainContext> active = _active.Keys;
+        foreach (IGrainContext context in active) context.Deactivate(new DeactivationReason(DeactivationReasonCode.ShuttingDown, reason));
+        return Task.WhenAll(active.Select(context => context.Deactivated));
+    }
 
     private static bool IsOfApplication(Type grain) => grain.Assembly != typeof(SiloNodes).Assembly
         && grain.Assembly != typeof(ClosedActivations).Assembly && grain.Assembly != typeof(SiloLifecycleSubject).Assembly;

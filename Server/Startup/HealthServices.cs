@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
@@ -12,7 +13,9 @@ internal static class HealthServices
         .AddJobRunner()
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
-        .AddSingleton<StoreProgress>()
+        .AddSingleton<StoreProgress>().AddSingleton<StopSurvey>()
+        .AddGrainService<ServingPeer>().QuietGrainService<ServingPeer>().AddSingleton<ServingPeers>()
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LastSave>()
         .AddSingleton(provider => new ClusterName(provider.GetOptions<Configuration.ClusterOptions>().ClusterId))
         .AddSingleton<IStateEditor, Client.RemoteStateEditor>()
         .AddSingleton<ServingHost>().AddSingleton<IServingHost>(provider => provider.GetRequiredService<ServingHost>())

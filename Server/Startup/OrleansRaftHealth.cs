@@ -13,6 +13,7 @@ public sealed class OrleansRaftHealth
     private readonly SeedList? _list;
     private readonly BackupHealth? _backups;
     private volatile StoreProgress? _store;
+    private volatile StopSurvey? _stops;
     private volatile bool _hasCaughtUp;
 
     internal OrleansRaftHealth(SeedGroup? seeds, SeedList? list, BackupHealth? backups = null)
@@ -74,5 +75,13 @@ public sealed class OrleansRaftHealth
             ? null
             : await WhyNotCaughtUpAsync());
 
-    internal void Follow(StoreProgress store) => _store = store;
+    /// <summary>
+    /// Waits, for less than a minute, while some group needs this silo because another one is down or stops. A platform that may
+    /// stop a second silo during an update should call this first, as from a <c>preStop</c> hook. It changes nothing.
+    /// </summary>
+    /// <returns>Null if waiting is needless or cannot help; otherwise why the silo is still needed.</returns>
+    public Task<string?> WaitUntilMayStopAsync(CancellationToken cancellationToken = default) =>
+        _stops?.WaitUntilMayStopAsync(cancellationToken) ?? Task.FromResult<string?>(null);
+
+    internal void Follow(StoreProgress store, StopSurvey stops) => (_store, _stops) = (store, stops);
 }

@@ -17,6 +17,13 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestDeactivation = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan AskPeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestOtherStart = TimeSpan.FromMinutes(2);
+
+    private volatile bool _hasRunSteps;
+
+    /// <inheritdoc cref="IServingPeer.IsStarting"/>
+    public bool OwesSteps => Driver.State.AwaitsApplication && !_hasRunSteps;
 
     public ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
 
@@ -50,7 +57,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     {
         Publish(Driver.State, Driver.State);
         // A probe must not create the store: that would fix the silo's address before it has read the membership table.
-        services.GetRequiredService<OrleansRaftHealth>().Follow(progress);
+        services.GetRequiredService<OrleansRaftHealth>().Follow(progress, services.GetRequiredService<StopSurvey>());
         health.Store = Driver.Client;
         lifetime.ApplicationStopping.Register(Driver.BeginStop);
         lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));
@@ -174,6 +181,26 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     {
         if (Driver.State.WasStandby) HeldGrainCalls.LetPass();
         await ResumeAsync(ServiceLifecycleStage.Last, token);
+        _hasRunSteps = true;
+        if (!Driver.State.WasStandby) return;
+        // A call from this silo may reach a grain on any other.
+        for (long start = TimeProvider.System.GetTimestamp(); await FindStartingAsync() is { } late; await Task.Delay(AskPeriod, token))
+        {
+            if (TimeProvider.System.GetElapsedTime(start) < LongestOtherStart) continue;
+            LogOtherStarts(logger, late);
+            return;
+        }
+    }
+
+    /// <summary>A silo that does not answer is gone or older. Only a slow one may still be starting.</summary>
+    private async Task<string?> FindStartingAsync()
+    {
+        var peers = services.GetRequiredService<ServingPeers>();
+        Dictionary<string, Task<bool>> asked = services.GetRequiredService<SiloAddresses>().Active
+            .Where(silo => silo.Key != Name).ToDictionary(silo => silo.Key, silo => peers.Of(silo.Value).IsStarting());
+        await ((Task)Task.WhenAll(asked.Values)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return asked.FirstOrDefault(silo => silo.Value
+            is { IsCompletedSuccessfully: true, Result: true } or { Exception.InnerException: TimeoutException }).Key;
     }
 
     private async Task CheckProvidersAsync(CancellationToken token)
@@ -220,6 +247,9 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
 
     [LoggerMessage(643, LogLevel.Warning, "In the continuous backup, {What}.")]
     private static partial void LogTrouble(ILogger logger, string what);
+
+    [LoggerMessage(657, LogLevel.Warning, "This promoted silo serves now, although the application on {Silo} is still starting.")]
+    private static partial void LogOtherStarts(ILogger logger, string silo);
 
     [LoggerMessage(644, LogLevel.Critical, "This silo stops, because its standby or its application cannot start: {Reason}")]
     private static partial void LogStops(ILogger logger, Exception failure, string reason);

@@ -35,12 +35,13 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/ready" => Answer("ready", health.WhyNotReady),
             "/health/caught-up" => Answer("caught up", await health.WhyNotCaughtUpAsync()),
             "/health/next" => Answer("next", await health.WhyNotNextAsync()),
+            "/health/may-stop" => Answer("may stop", await health.WaitUntilMayStopAsync(context.RequestAborted)),
             "/health/space" => Answer("room", health.WhyShortOfSpace),
             "/health/redundancy" => Answer("redundant", health.WhyNotRedundant),
             "/health/backup" => Answer(health.BackupSummary, health.WhyNotBackedUp),
             _ => (StatusCodes.Status404NotFound,
-                "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/space, "
-                + "/health/redundancy and /health/backup."),
+                "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/may-stop, "
+                + "/health/space, /health/redundancy, /health/backup and /metrics."),
         };
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -18,8 +18,8 @@ spec:
       labels:
         app.kubernetes.io/name: orleans-raft
     spec:
-      # With the default --stop-within, a silo exits within 25 s.
-      terminationGracePeriodSeconds: 30
+      # The preStop hook takes less than a minute. With the default --stop-within, a silo then exits within 25 s.
+      terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -92,6 +92,10 @@ spec:
             timeoutSeconds: 5
             successThreshold: 6
             failureThreshold: 3
+          # A rollback deletes the newest pod at once, although another is still down. This makes it wait for that one.
+          lifecycle:
+            preStop:
+              httpGet: { path: /health/may-stop, port: health }
           # The memory holds the cache of rows: see docs/operate/sizing.md. A CPU limit would delay heartbeats.
           resources:
             requests: { cpu: "1", memory: 2Gi }

@@ -227,6 +227,25 @@ public sealed class StandbyTests : IAsyncLifetime
         await RaftTestCluster.WaitAsync("the silo is ready", () => standby.Get<OrleansRaftHealth>().WhyNotReady is null);
     }
 
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task A_promoted_silo_holds_its_grain_calls_until_the_other_silos_have_started_too()
+    {
+        int[] seeds = ReservedPorts.Next(2);
+        ApplicationSteps[] steps = [new(), new()];
+        IHost[] standby = await Task.WhenAll(seeds.Select((port, index) => _silos.StartAsync($"standby-{index}",
+            options => (options.Name, options.SeedPort, options.Seeds, options.Follow) = ($"standby-{index}", port, ReservedPorts.AsSeeds(seeds), Place),
+            silo => silo.UseOrleansRaft().Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(steps[index].In))));
+        await standby[0].CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
+        await (await ConnectAsync(standby[0], RaftTestCluster.Patient)).RunAsync(["promote", "--yes"]);
+
+        steps[0].MayEnd.SetResult();
+        await RaftTestCluster.WaitAsync("one silo has run its steps", () => !standby[0].Get<Server.ServingHost>().OwesSteps);
+        Task<string> early = standby[0].Draft().Type("");
+        await standby[0].Store().PutAsync("a", "1");
+        steps[1].MayEnd.SetResult();
+        Assert.Equal("startedstarted", await early);
+    }
+
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
         _silos.ConnectAsync(calls, silo.Get<IOptions<OrleansRaftSiloOptions>>().Value.SeedPort!.Value);
 

@@ -38,6 +38,21 @@ public sealed class RolloutTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_second_silo_may_stop_only_when_the_first_is_back()
+    {
+        IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, Names.Length).Select(StartAsync));
+        OrleansRaftHealth health = hosts[2].Get<OrleansRaftHealth>();
+        Assert.Null(await health.WaitUntilMayStopAsync());
+        await _silos.StopAsync(hosts[1]);
+
+        Task<string?> waiting = health.WaitUntilMayStopAsync();
+        Assert.NotNull((await hosts[2].Get<Server.StopSurvey>().TakeAsync())!.Endangered);
+        Assert.False(waiting.IsCompleted);
+        await StartAsync(1);
+        Assert.Null(await waiting);
+    }
+
     private static LogIndex AppliedBy(IHost silo) =>
         silo.Get<SiloNodes>().FormedStore!.Find(new GroupId(1))!.Status.Applied;
 

@@ -18,7 +18,7 @@ spec:
         app.kubernetes.io/name: my-app
         app.kubernetes.io/component: storing
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 90
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -63,6 +63,10 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             successThreshold: 6
+          # A rollback deletes the newest pod at once, although another is still down. This makes it wait for that one.
+          lifecycle:
+            preStop:
+              httpGet: { path: /health/may-stop, port: web }
           # The memory holds the cache of rows: see docs/operate/sizing.md.
           resources:
             requests: { cpu: "1", memory: 2Gi }

@@ -1,0 +1,43 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Concurrency;
+using Orleans.Runtime.Services;
+using Orleans.Services;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>What silos ask each other when their applications start and stop. Silos before version 0.6.0 lack this service.</summary>
+[Alias("Orleans.Raft.IServingPeer")]
+internal interface IServingPeer : IGrainService
+{
+    /// <summary>Deactivates this silo's grains, and refuses new ones for a time. Zero ends the caller's pause.</summary>
+    /// <returns>Whether the grains are gone. If not, ask again.</returns>
+    [Alias("PauseGrains"), ResponseTimeout("00:00:03")]
+    Task<bool> PauseGrains(SiloAddress stopping, TimeSpan duration);
+
+    /// <summary>Whether this silo was a standby, and has not run all steps of its application's start yet.</summary>
+    [Alias("IsStarting"), ResponseTimeout("00:00:03")]
+    Task<bool> IsStarting();
+}
+
+[Reentrant]
+internal sealed class ServingPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, IServiceProvider services)
+    : GrainService(id, silo, loggers), IServingPeer
+{
+    private static readonly TimeSpan LongestAnswer = TimeSpan.FromMilliseconds(500);
+
+    public async Task<bool> PauseGrains(SiloAddress stopping, TimeSpan duration)
+    {
+        Task gone = services.GetRequiredService<ClosedActivations>().PauseAsync(stopping, duration);
+        if (duration > TimeSpan.Zero) await Task.WhenAny(gone, Task.Delay(LongestAnswer));
+        return gone.IsCompleted;
+    }
+
+    public Task<bool> IsStarting() => Task.FromResult(services.GetRequiredService<ServingHost>().OwesSteps);
+}
+
+/// <summary>Makes references to other silos' <see cref="ServingPeer"/>.</summary>
+internal sealed class ServingPeers(IServiceProvider services) : GrainServiceClient<IServingPeer>(services)
+{
+    public IServingPeer Of(SiloAddress silo) => GetGrainService(silo);
+}

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Silos stop one after the other, while grains have changes that they save only at their deactivation.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class LastSaveTests : IAsyncLifetime
+{
+    private const int Grains = 30;
+
+    private readonly ApplicationSilos _silos = new();
+    private int[] _seeds = [];
+    private int _replicas = 3;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _silos.DisposeAsync();
+
+    [Fact]
+    public async Task The_last_silo_saves_before_its_majority_ends_and_serves_when_that_is_back()
+    {
+        IHost[] hosts = await FormAsync(3);
+        await StopWithoutPauseAsync(hosts[0], hosts[2]);
+
+        await TypeAsync(hosts[2], "a");
+        await _silos.StopAsync(hosts[1]);
+        Assert.Null(hosts[2].Get<ClosedActivations>().WhyRefused);
+        Assert.Equal(0, CountActive(hosts[2]));
+
+        await StartAsync(1);
+        Assert.All(await TypeAsync(hosts[2], ""), text => Assert.Equal("a", text));
+    }
+
+    [Theory, Trait(Tier.Name, Tier.Thorough)]
+    [InlineData(2, 3)]
+    [InlineData(3, 1)]
+    [InlineData(5, 5)]
+    public async Task Nothing_is_lost_if_all_silos_stop_in_turn(int silos, int replicas)
+    {
+        _replicas = replicas;
+        IHost[] hosts = await FormAsync(silos);
+        await TypeAsync(hosts[0], "a");
+        foreach (IHost host in hosts) await _silos.StopAsync(host);
+
+        hosts = await Task.WhenAll(Enumerable.Range(0, silos).Select(StartAsync));
+        Assert.All(await TypeAsync(hosts[0], ""), text => Assert.Equal("a", text));
+    }
+
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task Two_of_seven_stop_without_disturbing_the_others()
+    {
+        IHost[] hosts = await FormAsync(7);
+        await TypeAsync(hosts[6], "a");
+        int before = CountActive(hosts[6]);
+        await Task.WhenAll(_silos.StopAsync(hosts[0]), _silos.StopAsync(hosts[1]));
+        Assert.Equal(before, CountActive(hosts[6]));
+        Assert.All(await TypeAsync(hosts[6], ""), text => Assert.Equal("a", text));
+    }
+
+    private static int CountActive(IHost silo) => silo.Get<ClosedActivations>().Count;
+
+    private static Task<string[]> TypeAsync(IHost silo, string text) => Task.WhenAll(
+        Enumerable.Range(0, Grains).Select(id => silo.Get<IGrainFactory>().GetGrain<IDraftGrain>(id).Type(text)));
+
+    private async Task StopWithoutPauseAsync(IHost stopping, IHost staying)
+    {
+        await TypeAsync(staying, "");
+        int before = CountActive(staying);
+        await _silos.StopAsync(stopping);
+        Assert.True(before > 0 && CountActive(staying) == before);
+    }
+
+    private async Task<IHost[]> FormAsync(int silos)
+    {
+        _seeds = ReservedPorts.Next(silos);
+        IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, silos).Select(StartAsync));
+        foreach (IHost host in hosts)
+            await RaftTestCluster.WaitAsync("all silos know each other", () => host.Get<SiloAddresses>().Active.Count == silos);
+        return hosts;
+    }
+
+    private Task<IHost> StartAsync(int silo) => _silos.StartAsync($"silo-{silo}", options =>
+        (options.Name, options.SeedPort, options.Seeds, options.Replicas) = ($"silo-{silo}", _seeds[silo], ReservedPorts.AsSeeds(_seeds), _replicas));
+}
