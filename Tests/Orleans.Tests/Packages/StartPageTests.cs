@@ -67,6 +67,8 @@ public sealed partial class StartPageTests : IDisposable
     /// <summary>Packs the build that is being tested, under a version that no cache can hold.</summary>
     private string WithThisBuild(string command)
     {
+        // Compiling ahead takes long, and needs packages that this machine may lack. Tests/template does it.
+        if (command.StartsWith("dotnet publish ", StringComparison.Ordinal)) return $"{command} -p:PublishReadyToRun=false";
         if (!command.StartsWith("dotnet pack ", StringComparison.Ordinal)) return command;
         Assembly tests = typeof(StartPageTests).Assembly;
         return $"{command} --no-build -m:1 -c {tests.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration} "
