@@ -1,0 +1,151 @@
+using System.Diagnostics;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.RegularExpressions;
+using k8s;
+using k8s.Models;
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Processes;
+using Orleans.Raft.Server;
+using Orleans.Raft.Silo;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Checks what Helm makes of deploy/helm. Tests/Kubernetes runs it.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed partial class ChartTests
+{
+    private const string Image = "image.repository=orleans-raft";
+
+    private const string Shared = "silos=7,copies=5,tls.source=cert-manager,tls.optionalClientCert=true,tokens.data=true,"
+        + "backup.to=s3://bucket/shop,backup.continuous=true,backup.credentialsSecretName=cloud,backup.claimName=share,"
+        + "standby.follow=/backups/shop,podMonitor.enabled=true,alerts.enabled=true,zones.required=true,zones.fromPodLabel=true,"
+        + "storage.className=fast,serviceAccountName=shop,image.pullSecrets={registry},nodeSelector.disk=fast";
+
+    private static string Chart => PathOf("helm/orleans-raft");
+
+    [Fact]
+    public void The_chart_has_this_version_and_the_shipped_alerts()
+    {
+        string version = typeof(SiloRun).Assembly.GetName().Version!.ToString(3);
+        Assert.Empty(new[] { $"version: {version}", $"appVersion: {version}" }.Except(File.ReadLines($"{Chart}/Chart.yaml")));
+        Assert.Equal(File.ReadAllText(PathOf("monitoring/alerts.yml")), File.ReadAllText($"{Chart}/files/alerts.yml"));
+    }
+
+    [ProgramFact("helm")]
+    public async Task The_plain_manifests_agree_with_the_chart()
+    {
+        object[] chart = await RenderAsync(Image);
+        V1StatefulSetSpec silos = chart.OfType<V1StatefulSet>().Single().Spec;
+        Assert.True(silos.Template.Metadata.Labels.Remove("orleans-raft/cluster"));
+        silos.Template.Spec.Containers[0].ImagePullPolicy = null;
+        object[] plain = [.. new[] { "statefulset", "services", "disruption-budget" }
+            .SelectMany(file => KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}.yaml"))))];
+        Assert.Equal(Describe(plain), Describe(chart.Where(one => one is not (V1Secret or V1NetworkPolicy))));
+
+        static string Describe(IEnumerable<object> objects) => string.Concat(objects.Select(one =>
+        {
+            ((IMetadata<V1ObjectMeta>)one).Metadata.Labels = null;
+            return KubernetesYaml.Serialize(one);
+        }).Order(StringComparer.Ordinal));
+    }
+
+    [ProgramFact("helm")]
+    public async Task An_image_alone_gives_TLS_a_token_and_a_closed_silo_port()
+    {
+        object[] chart = await RenderAsync(Image);
+        Dictionary<string, IDictionary<string, byte[]>> secrets = chart.OfType<V1Secret>().ToDictionary(one => one.Name(), one => one.Data);
+        Assert.Equal(("silo", "client"), (NameIn("orleans-raft-tls"), NameIn("orleans-raft-client")));
+        Assert.Equal(secrets["orleans-raft-tls"]["ca.crt"], secrets["orleans-raft-client"]["ca.crt"]);
+        Assert.NotEqual(secrets["orleans-raft-tokens"]["admin"], secrets["orleans-raft-tokens"]["data"]);
+
+        V1NetworkPolicySpec policy = chart.OfType<V1NetworkPolicy>().Single().Spec;
+        Assert.Empty(policy.PodSelector.MatchLabels.Except(chart.OfType<V1StatefulSet>().Single().Spec.Template.Metadata.Labels));
+        V1NetworkPolicyIngressRule toSiloPort =
+            Assert.Single(policy.Ingress, rule => rule.Ports?.Any(port => port.Port.Value == "11111") != false);
+        Assert.Equal(policy.PodSelector.MatchLabels, Assert.Single(toSiloPort.FromProperty).PodSelector.MatchLabels);
+
+        string NameIn(string secret)
+        {
+            using var certificate = X509Certificate2.CreateFromPem(Encoding.ASCII.GetString(secrets[secret]["tls.crt"]));
+            return certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
+        }
+    }
+
+    [ProgramFact("helm")]
+    public async Task The_Silo_program_accepts_what_the_values_set()
+    {
+        const string Values = $"{Image},{Shared},page.enabled=true";
+        Assert.Equal(0, (await HelmAsync("lint", "--strict", Chart, "--set", Values)).Code);
+        IConfiguration configuration = ConfigurationOf((await RenderAsync(Values)).OfType<V1StatefulSet>().Single().Spec.Template);
+        SiloSettings settings = SiloSettings.Read(configuration, out IReadOnlyList<string> problems)
+            ?? throw new InvalidOperationException(string.Join(' ', problems));
+        Assert.Equal((5, 8443), (settings.Formation.Nodes.Count, settings.Network.HttpPort));
+        Assert.True(BackupArguments.Read(configuration.GetSection(SiloSettings.Section), out _) is
+            { To: "s3://bucket/shop", Follow: "/backups/shop", Continuous: not null });
+    }
+
+    [ProgramFact("helm")]
+    public async Task An_application_accepts_what_the_values_set()
+    {
+        object[] chart = await RenderAsync($"{Image},{Shared},image.tag=one,application.enabled=true,application.otherSilos=2");
+        V1PodTemplateSpec storing = chart.OfType<V1StatefulSet>().Single().Spec.Template;
+        V1PodTemplateSpec other = chart.OfType<V1Deployment>().Single().Spec.Template;
+        Assert.True(OptionsOf(storing) is { StoresData: true, DataDirectory: "/data", Replicas: 5, Backup.Continuous: true });
+        Assert.False(OptionsOf(other).StoresData);
+        Assert.Equal(["orleans-raft-web"], chart.OfType<V1Service>()
+            .Where(service => !service.Spec.Selector.Except(other.Metadata.Labels).Any()).Select(service => service.Name()));
+
+        static OrleansRaftSiloOptions OptionsOf(V1PodTemplateSpec pod)
+        {
+            var options = new OrleansRaftSiloOptions();
+            new SiloOptionsReader(ConfigurationOf(pod)).Configure(options);
+            Assert.Empty(options.Validate());
+            return options;
+        }
+    }
+
+    [ProgramFact("helm")]
+    public async Task Mistakes_in_the_values_are_refused()
+    {
+        (string Values, string Reason)[] mistakes =
+        [
+            ("image.repository=", "repository"), ("replicas=5", "replicas"), ("backup.too=x", "too"), ("copies=2", "copies"),
+            ("silos=2", "at least copies"), ("tls.secretName=mine", "need each other"), ("backup.to=/tmp/b", "backup.claimName"),
+            ("tls.optionalClientCert=true", "needs tokens.data"), ("application.enabled=true", "needs image.tag"),
+        ];
+        foreach ((string values, string reason) in mistakes)
+        {
+            (int code, _, string errors) = await HelmAsync("template", "shop", Chart, "--set", $"{Image},{values}");
+            Assert.True(code != 0 && errors.Contains(reason, StringComparison.Ordinal), $"{values}: {errors}");
+        }
+    }
+
+    /// <summary>The pod's settings, without those that name the files of its secrets.</summary>
+    private static IConfiguration ConfigurationOf(V1PodTemplateSpec pod) => new ConfigurationBuilder().AddInMemoryCollection(
+        from variable in pod.Spec.Containers[0].Env
+        where !SecuritySettings.All.Any(setting => variable.Name == $"OrleansRaft__{setting.Key}")
+        let value = variable.Value ?? (variable.Name.EndsWith("Address", StringComparison.Ordinal) ? "127.0.0.1" : "orleans-raft-0")
+        select KeyValuePair.Create(variable.Name.Replace("__", ":"), (string?)value.Replace("$(DOMAIN)", "example"))).Build();
+
+    /// <summary>The objects of Kubernetes' own kinds, which must fit their schemas.</summary>
+    private static async Task<object[]> RenderAsync(string values)
+    {
+        (int code, string output, string errors) = await HelmAsync("template", "orleans-raft", Chart, "--set", values);
+        Assert.True(code == 0, errors);
+        return [.. output.Split("\n---\n").Where(text => OwnKind().IsMatch(text))
+            .SelectMany(text => KubernetesYaml.LoadAllFromString(text, strict: true))];
+    }
+
+    private static async Task<(int Code, string Output, string Errors)> HelmAsync(params string[] arguments)
+    {
+        using var helm = ProgramProcess.Start(new ProcessStartInfo("helm", arguments) { Environment = { ["KUBECONFIG"] = "/dev/null" } });
+        return await helm.EndAsync();
+    }
+
+    private static string PathOf(string file) => Path.Combine(ProgramFiles.Repository!, "deploy", file);
+
+    [GeneratedRegex(@"^apiVersion: (v1|apps/v1|policy/v1|networking\.k8s\.io/v1)$", RegexOptions.Multiline)]
+    private static partial Regex OwnKind();
+}

@@ -1,0 +1,27 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ .Release.Name | quote }}
+  labels: {{- include "raft.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: { {{ include "raft.all" . }} }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: { {{ include "raft.all" . }} }
+    - from: {{ toJson .Values.networkPolicy.clients }}
+      ports:
+        - { port: 11110 }
+        - { port: 30000 }
+        {{- if .Values.page.enabled }}
+        - { port: 8443 }
+        {{- end }}
+    - ports:
+        - { port: 8080 }
+      {{- with .Values.networkPolicy.web }}
+      from: {{ toJson . }}
+      {{- end }}
+{{- end }}
