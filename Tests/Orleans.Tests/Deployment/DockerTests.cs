@@ -64,6 +64,27 @@ public sealed partial class DockerTests : IDisposable
     }
 
     [Fact]
+    public void The_local_compose_file_needs_no_database_and_publishes_gateways_and_pages_on_loopback()
+    {
+        Dictionary<string, Service> services = Read("compose.local.yaml").Services;
+        Assert.Equal(["silo-1", "silo-2", "silo-3", "kv"], services.Keys);
+        foreach (int i in Enumerable.Range(1, 3))
+        {
+            Service service = services[$"silo-{i}"];
+            // A page that needs no token would not listen on the container's address.
+            Assert.True(service.Environment.Remove("OrleansRaft__DataToken"));
+            Assert.True(service.Environment.Remove("OrleansRaft__AdminToken", out string? token));
+            Assert.Equal(services["kv"].Environment["OrleansRaft__Token"], token);
+            SiloSettings settings = Settings(service, out IReadOnlyList<string> problems)
+                ?? throw new InvalidOperationException(string.Join(" ", problems));
+            int gateway = settings.Network.GatewayPort;
+            Assert.True(settings.Clustering.UsesSeeds);
+            Assert.Equal([$"127.0.0.1:{gateway}:{gateway}", $"127.0.0.1:{8080 + i}:{settings.Network.HttpPort}"], service.Ports);
+            Assert.Contains($"silo-{i}:{gateway}", services["kv"].Entrypoint![^1]);
+        }
+    }
+
+    [Fact]
     public void Each_slot_of_the_compose_file_has_a_database_and_a_zone_of_its_own()
     {
         Composition composition = Read("compose.postgresql.yaml");
@@ -241,6 +262,9 @@ public sealed partial class DockerTests : IDisposable
 
         [YamlMember(Alias = "environment")]
         public Dictionary<string, string> Environment { get; init; } = [];
+
+        [YamlMember(Alias = "ports")]
+        public string[] Ports { get; init; } = [];
 
         [YamlMember(Alias = "volumes")]
         public string[] Volumes { get; init; } = [];
