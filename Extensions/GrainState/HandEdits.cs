@@ -24,6 +24,7 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
         if (silos is not null && await silos.PutAsync(address, value, expected, token) is { } there) return there;
         if (value is { } json && json.Span.IndexOf("\"$binary\""u8) >= 0 && json.Span.IndexOf("\"$json\""u8) >= 0)
             throw Refuse("has a binary copy that must agree with its '$json'");
+        if (value?.Span.IndexOf("\"$exact\""u8) >= 0) throw Refuse("has entries in '$exact' that must follow the edit");
         try
         {
             RecordWrite write = await rows.ChangeAsync(address, expected, new StateChange(value, StateFacts.None)

@@ -13,9 +13,12 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     public StateCodecs Codecs => _codecs.Value;
 
     /// <summary>The names of the members must be saved before the bytes are stored.</summary>
-    /// <exception cref="ArgumentException">The state could not be read back.</exception>
-    public BinaryData Serialize<T>(T? input) =>
-        new(Codecs.IsCompiled ? StateWriter.Write(Codecs, input, typeof(T)) : WriteAndCheck(input, typeof(T)));
+    /// <exception cref="ArgumentException">The state could not be read back exactly.</exception>
+    public BinaryData Serialize<T>(T? input) => new((Codecs.IsCompiled
+        ? StateWriter.Write(Codecs, input, typeof(T))
+        // With an application's own settings, only a read shows what comes back.
+        : new WrittenState(input, typeof(T), Codecs.Json.Write(input, Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)),
+            Exact: [], IsInDoubt: true)).Finish(Codecs));
 
     /// <remarks>Blocks for one read of the store when this silo first meets a name that it lacks. Grains use
     /// <see cref="DeserializeAsync"/>.</remarks>
@@ -43,8 +46,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
         SystemTextJsonStates.RequireUsualNames(stored, typeof(T), services);
         try
         {
-            state = (T?)LargeStack.IfNeeded(
-                () => KeptCollections.ReadUnshared(() => new StateReader(Codecs, stored, names).Read(typeof(T))));
+            state = (T?)StateReader.ReadWhole(Codecs, stored, typeof(T), names);
             // An application's error handler may have caught the request.
             return names.Needed is null;
         }
@@ -54,16 +56,5 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
             state = default;
             return false;
         }
-    }
-
-    /// <summary>With an application's own settings, only reading shows whether a state can be read.</summary>
-    private byte[] WriteAndCheck(object? state, Type declared)
-    {
-        Codecs.Log.LeavesToJsonNet(
-            state?.GetType() ?? declared, "the silo has JSON settings or a contract resolver of its own");
-        byte[] json = Codecs.Json.Write(state, Nullable.GetUnderlyingType(declared) ?? declared);
-        return ApplicationCode.FailureOf(() => Codecs.Json.ReadTrial(json, declared)) is { } failure
-            ? throw new ArgumentException($"A {declared} could not be read back, so nothing was written. {failure.Message}")
-            : json;
     }
 }

@@ -177,11 +177,8 @@ public sealed class ExactValueTests(SharedCluster cluster)
         _silo.Write(new Till()).Replace("\"$defaults\":\"Cash,$null\"", "\"Cash\":5", StringComparison.Ordinal)).Cash);
 
     [Fact]
-    public void A_value_that_only_equals_the_default_and_cannot_be_kept_is_logged_once()
-    {
-        for (int i = 0; i < 2; i++) _silo.Write(new Box<Unserialized> { Value = new(-0.0) });
-        Assert.Matches(@"Box.*\.Value.*equals the default", Assert.Single(_silo.Warnings));
-    }
+    public void A_value_that_only_equals_the_default_and_has_no_binary_form_is_written_out() =>
+        Assert.True(double.IsNegative(_silo.Copy(new Box<Unserialized> { Value = new(-0.0) }).Value.Number));
 
     [Fact]
     public void Bytes_and_untyped_lists_stay_shared()
@@ -211,29 +208,6 @@ public sealed class ExactValueTests(SharedCluster cluster)
         decimal[] copies = [_silo.Read<Box<decimal>>(json).Value, _silo.ReadOld<Box<decimal>>(json).Value,
             _silo.Read<List<decimal?>>(list)[0]!.Value, _silo.ReadOld<List<decimal?>>(list)[0]!.Value];
         Assert.All(copies, copy => Assert.Equal((number, number.Scale), (copy, copy.Scale)));
-    }
-
-    [Fact]
-    public void A_class_that_Json_NET_writes_is_named_once_with_the_reason()
-    {
-        var own = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = new OwnResolver());
-        for (int i = 0; i < 2; i++)
-        {
-            own.Write(new Till());
-            _silo.Write(new Demanding());
-        }
-        Assert.Matches("Till is written by Json.NET, because .*resolver.*0.00m", Assert.Single(own.Warnings));
-        Assert.Matches("Demanding is written by Json.NET, because .*Required", Assert.Single(_silo.Warnings));
-    }
-
-    private sealed class OwnResolver : Newtonsoft.Json.Serialization.DefaultContractResolver;
-
-    [GenerateSerializer]
-    public sealed class Demanding
-    {
-        [Id(0)]
-        [JsonProperty(Required = Required.Always)]
-        public string Name { get; set; } = "a";
     }
 
     public sealed class Unlisted;

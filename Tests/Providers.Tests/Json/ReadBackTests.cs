@@ -87,14 +87,6 @@ public sealed class ReadBackTests(SharedCluster cluster)
     }
 
     [Fact]
-    public void A_loss_that_cannot_be_kept_is_logged_once()
-    {
-        List<object> state = [1.5m, 2.5m];
-        Assert.Equal(_silo.WriteOld(state), _silo.Write(state));
-        Assert.Contains("Decimal", Assert.Single(_silo.Warnings));
-    }
-
-    [Fact]
     public void An_edit_by_hand_wins_over_the_exact_value_and_indenting_does_not()
     {
         string json = _silo.Write(new Box<object> { Value = 1.5m });

@@ -48,6 +48,63 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Assert.Equal((1, 2), (read.Inherited, read.Value));
     }
 
+    [Fact]
+    public async Task A_parameter_is_followed_by_its_id_and_not_by_its_position()
+    {
+        await SaveParametersAsync(typeof(Numbered), (1, "Limit"), (2, "Amount"));
+        // This is the row of 0.5.0.
+        await SaveOtherAsync(typeof(Numbered), (-1, "Limit"), (-2, "Amount"));
+        Assert.Equal(100, (await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""")).Balance);
+        Assert.Contains("'Limit'", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_parameter_that_was_removed_before_the_upgrade_does_not_reach_the_one_that_took_its_position()
+    {
+        await SaveOtherAsync(typeof(Numbered), (-1, "Limit"), (-2, "Balance"), (-1, "Balance"));
+        Assert.Equal(100, (await ReadAsync<Numbered>("""{"Limit":5000,"Balance":100}""")).Balance);
+        Assert.Equal(0, (await ReadAsync<Numbered>("""{"Limit":5000}""")).Balance);
+    }
+
+    [Fact]
+    public async Task A_parameter_that_was_renamed_before_the_upgrade_keeps_its_value_with_a_warning()
+    {
+        await SaveOtherAsync(typeof(Numbered), (-1, "Amount"), (-1, "Balance"));
+        Assert.Equal(100, (await ReadAsync<Numbered>("""{"Amount":100}""")).Balance);
+        Assert.Matches("Numbered.Balance.*'Amount'.*position", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_parameter_that_has_moved_keeps_the_value_with_its_name()
+    {
+        await SaveParametersAsync(typeof(Cell), (0, "Gone"), (1, "X"), (2, "Y"));
+        Assert.Equal(new Cell(1, 2), await ReadAsync<Cell>("""{"Gone":9,"X":1,"Y":2}"""));
+        Assert.Contains("'Gone'", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public void The_rows_of_a_record_have_only_those_positions_that_are_ids()
+    {
+        Assert.Equal(["Cell(): 0 X, 1 Y", "Cell: -1 X, -2 Y", "Numbered(): 2 Balance", "Numbered: "], RowsOf<Cell>().Concat(RowsOf<Numbered>()));
+
+        IEnumerable<string> RowsOf<T>() => ClassRow.Of(_silo.Json.Codecs.Classes.ContractOf(typeof(T))!).Select(row =>
+            $"{row.Class.Split('.', '+')[^1]}: {string.Join(", ", row.Names.Where(one => one.Name[0] != '$').Select(one => $"{one.Id} {one.Name}"))}");
+    }
+
+    [Fact]
+    public void Ids_are_those_that_Orleans_has_generated()
+    {
+        Assert.Equal([new(1, "Second", true), new(300, "First", true), new(0, "Body")], GeneratedIds.Of(typeof(Sparse<>)));
+        Assert.Equal([new(unchecked((int)2866756706), "_k")], MemberIds.Of(typeof(Hashed)));
+    }
+
+    [Fact]
+    public async Task A_setter_whose_name_had_an_id_carries_the_old_value_over()
+    {
+        await SaveOtherAsync(typeof(AssignedMemberTests.Rounded), (5, "Euros"));
+        Assert.Equal(300, (await ReadAsync<AssignedMemberTests.Rounded>("""{"Cents":1,"Euros":3}""")).Cents);
+    }
+
     [Theory]
     [InlineData("""{"Value":1,"Number":2}""", 1, 2)]
     [InlineData("""{"Number":2,"Count":3}""", 0, 2)]
@@ -104,7 +161,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Task[] saves = [.. Enumerable.Range(0, 20).Select(_ => silo.Json.Codecs.Names.SaveAsync(default))];
         gate.SetResult();
         await Task.WhenAll(saves);
-        Assert.Equal(1, commits);
+        // One row is the class's, and one that of its parameters.
+        Assert.Equal(2, commits);
     }
 
     [Fact]
@@ -268,11 +326,33 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         return _silo.Json.Codecs.Names.SaveAsync(default);
     }
 
-    private Task SaveOtherAsync(Type type, params (int, string)[] names)
+    private Task SaveOtherAsync(Type type, params (int, string)[] names) => SaveOtherAsync(type.FullName!, names);
+
+    private Task SaveParametersAsync(Type type, params (int, string)[] names) =>
+        SaveOtherAsync(type.FullName + ClassRow.Parameters, names);
+
+    private Task SaveOtherAsync(string row, (int, string)[] names)
     {
         MemberNames other = new JsonSilo(cluster.Silo, service: _silo.Service).Json.Codecs.Names;
-        other.Add(new ClassRow(type.FullName!, names));
+        other.Add(new ClassRow(row, names));
         return other.SaveAsync(default);
+    }
+
+    [GenerateSerializer]
+    public sealed record Numbered([Id(2)] decimal Balance);
+
+    [GenerateSerializer, OmitDefaultMemberValues]
+    public record struct Sparse<T>([Id(300)] int First, List<T> Second)
+    {
+        [Id(0)] public string? Body { get; set; }
+    }
+
+    [GenerateSerializer(GenerateFieldIds = GenerateFieldIds.PublicProperties)]
+    public sealed class Hashed(int k)
+    {
+        private readonly int _k = k;
+
+        public int K => _k;
     }
 
     [GenerateSerializer, Alias("renamed-once")]

@@ -73,7 +73,7 @@ public sealed class RoundTripTests(SharedCluster cluster)
                 string expected = Description.Of(state);
                 if (Try(() => Description.Of(binary.Deserialize<Box<T>>(binary.SerializeToArray(state)))) != expected)
                     continue;
-                if (FindFault(state, expected) is not { } fault) continue;
+                if ((FindFault(state, expected) ?? FindFaultAsRoot(state.Value)) is not { } fault) continue;
                 Faults.Add($"seed {Seed}: {expected}\n    {fault}");
                 return;
             }
@@ -88,6 +88,13 @@ public sealed class RoundTripTests(SharedCluster cluster)
         private static string Whole(string json) => json.Replace(".0,", ",").Replace(".0}", "}").Replace(".0]", "]");
 
         private static bool Fails(string result) => result.StartsWith("fails: ", StringComparison.Ordinal);
+
+        /// <summary>The state is itself a collection, a struct or a scalar.</summary>
+        private string? FindFaultAsRoot<T>(T state)
+        {
+            string ours = Try(() => silo.Write(state)), read = Try(() => Description.Of(silo.Read<T>(ours)));
+            return read == Description.Of(state) ? null : $"alone, it comes back as {read}\n    {ours}";
+        }
 
         private string? FindFault<T>(T state, string expected)
         {

@@ -14,6 +14,14 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
         output.Add('}');
     }
 
+    /// <summary>Begins an object whose value follows as JSON. Version 0.4.0 reads the binary copy instead.</summary>
+    public static void BeginJson(JsonOutput output, byte[] copy)
+    {
+        Write(output, "\"$binary\""u8, copy);
+        output.Length--;
+        output.Add(",\"$json\":"u8);
+    }
+
     /// <summary>Reads a value in Orleans' binary format, from the value of its <c>$type</c>.</summary>
     public static object? ReadValue(ref Utf8JsonReader json, StateReader reader, Codec declared)
     {
@@ -21,7 +29,7 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
         int offset = reader.OffsetOf(ref json);
         if (!json.Read() || !json.ValueSpan.SequenceEqual("$json"u8) || !json.Read()) return reader.Codecs.Binary.Read(bytes);
         object? value = reader.Read(ref json, declared);
-        reader.Copies?[offset] = value;
+        if (bytes is not []) reader.Copies?[offset] = value;
         return value;
     }
 

@@ -13,7 +13,7 @@ internal abstract class Codec(Type type, StateCodecs codecs)
 
     public TypeName Name => field ??= new(NamedType, codecs.Json.Settings);
 
-    /// <summary>Whether a value is an object whose unknown members Json.NET skips.</summary>
+    /// <summary>Whether a value is an object whose reader skips unknown members.</summary>
     public virtual bool IgnoresOtherMembers => false;
 
     /// <summary>Whether <c>$id</c>, <c>$ref</c> and <c>$type</c> have no special meaning in a value.</summary>

@@ -14,6 +14,10 @@ internal abstract class CollectionCodec<T>(
         named.IsArray || named.Namespace?.StartsWith("System.", StringComparison.Ordinal) == true;
     private readonly Type[] _arguments = named.IsArray ? [typeof(T)] : named.GenericTypeArguments;
 
+    /// <summary>Whether the application's collection has more than its items.</summary>
+    private readonly bool _hasMembers = MemberIds.FieldsOf(type).Any(field =>
+        MemberIds.IsOwn(field.DeclaringType!) && (field.IsPublic || field.Name != MemberIds.NameOf(field)));
+
     protected bool Grows => build is null;
 
     protected override Type NamedType => named;
@@ -27,13 +31,14 @@ internal abstract class CollectionCodec<T>(
     protected void KeepKeys(StateWriter writer, object collection, Array? keys, int offset)
     {
         if (writer.IsComputed) return;
+        writer.IsInDoubt |= !_isFramework && (_hasMembers || Comparers.OwnOf(collection) is not null);
         object? comparer = _isFramework ? Comparers.OwnOf(collection) : null;
         if (_isFramework && Grows && writer.IsAtMember && writer.Member!.Parameter < 0 && !writer.IsReadLater(collection)
             && writer.Member.InitialComparer.Value is { } initial)
             comparer = comparer is null ? DefaultComparer : IsLike(initial, comparer) ? null : comparer;
         if (comparer is null && keys is null) return;
-        writer.Keep(ExactKind.Keys, Codecs.Binary.TryWrite(new[] { comparer, keys }, out _),
-            keys is null ? "a collection loses its comparer" : "the keys of a dictionary change", offset: offset);
+        writer.IsInDoubt |= keys is object[] && Codecs.ExactCopyOf(keys) is null;
+        writer.Keep(ExactKind.Keys, Codecs.Binary.TryWrite(new[] { comparer, keys }, out _), offset);
 
         static bool IsLike(object? initial, object own) =>
             own.Equals(initial) || (own is not StringComparer && own.GetType() == initial?.GetType());

@@ -19,7 +19,7 @@ internal static class CollectionCodecs
         if (contract is not JsonContainerContract container || !ContractRules.IsPlain(container)
             || contract.OnDeserializingCallbacks.Count > 1 || contract.OnDeserializedCallbacks.Count > 0
             || contract.OnSerializingCallbacks.Count > 0 || contract.OnSerializedCallbacks.Count > 0
-            || MemberIds.Levels(type).Any(level => MemberIds.Of(level).Any())) return null;
+            || MemberIds.Levels(type).Any(level => MemberIds.Of(level) is not [])) return null;
         return contract switch
         {
             JsonArrayContract { IsMultidimensionalArray: false, CollectionItemType: { } item } =>

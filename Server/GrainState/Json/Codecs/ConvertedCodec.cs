@@ -19,7 +19,7 @@ internal sealed class ConvertedCodec(Type type, StateCodecs codecs, JsonConverte
         // The JSON of a converter names no type, so only a member of the converter's own type reads it.
         bool isExact = declared == this && (!IsOrleans || value is not GrainId id || IsText(id));
         if (isExact) writer.WriteByJsonNet(value, declared.Type);
-        else OpaqueCodec.WriteChecked(writer, value, declared, mayBeBinary: IsOrleans);
+        else OpaqueCodec.WriteChecked(writer, value, declared, mayBeBinary: true);
     }
 
     private static bool IsText(GrainId id) => !id.Type.IsDefault && !id.Key.IsDefault && Utf8.IsValid(id.Key.AsSpan());

@@ -1,4 +1,5 @@
 using Newtonsoft.Json.Serialization;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using JsonTokenType = System.Text.Json.JsonTokenType;
 
@@ -9,33 +10,61 @@ namespace Orleans.Raft.Server;
 /// zero, false or null that the list does not name, and any other value that it does name. Only the class tells which values
 /// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>. The binary copies for 0.4.0 are renewed too.
 /// </summary>
-internal sealed class EditedDefaults(StateReader reader) : JsonRewriter(reader)
+internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> before) : JsonRewriter(reader)
 {
-    /// <param name="state">Well-formed JSON, which the class has just read.</param>
+    private Dictionary<string, int>? _offsetsBefore;
+
+    /// <param name="edited">Well-formed JSON, which the class has just read.</param>
+    /// <param name="stored">The state that the edit replaces, if there is one.</param>
     /// <returns>Null if the state needs no change.</returns>
-    public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared) => LargeStack.IfNeeded(() =>
+    /// <exception cref="KeyValueArgumentException">The edit cannot be applied exactly.</exception>
+    public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> edited, Type declared, ReadOnlyMemory<byte>? stored = null) =>
+        LargeStack.IfNeeded(() =>
+        {
+            ReadOnlyMemory<byte> before = stored is { } old && JsonText.IsJson(old.Span) ? old : default;
+            ReadOnlyMemory<byte> state = EditedExact.Carry(codecs, before, edited);
+            if (Begin(codecs, state, declared, before).Rewrite(state, declared) is { } agreeing) state = EditedExact.Renew(state, agreeing);
+            return state.Span.SequenceEqual(edited.Span) ? null : state.ToArray();
+        });
+
+    protected override IEnumerable<(StoredValue, JsonProperty?)> VisitObject(
+        StoredValue stored, JsonObjectContract owner, bool isConstructed)
+    {
+        Dictionary<JsonProperty, StoredMember> members = Reader.Names.Match(stored, owner);
+        RequireNoEditedView(stored, members);
+        FixList(stored, members);
+        return NestedParts(stored, owner, members);
+    }
+
+    private static EditedDefaults Begin(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared, ReadOnlyMemory<byte> before)
     {
         var edit = new EditedDefaults(KeptCollections.ReadUnshared(() =>
         {
             var whole = new StateReader(codecs, state, new(codecs, mayLoad: false)) { Copies = [] };
             whole.Read(declared);
             return whole;
-        }));
+        }), before);
         foreach ((int offset, object? value) in edit.Reader.Copies!)
-        {
-            byte[] copy = codecs.Binary.TryWrite(value, out _) ?? throw new KeyValueArgumentException("BadArgument",
-                $"Orleans cannot serialize the {value?.GetType()} in '$json', so nothing was written.");
-            edit.Replace(StoredValue.Parse(state, offset), Convert.ToBase64String(copy));
-        }
-        return edit.Rewrite(state, declared);
-    });
+            edit.Replace(StoredValue.Parse(state, offset), Convert.ToBase64String(value is null ? [] : codecs.CopyOf(value, out _) ?? []));
+        return edit;
+    }
 
-    protected override IEnumerable<(StoredValue, JsonProperty?)> VisitObject(
-        StoredValue stored, JsonObjectContract owner, bool isConstructed)
+    /// <summary>A read lets the stored members win over a view of them, so an edit of the view alone would have no effect.
+    /// </summary>
+    private void RequireNoEditedView(StoredValue edited, Dictionary<JsonProperty, StoredMember> members)
     {
-        Dictionary<JsonProperty, StoredMember> members = Reader.Names.Match(stored, owner);
-        FixList(stored, members);
-        return NestedParts(stored, owner, members);
+        string[] views = [.. members.Where(one => one.Key is { Readable: true, ValueProvider: StateMember { IsView: true } })
+            .Select(one => one.Value.Name)];
+        if (views is [] || before.IsEmpty || edited["$id"]?.Text is not { } id
+            || !(_offsetsBefore ??= StateReader.FindIds(before.Span)).TryGetValue(id, out int offset)) return;
+        StoredValue old = StoredValue.Parse(before, offset);
+        string[] changed = [.. edited.Parts.Where(part => !part.Name!.StartsWith('$') && (old[part.Name] is not { } was
+            || ExactValues.ChecksumAt(was.Bytes, 0) != ExactValues.ChecksumAt(part.Bytes, 0))).Select(part => part.Name!)];
+        if (changed is [var first, ..] && changed.All(views.Contains) && edited.Parts.Count >= old.Parts.Count)
+        {
+            throw new KeyValueArgumentException("BadArgument",
+                $"'{first}' only shows other members, so nothing was written. Edit those instead.");
+        }
     }
 
     private void FixList(StoredValue stored, Dictionary<JsonProperty, StoredMember> members)

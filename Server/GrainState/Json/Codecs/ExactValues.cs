@@ -1,5 +1,8 @@
+using System.Buffers.Text;
 using System.Numerics;
+using System.Text;
 using System.Text.Json;
+using JsonConvert = Newtonsoft.Json.JsonConvert;
 
 namespace Orleans.Raft.Server;
 
@@ -14,6 +17,9 @@ internal enum ExactKind
 
     /// <summary>The list is the same object as an earlier one.</summary>
     Same,
+
+    /// <summary>A string with half a surrogate pair, which UTF-8 cannot hold, as UTF-16.</summary>
+    Text,
 }
 
 /// <summary>What JSON loses of the value at <paramref name="Offset"/>.</summary>
@@ -21,92 +27,86 @@ internal enum ExactKind
 /// <param name="End">While the state is written: where a whole value ends.</param>
 /// <param name="Ids">While the state is written: the <c>$id</c>s inside it, after the first and up to the last.</param>
 /// <param name="IsForRollback">Whether only 0.4.0 reads the entry.</param>
-internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs,
-    int End = 0, (int After, int Last) Ids = default, bool IsForRollback = false);
+internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs = 0,
+    int End = 0, (int After, int Last) Ids = default, bool IsForRollback = false)
+{
+    /// <summary>The type of an enum, of which Orleans' binary format has only the number.</summary>
+    public string? Enum { get; init; }
+}
+
+/// <summary>An <see cref="ExactValue"/> as it is stored.</summary>
+/// <param name="Data">Base64, or the path of the earlier list.</param>
+internal sealed record ExactEntry(string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum);
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
-/// An entry applies only while the JSON at its path has that checksum, so an edit by hand wins. One with a fifth
-/// item is only for 0.4.0.
+/// An entry applies only while the JSON at its path has that checksum. 0.5.0 skips an entry with five items.
 /// </summary>
 internal static class ExactValues
 {
-    /// <param name="output">A whole state, which is an object.</param>
-    public static void Append(JsonOutput output, List<ExactValue> values)
+    /// <param name="json">A whole state, which is an object.</param>
+    public static byte[] Append(byte[] json, IEnumerable<ExactValue> values)
     {
-        byte[] json = output.Written.ToArray();
         Dictionary<int, string> paths = PathsOf(json);
-        output.Length--;
-        output.Add(",\"$exact\":"u8);
-        foreach ((int index, ExactValue value) in values.Index())
-        {
-            output.Add(index == 0 ? "[["u8 : ",["u8);
-            output.AddString(paths[value.Offset]);
-            output.Add(',');
-            output.AddFormatted(ChecksumAt(json, value.Offset));
-            output.Add(',');
-            output.AddString($"{value.Kind}");
-            output.Add(',');
-            if (value.Kind == ExactKind.Same) output.AddString(paths[value.SameAs]);
-            else output.AddBase64(value.Data);
-            output.Add(value.IsForRollback ? ",\"0.4.0\"]"u8 : "]"u8);
-        }
-        output.Add("]}"u8);
+        byte[] entries = Write(values.Select(value => new ExactEntry(paths[value.Offset], ChecksumAt(json, value.Offset), value.Kind,
+            value.Kind == ExactKind.Same ? paths[value.SameAs] : Convert.ToBase64String(value.Data), value.IsForRollback, value.Enum)));
+        return [.. json.AsSpan(..^1), .. paths.Count > 1 ? ","u8 : [], .. "\"$exact\":"u8, .. entries, (byte)'}'];
+    }
+
+    /// <param name="json">A whole state that has the member.</param>
+    public static byte[] Replace(ReadOnlyMemory<byte> json, IEnumerable<ExactEntry> entries)
+    {
+        StoredValue old = StoredValue.Parse(json).Parts.Find(part => part is { Name: "$exact", Kind: JsonTokenType.StartArray })!;
+        return [.. json.Span[..old.Start], .. Write(entries), .. json.Span[old.End..]];
     }
 
     /// <returns>The entries by the offsets of their values; null if there are none.</returns>
     /// <exception cref="InvalidDataException">An entry has an unknown form.</exception>
     public static Dictionary<int, ExactValue>? Find(ReadOnlySpan<byte> json)
     {
-        if (json.IndexOf("\"$exact\""u8) < 0) return null;
+        if (EntriesOf(json) is not [_, ..] entries) return null;
+        ILookup<string, int> offsets = PathsOf(json).ToLookup(place => place.Value, place => place.Key);
+        Dictionary<int, ExactValue> found = [];
+        foreach ((string path, uint checksum, ExactKind kind, string data, _, string? type) in entries.Where(entry => !entry.IsForRollback))
+        {
+            foreach (int offset in offsets[path])
+            {
+                if (ChecksumAt(json, offset) != checksum) continue;
+                found[offset] = kind == ExactKind.Same
+                    ? new(kind, [], offset, offsets[data].FirstOrDefault(-1))
+                    : new(kind, Convert.FromBase64String(data), offset) { Enum = type };
+            }
+        }
+        return found;
+    }
+
+    /// <exception cref="InvalidDataException">An entry has an unknown form.</exception>
+    public static ExactEntry[] EntriesOf(ReadOnlySpan<byte> json)
+    {
+        if (json.IndexOf("\"$exact\""u8) < 0) return [];
         Utf8JsonReader reader = StateReader.Open(json);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             bool isExact = reader.ValueSpan.SequenceEqual("$exact"u8);
             reader.Read();
             if (isExact && reader.TokenType == JsonTokenType.StartArray)
-                return Match(json, JsonElement.ParseValue(ref reader));
+                return [.. JsonElement.ParseValue(ref reader).EnumerateArray().Select(Parse)];
             reader.Skip();
         }
-        return null;
-    }
-
-    private static Dictionary<int, ExactValue> Match(ReadOnlySpan<byte> json, JsonElement entries)
-    {
-        ILookup<string, int> offsets = PathsOf(json).ToLookup(place => place.Value, place => place.Key);
-        Dictionary<int, ExactValue> found = [];
-        try
-        {
-            foreach (JsonElement entry in entries.EnumerateArray().Where(entry => entry.GetArrayLength() != 5))
-            {
-                var kind = Enum.Parse<ExactKind>(entry[2].GetString()!);
-                foreach (int offset in offsets[entry[0].GetString()!])
-                {
-                    if (ChecksumAt(json, offset) != entry[1].GetUInt32()) continue;
-                    found[offset] = kind == ExactKind.Same
-                        ? new(kind, [], offset, offsets[entry[3].GetString()!].FirstOrDefault(-1))
-                        : new(kind, entry[3].GetBytesFromBase64(), offset, 0);
-                }
-            }
-        }
-        catch (Exception failure) when (
-            failure is InvalidOperationException or FormatException or ArgumentException or IndexOutOfRangeException)
-        {
-            throw new InvalidDataException("The state's member '$exact' has an unknown form. A newer version wrote "
-                + "it, or it was changed by hand.", failure);
-        }
-        return found;
+        return [];
     }
 
     /// <summary>White space does not count, because an editor may indent the state. Nor does <c>$exact</c> itself.
     /// </summary>
-    private static uint ChecksumAt(ReadOnlySpan<byte> json, int offset)
+    public static uint ChecksumAt(ReadOnlySpan<byte> json, int offset, bool countsIds = true)
     {
         Utf8JsonReader reader = StateReader.Open(json[offset..]);
         uint sum = 0;
         do
         {
-            if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 } && reader.ValueSpan.SequenceEqual("$exact"u8))
+            if (reader.TokenType == JsonTokenType.PropertyName && (reader.ValueSpan.SequenceEqual("$exact"u8)
+                ? reader.CurrentDepth == 1
+                : !countsIds && reader.ValueSpan.SequenceEqual("$id"u8)))
             {
                 reader.Skip();
                 continue;
@@ -119,7 +119,7 @@ internal static class ExactValues
         return sum;
     }
 
-    private static Dictionary<int, string> PathsOf(ReadOnlySpan<byte> json)
+    public static Dictionary<int, string> PathsOf(ReadOnlySpan<byte> json)
     {
         Dictionary<int, string> paths = new() { [json.Length - json.TrimStart(" \t\r\n"u8).Length] = "" };
         Stack<(string Path, int Count)> outer = [];
@@ -139,5 +139,28 @@ internal static class ExactValues
             }
         }
         return paths;
+    }
+
+    private static byte[] Write(IEnumerable<ExactEntry> entries) => Encoding.UTF8.GetBytes($"[{string.Join(',', entries.Select(one =>
+        $"[{JsonConvert.ToString(one.Path)},{one.Checksum},\"{one.Kind}\",{JsonConvert.ToString(one.Data)}"
+        + (one.Enum is not null ? $",\"Enum\",{JsonConvert.ToString(one.Enum)}]"
+            : one.IsForRollback ? ",\"0.4.0\"]" : one.Kind == ExactKind.Text ? ",\"0.6.0\"]" : "]")))}]");
+
+    private static ExactEntry Parse(JsonElement entry)
+    {
+        try
+        {
+            (ExactKind kind, string data) = (Enum.Parse<ExactKind>(entry[2].GetString()!), entry[3].GetString()!);
+            return entry[0].GetString() is { } path && data is not null && (kind == ExactKind.Same || Base64.IsValid(data))
+                ? new(path, entry[1].GetUInt32(), kind, data, IsForRollback: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
+                    Enum: entry.GetArrayLength() == 6 ? entry[5].GetString() : null)
+                : throw new FormatException();
+        }
+        catch (Exception failure) when (
+            failure is InvalidOperationException or FormatException or ArgumentException or IndexOutOfRangeException)
+        {
+            throw new InvalidDataException("The state's member '$exact' has an unknown form. A newer version wrote "
+                + "it, or it was changed by hand.", failure);
+        }
     }
 }

@@ -15,16 +15,14 @@ internal sealed class GuardedCodec(JsonObjectContract contract, StateCodecs code
         {
             var trial = new Trial(Codecs, value, declared.Type);
             isReadable = trial.Failure is null;
-            if (!isReadable) binary = Codecs.Binary.TryWrite(value, out _);
-            else if (!isRepeated) trial.Loses(mayBeBinary: true, out binary);
+            if (!isReadable) binary = Codecs.CopyOf(value, out _);
+            else if (!isRepeated && trial.Loses(comparesBytes: true)) binary = Codecs.ExactCopyOf(value);
         }
         if (binary is null) base.Write(writer, value, declared);
         else if (isReadable) writer.WriteAndKeep(binary, isForRollback: true, () => base.Write(writer, value, declared));
         else
         {
-            BytesCodec.Write(writer.Output, "\"$binary\""u8, binary);
-            writer.Output.Length--;
-            writer.Output.Add(",\"$json\":"u8);
+            BytesCodec.BeginJson(writer.Output, binary);
             writer.HasCopy = writer.IsInCopy = true;
             base.Write(writer, value, declared);
             writer.IsInCopy = false;

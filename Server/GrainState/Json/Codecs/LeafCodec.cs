@@ -22,7 +22,10 @@ internal sealed class LeafCodec<T>(
             return;
         }
         if (declared != this && !OpaqueCodec.IsPlain(value) && !writer.IsComputed)
-            writer.Keep(ExactKind.Value, Codecs.Binary.TryWrite(value, out _), $"a {Type} gets another type");
+        {
+            byte[]? bytes = Codecs.Binary.TryWrite(value, out object? copy);
+            writer.Keep(ExactKind.Value, bytes, enumType: value is Enum && copy is not Enum ? Name.Text : null);
+        }
         write(writer.Output, (T)value);
         // In an object member, version 0.3.0 would take a whole decimal for an integer.
         if (declared != this && value is decimal { Scale: 0 }) writer.Output.Add(".0"u8);

@@ -13,6 +13,8 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
 
     public Func<object, IEnumerable<T>> ItemsOf { get; init; } = list => (IEnumerable<T>)list;
 
+    public override bool IgnoresOtherMembers => true;
+
     private Codec Item => field ??= Codecs.Of(typeof(T));
 
     public override void Write(StateWriter writer, object value, Codec declared)
@@ -56,7 +58,7 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
     private bool WriteAgain(StateWriter writer, object list)
     {
         WrittenList first = writer.Lists[list];
-        if (first.IsOpen && !(Grows && writer.CanKeep)) throw writer.Refuse(list, "It contains itself.");
+        if (first.IsOpen && !Grows) throw writer.Refuse(list, "It contains itself.");
         writer.KeepSame(first, writer.Output.Length);
         if (first.IsOpen) writer.Output.Add("{\"$type\":\"$same\"}"u8);
         return !first.IsOpen;

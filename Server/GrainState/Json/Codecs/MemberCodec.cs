@@ -83,18 +83,27 @@ internal sealed class MemberCodec<T> : MemberCodec
     public override bool Write(StateWriter writer, object target)
     {
         if (_get is null || Property.ShouldSerialize?.Invoke(target) == false) return false;
-        T value = _get(target);
+        T value;
+        try
+        {
+            value = _get(target);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            return IsComputed || writer.IsComputed ? false
+                : throw new ArgumentException($"The getter of '{this}' throws, so nothing was written. {failure.Message}", failure);
+        }
         bool isDefault = IsDefault(value);
         if (isDefault && _omitsDefault)
         {
-            if (_hasMembers || !IsExactDefault(value)) KeepExact(writer, value);
+            if (_hasMembers || !IsExactDefault(value)) KeepExact(writer, target, value);
             return Access.CanAssign;
         }
         writer.Output.Add(_label);
         if (Property.Converter is { } converter && value is not null)
             writer.WriteByJsonNet(value, typeof(T), converter);
         else if (Declared is LeafCodec<T> leaf && value is not null) leaf.Write(writer.Output, value);
-        else WriteNested(writer, value);
+        else WriteNested(writer, target, value);
         return isDefault && Access.CanAssign;
     }
 
@@ -116,13 +125,16 @@ internal sealed class MemberCodec<T> : MemberCodec
     /// <param name="value">Equals the default.</param>
     private bool IsExactDefault(T value) => default(T) is null || StructValues.AreSame(value, _default);
 
-    private void KeepExact(StateWriter writer, T value)
+    private void KeepExact(StateWriter writer, object target, T value)
     {
         if (IsComputed || writer.IsComputed) return;
         if ((Access.DefaultIsZero && IsExactDefault(value) ? _zeroBytes.Value : ToBinary(writer.Codecs, value)) is not { } exact)
         {
-            if (!IsExactDefault(value))
-                writer.Codecs.Log.Loses($"{this}", "a value that equals the default becomes the default");
+            if (IsExactDefault(value)) return;
+            // Version 0.4.0 takes the default from the list, and later ones this value.
+            writer.Output.Add(_label);
+            if (Property.Converter is { } converter) writer.WriteByJsonNet(value!, typeof(T), converter);
+            else WriteNested(writer, target, value);
             return;
         }
         writer.Output.Add(',');
@@ -133,14 +145,18 @@ internal sealed class MemberCodec<T> : MemberCodec
 
     /// <summary>Null with an application's converter, which alone decides what is stored.</summary>
     private byte[]? ToBinary(StateCodecs codecs, T value) =>
-        Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false }
-            ? null
-            : codecs.Binary.TryWrite(value, out _);
+        Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false } ? null
+        : Declared is LeafCodec<T> || IsExactDefault(value) ? codecs.Binary.TryWrite(value, out _)
+        : codecs.ExactCopyOf(value!);
 
-    private void WriteNested(StateWriter writer, object? value)
+    private void WriteNested(StateWriter writer, object target, object? value)
     {
+        // A read fills the object that such a getter shows, so it is a part of the state.
+        bool isKept = IsComputed && !writer.IsComputed && Access.ShowsUnstoredField(target, value);
+        writer.IsInDoubt |= isKept && value is not System.Collections.IEnumerable;
+        bool isShown = IsComputed && !(isKept && value is System.Collections.IEnumerable);
         (MemberCodec? member, int depth, bool isComputed) = (writer.Member, writer.MemberDepth, writer.IsComputed);
-        (writer.Member, writer.MemberDepth, writer.IsComputed) = (this, writer.Depth, isComputed || IsComputed);
+        (writer.Member, writer.MemberDepth, writer.IsComputed) = (this, writer.Depth, isComputed || isShown);
         writer.WriteObject(value, Declared);
         (writer.Member, writer.MemberDepth, writer.IsComputed) = (member, depth, isComputed);
     }

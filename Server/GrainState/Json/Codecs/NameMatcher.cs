@@ -24,8 +24,10 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
     {
         FormerNames names = codecs.Classes.NamesOf(owner);
         Dictionary<JsonProperty, StoredMember> matches = [];
-        // If an object has two names of one id, one is a getter. Those are public, never listed, and written last.
-        StoredMember[] all = [.. StoredMember.AllOf(stored, owner).OrderBy(one => (one.Name is not ['#', ..], !one.IsListed))];
+        // If an object has two names for one member, the member's own name had another id then, or one is a getter.
+        // Those are public, never listed, and written last.
+        StoredMember[] all = [.. StoredMember.AllOf(stored, owner)
+            .OrderBy(one => (!HasChangedId(one.Name), one.Name is not ['#', ..], !one.IsListed))];
         foreach (StoredMember one in all)
         {
             JsonProperty? named = owner.Properties.GetClosestMatchProperty(one.Name);
@@ -38,6 +40,8 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         foreach (StoredMember one in all.ExceptBy(names.Present, one => one.Name))
             if (Renamed(one) is { } member) matches.TryAdd(member, one);
         return matches;
+
+        bool HasChangedId(string name) => names.CountIds(name) > 1 && names.Present.Contains(name);
 
         JsonProperty? Renamed(StoredMember one) =>
             PresentNameOf(names, one.Name) is { } present ? owner.Properties.GetClosestMatchProperty(present) : null;
@@ -58,10 +62,18 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         return isZero;
     }
 
+    /// <summary>Whether a build has stored the name with an id.</summary>
+    public bool HadId(FormerNames names, string name)
+    {
+        if (!names.IsLoaded) Need(names);
+        return names.CountIds(name) > 0;
+    }
+
     /// <summary>The name of the member that has a stored name's id; null if none has.</summary>
     public string? PresentNameOf(FormerNames names, string name)
     {
         if (!names.TryFind(name, _loaded.Contains(names), out string? present)) Need(names);
+        if (present is not null && names.IsGuessed(name)) codecs.Log.GuessesRename(names.Rows[^1].Class, name, present);
         return present;
     }
 

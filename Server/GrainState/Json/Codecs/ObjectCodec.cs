@@ -46,7 +46,12 @@ internal class ObjectCodec : Codec
         MemberCodec[] members = Members.All;
         Span<bool> isDefault =
             members.Length <= MostOnStack ? stackalloc bool[members.Length] : new bool[members.Length];
-        for (int i = 0; i < members.Length; i++) isDefault[i] = members[i].Write(writer, value);
+        for (int i = 0; i < members.Length; i++)
+        {
+            // Inside a computed member, a failure ends all of that. A getter may make objects without end.
+            if (members[i].IsComputed && !writer.IsComputed) writer.Show(members[i], value);
+            else isDefault[i] = members[i].Write(writer, value);
+        }
         if (isDefault.Contains(true)) WriteDefaults(writer.Output, isDefault);
         writer.Output.Add('}');
         Call(Contract.OnSerializedCallbacks, value);

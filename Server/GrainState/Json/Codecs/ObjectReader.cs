@@ -160,11 +160,24 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
             && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
         if (!TryReadSkipped(member) || found.IsAssigned) return;
         if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value, arguments);
+        else if (member.Access.IsFacade) AssignFacade(member, found.Value);
         else member.Access.Set(_target, found.Value);
         found.IsAssigned = true;
-        if (!member.Access.IsFacade) return;
-        foreach (MemberCodec other in _members.All)
-            if (_found[other.Index].IsAssigned && other.Access.IsHidden) other.Access.Set(_target, _found[other.Index].Value);
+    }
+
+    /// <summary>A member that has a getter and never had an id is a view of the others. Its setter may use the clock, so it
+    /// must not change their stored values. Any other may carry an old member's value over to a new one.</summary>
+    private readonly void AssignFacade(MemberCodec facade, object? value)
+    {
+        (Found[] found, object target) = (_found, _target);
+        bool isView = facade.Property.Readable && !reader.Names.HadId(_members.Former, facade.Name);
+        MemberCodec[] kept = Array.FindAll(_members.All,
+            other => found[other.Index].IsAssigned && (other.Access.IsHidden || (isView && other.Access is { CanAssign: true, IsFacade: false })));
+        object?[] values = Array.ConvertAll(kept, other => other.Access.Peek(target));
+        SavedValues? saved = isView ? new(values, except: target, isForView: true) : null;
+        facade.Access.Set(target, value);
+        saved?.Restore();
+        foreach ((MemberCodec other, object? before) in kept.Zip(values)) other.Access.Restore(target, before);
     }
 
     /// <returns>False if the object has no value for the member.</returns>

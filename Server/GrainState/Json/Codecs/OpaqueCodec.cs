@@ -28,7 +28,7 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
         _ => value is long or bool or DateTime,
     };
 
-    /// <param name="mayBeBinary">False leaves only a warning or a refusal.</param>
+    /// <param name="mayBeBinary">False leaves a loss to the check of the whole state.</param>
     public static void WriteChecked(StateWriter writer, object value, Codec declared, bool mayBeBinary)
     {
         Trial? trial = writer.IsComputed || writer.IsReferenced(writer, value) ? null : new(writer.Codecs, value, declared.Type);
@@ -37,9 +37,12 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
             if (!mayBeBinary) throw writer.Refuse(value, failure);
             WriteUnreadable(writer, value, declared, failure);
         }
-        else if (trial is null || !trial.Loses(mayBeBinary, out byte[]? better)) writer.WriteByJsonNet(value, declared.Type);
-        else if (!writer.WriteAndKeep(better, isForRollback: false, () => writer.WriteByJsonNet(value, declared.Type)))
-            writer.Warn($"JSON does not hold all of a {value.GetType()}");
+        else if (trial?.Loses(mayBeBinary) != true) writer.WriteByJsonNet(value, declared.Type);
+        else
+        {
+            writer.WriteAndKeep(mayBeBinary ? writer.Codecs.ExactCopyOf(value) : null, isForRollback: false,
+                () => writer.WriteByJsonNet(value, declared.Type));
+        }
     }
 
     /// <summary>Writes a value that Json.NET cannot read. Earlier versions fail on it, and so do not erase
@@ -47,8 +50,12 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     /// <exception cref="ArgumentException">The binary serializer cannot keep it either.</exception>
     public static void WriteUnreadable(StateWriter writer, object value, Codec declared, string reason)
     {
-        if (writer.Codecs.Binary.TryWrite(value, out _) is { } bytes)
+        if (writer.Codecs.ExactCopyOf(value) is { } bytes)
+        {
             BytesCodec.Write(writer.Output, "\"$binary\""u8, bytes);
+            // The bytes share no object with the rest of the state.
+            writer.IsInDoubt |= value is not ValueType && MemberIds.IsOwn(value.GetType());
+        }
         else if (CollectionCodecs.CopyFor(value, declared.Type) is { } usual && usual.GetType() != value.GetType())
             writer.WriteObject(usual, declared);
         else throw writer.Refuse(value, reason);
@@ -59,8 +66,6 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     public override void Write(StateWriter writer, object value, Codec declared)
     {
         int offset = writer.Output.Length;
-        if (!_mayBeBinary && !writer.IsComputed)
-            Codecs.Log.LeavesToJsonNet(Type, "it uses rarer features of Json.NET, such as Required or [JsonExtensionData]");
         if (contract is JsonLinqContract && declared.IsFreeForm) writer.WriteByJsonNet(value, declared.Type);
         else WriteChecked(writer, value, declared, _mayBeBinary);
         if (contract is JsonArrayContract && value is ICollection and not (ValueType or IList { IsReadOnly: true })

@@ -14,6 +14,7 @@ internal sealed class StateCodecs
 {
     private readonly ConcurrentDictionary<Type, Codec> _byType = new();
     private readonly ConcurrentDictionary<string, Codec> _byName = new();
+    private readonly ConcurrentDictionary<Type, JsonConverter?> _converters = new();
     private readonly TypeResolver _types;
 
     public StateCodecs(IServiceProvider services)
@@ -60,6 +61,22 @@ internal sealed class StateCodecs
             : null;
     }
 
+    public JsonConverter? ConverterOf(Type type) => _converters.GetOrAdd(type, static (type, settings) =>
+        settings.ContractResolver.ResolveContract(type).Converter ?? settings.Converters.FirstOrDefault(one => one.CanConvert(type)),
+        Json.Settings);
+
+    /// <summary>The value in Orleans' binary format; null if that fails, or would show what the application hides.</summary>
+    public byte[]? CopyOf(object value, out bool isExact)
+    {
+        var comparison = new StoredComparison(this, isBinary: true);
+        byte[]? bytes = Binary.TryWrite(value, out object? copy);
+        isExact = bytes is not null && comparison.FindLostMember(value, copy) is null;
+        return comparison.MetHidden ? null : bytes;
+    }
+
+    /// <summary>Like <see cref="CopyOf"/>, but also null if the copy loses something, such as a member without an id.</summary>
+    public byte[]? ExactCopyOf(object value) => CopyOf(value, out bool isExact) is { } bytes && isExact ? bytes : null;
+
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.
     /// </summary>
     public async Task LearnRenamesAsync(CancellationToken token)
@@ -68,15 +85,13 @@ internal sealed class StateCodecs
             if ((Resolve(alias) ?? Json.Aliases.GetValueOrDefault(alias)) is { } type) Json.Aliases.TryAdd(name, type);
     }
 
-    private Type? Resolve(string name) =>
+    public Type? Resolve(string name) =>
         ApplicationCode.ResultOf(() => _types.TryResolveType(name, out Type? type) ? type : null);
 
     private Codec Create(Type type)
     {
         JsonContract contract = Json.Settings.ContractResolver.ResolveContract(type);
-        JsonConverter? converter =
-            contract.Converter ?? Json.Settings.Converters.FirstOrDefault(one => one.CanConvert(type));
-        if (converter is not null) return new ConvertedCodec(type, this, converter);
+        if (ConverterOf(type) is { } converter) return new ConvertedCodec(type, this, converter);
         // A converter for a struct does not apply to a nullable one.
         Type inner = Nullable.GetUnderlyingType(type) ?? type;
         if (type == typeof(byte[])) return new BytesCodec(this);

@@ -42,12 +42,22 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         return reader;
     }
 
+    public static object? ReadWhole(StateCodecs codecs, ReadOnlyMemory<byte> stored, Type declared, NameMatcher names) =>
+        LargeStack.IfNeeded(() => KeptCollections.ReadUnshared(() => new StateReader(codecs, stored, names).Read(declared)));
+
     public object? Read(Type declared)
     {
-        if (!codecs.IsCompiled) return ReadRewritten(stored, declared);
         try
         {
-            _exact = ExactValues.Find(stored.Span);
+            bool mayHaveExact = codecs.IsCompiled || !declared.IsAssignableTo(typeof(System.Collections.IEnumerable));
+            _exact = mayHaveExact ? ExactValues.Find(stored.Span) : null;
+            if (!codecs.IsCompiled)
+            {
+                return _exact?.Values.FirstOrDefault() is { Offset: 0, Kind: ExactKind.Value } whole
+                    && ValueOf(whole, codecs.OfRoot(declared)) is { } value && declared.IsInstanceOfType(value)
+                    ? value
+                    : ReadRewritten(stored, declared);
+            }
             Utf8JsonReader json = Open(stored.Span);
             object? state = Read(ref json, codecs.OfRoot(declared));
             json.Read();
@@ -113,7 +123,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     /// <summary>Reads an item of a collection.</summary>
     public T ReadItem<T>(ref Utf8JsonReader json, Codec declared) =>
-        declared is LeafCodec<T> leaf && leaf.TryRead(ref json, out T plain) ? plain
+        declared is LeafCodec<T> leaf && (_exact is null || default(T) is not null) && leaf.TryRead(ref json, out T plain) ? plain
         : Read(ref json, declared) is { } item ? (T)item
         : default(T) is null ? default!
         : throw new JsonSerializationException($"A stored item is null, which no {typeof(T)} can be.");
@@ -145,11 +155,15 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     public object? ValueOf(ExactValue exact, Codec declared)
     {
         LargeStack.EnsureRoom();
+        if (exact.Kind == ExactKind.Text) return new string(MemoryMarshal.Cast<byte, char>(exact.Data));
         if (exact.Kind == ExactKind.Same)
             return exact.SameAs > 0 && exact.SameAs < exact.Offset ? ReadAt(exact.SameAs, declared) : null;
         try
         {
-            return codecs.Binary.Read(exact.Data);
+            object? value = codecs.Binary.Read(exact.Data);
+            // An enum that has been renamed reads as its number, as with Orleans' binary format.
+            return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)
+                && codecs.Resolve(exact.Enum) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;
         }
         catch (InvalidDataException failure) when (
             exact.Kind == ExactKind.Value && stored.Span[exact.Offset..].StartsWith("{\"$"u8))
@@ -253,7 +267,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     /// <summary>The object may have been skipped, as a part of a member that is computed or gone.</summary>
     private object? Resolve(int id, Codec declared) => Known(id, declared) is { } known ? known
-        : (_offsetsById ??= FindIds()).GetValueOrDefault($"{id}") is > 0 and int offset ? ReadAt(offset, declared)
+        : (_offsetsById ??= FindIds(stored.Span)).GetValueOrDefault($"{id}") is > 0 and int offset ? ReadAt(offset, declared)
         : null;
 
     /// <summary>Null if the object must be read. A shared collection is read again for a member whose type was widened.</summary>
@@ -261,12 +275,13 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         _objects.GetValueOrDefault(id) is var known && known is System.Collections.IEnumerable
         && !declared.Type.IsInstanceOfType(known) && StoredClasses.MayBecome(known.GetType(), declared.Type) ? null : known;
 
-    private Dictionary<string, int> FindIds()
+    /// <summary>The offset of each object, by its <c>$id</c>.</summary>
+    public static Dictionary<string, int> FindIds(ReadOnlySpan<byte> state)
     {
         Dictionary<string, int> offsets = [];
-        Utf8JsonReader json = Open(stored.Span);
-        for (int start = 0; json.Read(); start = json.TokenType == JsonTokenType.StartObject ? (int)json.TokenStartIndex : 0)
-            if (start > 0 && IsAt(ref json, "$id"u8) && json.Read()) offsets.TryAdd(TextOf(ref json) ?? "", start);
+        Utf8JsonReader json = Open(state);
+        for (int start = (int)json.TokenStartIndex; json.Read(); start = json.TokenType == JsonTokenType.StartObject ? (int)json.TokenStartIndex : -1)
+            if (start >= 0 && IsAt(ref json, "$id"u8) && json.Read()) offsets.TryAdd(TextOf(ref json) ?? "", start);
         return offsets;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 
@@ -45,8 +46,8 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>Whether the state has a <c>$json</c> so far.</summary>
     public bool HasCopy { get; set; }
 
-    /// <summary>Whether the state is an object, and so can have the member <c>$exact</c>.</summary>
-    public bool CanKeep { get; private set; }
+    /// <inheritdoc cref="WrittenState.IsInDoubt"/>
+    public bool IsInDoubt { get; set; }
 
     /// <summary>Whether the value is the member's own, and no item of it.</summary>
     public bool IsAtMember => Member is not null && _depth == MemberDepth + 1;
@@ -57,27 +58,26 @@ internal sealed class StateWriter : IReferenceResolver
 
     private string Place => Member is null ? $"{_root}" : $"{Member}";
 
-    public static byte[] Write(StateCodecs codecs, object? state, Type declared)
+    public static WrittenState Write(StateCodecs codecs, object? state, Type declared)
     {
         // A getter may write another state meanwhile. A writer that has failed is not used again.
         StateWriter writer = s_idle ?? new();
         s_idle = null;
         (writer.Codecs, writer._root) = (codecs, declared);
-        writer.CanKeep = state is not null && codecs.Of(state.GetType()).IgnoresOtherMembers;
         do
         {
             writer.Clear();
             writer.WriteObject(state, codecs.OfRoot(declared));
         }
         while (writer._mustRepeat);
-        if (writer._exact.Count > 0) writer.AppendExact();
-        byte[] json = writer.Output.Written.ToArray();
-        if (writer.Output.Capacity > MostKeptBytes) return json;
+        ExactValue[] exact = writer._exact.Count + writer.Output.Replaced.Count > 0 ? writer.CollectExact() : [];
+        var written = new WrittenState(state, declared, writer.Output.Written.ToArray(), exact, writer.IsInDoubt);
+        if (writer.Output.Capacity > MostKeptBytes) return written;
         writer.Clear();
         writer._inComputed.Clear();
         writer.Codecs = null!;
         s_idle = writer;
-        return json;
+        return written;
     }
 
     public void Write<T>(T value, Codec declared)
@@ -111,6 +111,26 @@ internal sealed class StateWriter : IReferenceResolver
         else if (codec == declared || IsComputed || codec.CanStandFor(declared)) codec.Write(this, value, declared);
         else OpaqueCodec.WriteUnreadable(this, value, declared, codec.Name.Refusal!);
         _depth--;
+    }
+
+    /// <summary>Writes a computed member, and leaves it out if that fails. It is only shown.</summary>
+    public void Show(MemberCodec member, object target)
+    {
+        (int length, int ids, int exact) = (Output.Length, _ids.Count, _exact.Count);
+        (int, MemberCodec?, int, bool) before = (_depth, Member, MemberDepth, IsInCopy);
+        try
+        {
+            member.Write(this, target);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException && member.Access.KeptBy(target) is null)
+        {
+            (Output.Length, IsComputed, (_depth, Member, MemberDepth, IsInCopy)) = (length, false, before);
+            foreach ((object value, _) in _ids.Count > ids ? _ids.Where(one => one.Value > ids) : []) _ids.Remove(value);
+            foreach ((object list, _) in Lists.Where(one => one.Value.Offset >= length)) Lists.Remove(list);
+            _exact.RemoveRange(exact, _exact.Count - exact);
+            _references.RemoveAll(reference => reference.Offset >= length);
+            Output.Replaced.RemoveAll(text => text.Offset >= length);
+        }
     }
 
     /// <summary>Writes the start of an object or dictionary, or else a whole reference to it.</summary>
@@ -150,34 +170,31 @@ internal sealed class StateWriter : IReferenceResolver
         Output.Add(json.StartsWith(noId) ? json[noId.Length..] : json);
     }
 
-    /// <summary>Keeps what JSON loses of a value, or else warns.</summary>
+    /// <summary>Keeps what JSON loses of a value.</summary>
     /// <param name="offset">Where the value begins; null if it is written next.</param>
     /// <param name="data">Null if Orleans' binary serializer cannot keep it either.</param>
-    public void Keep(ExactKind kind, byte[]? data, string loss, int? offset = null, int sameAs = 0)
+    public void Keep(ExactKind kind, byte[]? data, int? offset = null, int sameAs = 0, string? enumType = null)
     {
         if (IsComputed) return;
-        if (CanKeep && data is not null) _exact.Add(new ExactValue(kind, data, offset ?? Output.Length, sameAs));
-        else Warn(loss);
+        if (data is null) IsInDoubt = true;
+        else _exact.Add(new ExactValue(kind, data, offset ?? Output.Length, sameAs) { Enum = enumType });
     }
 
-    public void Warn(string loss) => Codecs.Log.Loses(Place, loss);
-
-    /// <summary>Writes a value, and keeps a binary copy of it; false if that is not possible.</summary>
-    public bool WriteAndKeep(byte[]? copy, bool isForRollback, Action write)
+    /// <summary>Writes a value, and keeps a binary copy of it.</summary>
+    /// <param name="copy">Null if Orleans' binary serializer cannot keep it either.</param>
+    public void WriteAndKeep(byte[]? copy, bool isForRollback, Action write)
     {
         (int offset, int after) = (Output.Length, _ids.Count);
         write();
-        if (!CanKeep || copy is null) return false;
-        _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback));
-        return true;
+        if (copy is null) IsInDoubt = true;
+        else _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback));
     }
 
     public bool Tracks(object list) =>
         !IsComputed && list is not Array { Length: 0 } && !(IsAtMember && Member!.RepeatsHidden);
 
     /// <summary>Keeps that the list at an offset is the same object as an earlier one.</summary>
-    public void KeepSame(WrittenList first, int offset) =>
-        Keep(ExactKind.Same, [], "a list that occurs twice becomes two lists", offset, first.Offset);
+    public void KeepSame(WrittenList first, int offset) => Keep(ExactKind.Same, [], offset, first.Offset);
 
     /// <summary>Tracks a mutable list that has been written in one piece.</summary>
     public void NoteList(object list, int offset)
@@ -210,7 +227,8 @@ internal sealed class StateWriter : IReferenceResolver
 
     private void Clear()
     {
-        (Output.Length, _mustRepeat, HasCopy) = (0, false, false);
+        (Output.Length, _mustRepeat, HasCopy, IsInDoubt) = (0, false, false, false);
+        Output.Replaced.Clear();
         _ids.Clear();
         _exact.Clear();
         _references.Clear();
@@ -227,12 +245,16 @@ internal sealed class StateWriter : IReferenceResolver
     }
 
     /// <summary>A binary copy would part its value from the objects that it shares with the rest of the state.</summary>
-    private void AppendExact()
+    private ExactValue[] CollectExact()
     {
         _exact.RemoveAll(value => value.IsForRollback && SharesObject(value));
-        if (_exact.RemoveAll(SharesObject) > 0)
-            Codecs.Log.Loses($"{_root}", "JSON may not hold all of a value that shares an object with another");
-        if (_exact.Count > 0) ExactValues.Append(Output, _exact);
+        IsInDoubt |= _exact.RemoveAll(SharesObject) > 0;
+        foreach ((int offset, string text) in Output.Replaced)
+        {
+            if (Output.IsName(offset)) IsInDoubt = true;
+            else _exact.Add(new(ExactKind.Text, MemoryMarshal.AsBytes(text.AsSpan()).ToArray(), offset));
+        }
+        return [.. _exact];
 
         bool SharesObject(ExactValue value) => value.Kind == ExactKind.Value && _references.Exists(reference =>
             (reference.Offset >= value.Offset && reference.Offset < value.End)

@@ -5,35 +5,21 @@ internal sealed class Trial
 {
     private readonly StateCodecs _codecs;
     private readonly object _value;
-    private readonly Type _declared;
-    private byte[] _json = [];
     private object? _copy;
 
     public Trial(StateCodecs codecs, object value, Type declared)
     {
-        (_codecs, _value, _declared) = (codecs, value, declared);
+        (_codecs, _value) = (codecs, value);
         Exception? failure = ApplicationCode.FailureOf(
-            () => _copy = codecs.Json.ReadTrial(_json = codecs.Json.Write(value, declared), declared));
+            () => _copy = codecs.Json.ReadTrial(codecs.Json.Write(value, declared), declared));
         Failure = failure?.InnerException is { } inner ? $"{failure.Message} {inner.Message}" : failure?.Message;
     }
 
     /// <summary>Why Json.NET cannot write the value or read it back; null if it can.</summary>
     public string? Failure { get; }
 
-    /// <param name="better">The value in Orleans' binary format, if that loses less.</param>
-    public bool Loses(bool mayBeBinary, out byte[]? better)
-    {
-        better = null;
-        if (_value is ValueType && StructValues.HaveSameFields(_value, _copy)) return false;
-        byte[]? bytes = mayBeBinary ? _codecs.Binary.TryWrite(_value) : null;
-        bool hasType = _copy?.GetType() == _value.GetType();
-        if (hasType && (bytes?.SequenceEqual(_codecs.Binary.TryWrite(_copy)) ?? IsWrittenAs(_copy))) return false;
-        // The binary format has only the members with [Id], so it may lose more than the JSON does.
-        if (bytes is not null && _codecs.Binary.TryWrite(_value, out object? exact) is not null
-            && (IsWrittenAs(exact) || !hasType || !IsWrittenAs(_copy))) better = bytes;
-        return true;
-    }
-
-    private bool IsWrittenAs(object? other) =>
-        ApplicationCode.ResultOf(() => _codecs.Json.Write(other, _declared).SequenceEqual(_json));
+    /// <param name="comparesBytes">Whether Orleans' binary format is asked too. It knows the insides of .NET's types.</param>
+    public bool Loses(bool comparesBytes) => !(_value is ValueType && StructValues.HaveSameFields(_value, _copy))
+        && (new StoredComparison(_codecs).FindLostMember(_value, _copy) is not null || (comparesBytes
+            && _codecs.Binary.TryWrite(_value)?.SequenceEqual(_codecs.Binary.TryWrite(_copy)) == false));
 }

@@ -1,20 +1,29 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Runtime.CompilerServices;
+using System.Runtime.Serialization;
+using Newtonsoft.Json;
 using Orleans.Metadata;
 
 namespace Orleans.Raft.Server;
+
+/// <param name="IsParameter">Whether the id is one of the constructor's, which Orleans numbers apart.</param>
+internal readonly record struct MemberId(int Id, string Name, bool IsParameter = false);
 
 /// <summary>Finds the ids that Orleans gives to members. Each class of a hierarchy has ids of its own.</summary>
 internal static class MemberIds
 {
     private static readonly ConcurrentDictionary<Type, FieldInfo[]> s_fields = new();
+    private static readonly ConcurrentDictionary<Type, MemberId[]> s_ids = new();
 
     /// <summary>Whether the type is the application's, and not one of .NET or Orleans.</summary>
     public static bool IsOwn(Type type) => !type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
         && !$"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
     public static bool IsMarked(Type type) => type.IsDefined(typeof(GenerateSerializerAttribute), inherit: false);
+
+    /// <summary>Whether an attribute says that the member is not to be stored.</summary>
+    public static bool IsIgnored(MemberInfo member) => member.IsDefined(typeof(JsonIgnoreAttribute))
+        || member.IsDefined(typeof(IgnoreDataMemberAttribute)) || member.IsDefined(typeof(NonSerializedAttribute));
 
     /// <summary>The class and its base classes.</summary>
     public static IEnumerable<Type> Levels(Type? type)
@@ -31,33 +40,20 @@ internal static class MemberIds
         NameOf(field).TrimStart('_').Equals(member?.TrimStart('_'), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The property's name for the field behind one.</summary>
-    public static string NameOf(MemberInfo member) =>
-        member.Name.EndsWith(">k__BackingField", StringComparison.Ordinal)
-            ? member.Name[1..member.Name.IndexOf('>')]
-            : member.Name;
+    public static string NameOf(MemberInfo member) => NameOf(member.Name);
 
-    /// <summary>The members that the class itself declares. The parameters of a record count down from -1.</summary>
-    public static IEnumerable<(int Id, string Name)> Of(Type level)
-    {
-        (int Id, string Name)[] marked = [.. level.GetMembers(StateContracts.Declared)
-            .Where(member =>
-                member is FieldInfo or PropertyInfo && member.IsDefined(typeof(IdAttribute), inherit: false))
-            .Select(member => ((int)member.GetCustomAttribute<IdAttribute>(inherit: false)!.Id, NameOf(member)))];
-        return marked.Concat(ParametersOf(level)
-            .Where(parameter => level.GetProperty(parameter.Name!, StateContracts.Declared) is not null
-                && !Array.Exists(marked, member => member.Name == parameter.Name))
-            .Select(parameter => (-1 - parameter.Position, parameter.Name!)));
-    }
+    /// <inheritdoc cref="NameOf(MemberInfo)"/>
+    public static string NameOf(string name) =>
+        name.EndsWith(">k__BackingField", StringComparison.Ordinal) ? name[1..name.IndexOf('>')] : name;
 
-    /// <summary>Orleans stores the parameters of a record unless the attribute says otherwise.</summary>
-    private static ParameterInfo[] ParametersOf(Type level) =>
-        level.CustomAttributes.Any(attribute => attribute.AttributeType == typeof(GenerateSerializerAttribute)
-            && !attribute.NamedArguments.Any(argument => argument is
-            {
-                MemberName: nameof(GenerateSerializerAttribute.IncludePrimaryConstructorParameters),
-                TypedValue.Value: false,
-            }))
-            ? Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
-                && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? []
-            : [];
+    public static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
+
+    /// <summary>The members that the class itself declares. An <c>[Id]</c> counts also without generated code.</summary>
+    public static MemberId[] Of(Type level) => s_ids.GetOrAdd(DefinitionOf(level), static level =>
+    [
+        .. level.GetMembers(StateContracts.Declared)
+            .Where(member => member is FieldInfo or PropertyInfo && member.IsDefined(typeof(IdAttribute), inherit: false))
+            .Select(member => new MemberId((int)member.GetCustomAttribute<IdAttribute>(inherit: false)!.Id, NameOf(member)))
+            .UnionBy(IsMarked(level) ? GeneratedIds.Of(level) : [], member => member.Name),
+    ]);
 }

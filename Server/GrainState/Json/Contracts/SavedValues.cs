@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Newtonsoft.Json;
 
 namespace Orleans.Raft.Server;
@@ -8,13 +9,15 @@ namespace Orleans.Raft.Server;
 /// such as a child's reference to its parent.</summary>
 internal sealed class SavedValues
 {
-    private static readonly ConcurrentDictionary<Type, FieldInfo[]> s_fields = new();
+    private static readonly ConcurrentDictionary<(Type, bool), FieldInfo[]> s_fields = new();
 
     private readonly List<(object Holder, FieldInfo Field, object? Value)> _fields = [];
     private readonly List<(Array Items, Array Copy)> _arrays = [];
 
     /// <param name="except">An object that is not saved, although the values may refer to it.</param>
-    public SavedValues(object?[] values, object? except = null)
+    /// <param name="isForView">Whether public members without ids are saved too, but no zero or null: the stored state
+    /// may have lacked that member.</param>
+    public SavedValues(object?[] values, object? except = null, bool isForView = false)
     {
         Objects = new(ReferenceEqualityComparer.Instance) { except };
         for (Stack<object?> open = new(values); open.TryPop(out object? value);)
@@ -26,12 +29,12 @@ internal sealed class SavedValues
                 if (items.GetType().GetElementType()!.IsPrimitive) continue;
                 foreach (object? item in items) open.Push(item);
             }
-            FieldInfo[] fields = s_fields.GetOrAdd(value.GetType(), StoredFieldsOf);
+            FieldInfo[] fields = s_fields.GetOrAdd((value.GetType(), isForView), StoredFieldsOf);
             UndoesAll &= value is ValueType || fields.Length == MemberIds.FieldsOf(value.GetType()).Length;
             foreach (FieldInfo field in fields)
             {
                 open.Push(field.GetValue(value));
-                _fields.Add((value, field, open.Peek()));
+                if (!isForView || !MemberIds.IsOwn(field.DeclaringType!) || !IsZero(open.Peek())) _fields.Add((value, field, open.Peek()));
             }
         }
     }
@@ -47,9 +50,16 @@ internal sealed class SavedValues
         foreach ((object holder, FieldInfo field, object? value) in _fields) field.SetValue(holder, value);
     }
 
-    private static FieldInfo[] StoredFieldsOf(Type type) => Array.FindAll(MemberIds.FieldsOf(type), field =>
+    private static bool IsZero(object? value) =>
+        value is null || (value is ValueType && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType())));
+
+    private static FieldInfo[] StoredFieldsOf((Type Type, bool IsForView) key) => Array.FindAll(MemberIds.FieldsOf(key.Type), field =>
         field.DeclaringType!.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true
             ? !field.FieldType.IsAssignableTo(typeof(Delegate))
-            : MemberIds.Of(field.DeclaringType).Any(member => MemberIds.IsBehind(field, member.Name)
-                && !field.DeclaringType.GetMember(member.Name, StateContracts.Declared)[0].IsDefined(typeof(JsonIgnoreAttribute))));
+            : MemberIds.Of(field.DeclaringType).Select(member => member.Name)
+                .Concat(key.IsForView && MemberIds.IsOwn(field.DeclaringType)
+                    ? field.DeclaringType.GetProperties(StateContracts.Declared & ~BindingFlags.NonPublic).Select(member => member.Name)
+                    : [])
+                .Any(name => MemberIds.IsBehind(field, name)
+                    && !field.DeclaringType.GetMember(name, StateContracts.Declared)[0].IsDefined(typeof(JsonIgnoreAttribute))));
 }

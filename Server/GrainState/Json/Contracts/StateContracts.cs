@@ -30,6 +30,11 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
 
     public Action<Type>? NoteResolved { get; set; }
 
+    /// <summary>Gets each member that has an id, and an attribute that hides it.</summary>
+    public Action<Type, string>? NoteIgnored { get; set; }
+
+    private JsonConverter[] Converters => [.. settings.Converters, .. JsonConvert.DefaultSettings?.Invoke()?.Converters ?? []];
+
     /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
@@ -50,6 +55,11 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
         TolerateTwins(contract.OnDeserializedCallbacks);
         if (contract is JsonObjectContract members) Complete(members);
         if (contract is JsonArrayContract list) ReverseStack(list, contract.UnderlyingType);
+        if (!reads && contract is JsonContainerContract container)
+        {
+            container.ItemConverter ??= WholeDecimals.For((contract as JsonArrayContract)?.CollectionItemType
+                ?? (contract as JsonDictionaryContract)?.DictionaryValueType, Converters);
+        }
         if (contract is JsonArrayContract or JsonDictionaryContract)
         {
             contract.OnDeserializingCallbacks.Insert(0, (collection, _) =>
@@ -101,7 +111,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     /// which members have setters.</summary>
     private void Complete(JsonObjectContract contract)
     {
-        bool storesAll = IsUsual && contract.MemberSerialization == MemberSerialization.OptOut;
+        bool storesAll = IsUsual && contract.MemberSerialization != MemberSerialization.Fields;
         foreach (MemberInfo hidden in storesAll ? HiddenMembers(contract.CreatedType) : [])
         {
             if (contract.Properties.Any(member => member.UnderlyingName == hidden.Name)) continue;
@@ -110,6 +120,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             (member.PropertyName, member.Readable) = ($"#{hidden.Name}", true);
             contract.Properties.Add(member);
         }
+        foreach (JsonProperty member in contract.Properties.Where(one => one.Ignored)) StoreUnlessHidden(member, contract);
         StateMember[] members = [.. contract.Properties
             .Where(one => one is { Ignored: false, PropertyType: { }, DeclaringType: { }, ValueProvider: { } })
             .Select(property => new StateMember(property, IsConverted(property), isTrial: reads && warn is null))];
@@ -120,6 +131,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             // DefaultsMember restores only zero, false and null.
             if (member.Property.DefaultValue is not null || member is { Default: not null, DefaultIsZero: false })
                 member.Property.DefaultValueHandling ??= DefaultValueHandling.Include;
+            if (!reads) CompleteWriting(member, contract);
             if (!IsUsual) continue;
             member.Property.Writable = member.WasAlwaysAssigned;
             contract.Properties.Remove(member.Property);
@@ -130,6 +142,37 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             && (contract.MissingMemberHandling ?? settings.MissingMemberHandling) == MissingMemberHandling.Ignore))
             contract.Properties.Add(DefaultsMember.Create(contract.UnderlyingType, members));
         if (reads) TakeOverReading(contract, members);
+    }
+
+    /// <summary>An id counts as <c>[DataMember]</c> does.</summary>
+    private void StoreUnlessHidden(JsonProperty member, JsonObjectContract contract)
+    {
+        if (member.DeclaringType is not { } owner || !MemberIds.IsOwn(owner)
+            || !MemberIds.Of(owner).Any(one => one.Name == member.UnderlyingName)) return;
+        MemberInfo[] declared = owner.GetMember(member.UnderlyingName!, Declared);
+        if (declared.Any(MemberIds.IsIgnored)) NoteIgnored?.Invoke(owner, member.UnderlyingName!);
+        else if (contract.MemberSerialization == MemberSerialization.OptIn
+            && !declared.Any(one => one.IsDefined(typeof(JsonExtensionDataAttribute)))) member.Ignored = false;
+    }
+
+    /// <summary>Json.NET would fail for a getter that throws, and leave out a value that only equals the default.</summary>
+    private void CompleteWriting(StateMember member, JsonObjectContract owner)
+    {
+        (JsonProperty property, Predicate<object>? wanted) = (member.Property, member.IsWanted);
+        if (owner.ItemConverter is null) property.Converter ??= WholeDecimals.For(member.Type, Converters);
+        if (!member.CanAssign)
+        {
+            property.ShouldSerialize = target => wanted?.Invoke(target) != false && ApplicationCode.FailureOf(
+                () => _ = member.Get(target) is IEnumerable items and not (ICollection or string) ? items.Cast<object>().Count() : 0) is null;
+        }
+        else if (member is { DefaultIsZero: true, Default: not char, Property.DefaultValueHandling: null }
+            && settings.DefaultValueHandling == DefaultValueHandling.Ignore && member.Type is not { IsEnum: true }
+            && member.Default is not (int or long or bool))
+        {
+            property.DefaultValueHandling = DefaultValueHandling.Include;
+            property.ShouldSerialize = target =>
+                wanted?.Invoke(target) != false && !StructValues.HaveSameFields(member.Get(target), member.Default);
+        }
     }
 
     private void TakeOverReading(JsonObjectContract contract, StateMember[] members)
@@ -171,14 +214,14 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
         };
     }
 
-    /// <summary>The members that the application has marked with <c>[Id]</c>. Json.NET sees only public ones.</summary>
+    /// <summary>The application's members that have an id. Json.NET sees only public ones.</summary>
     private static IEnumerable<MemberInfo> HiddenMembers(Type? type) =>
         type is null || type.Assembly.IsDefined(typeof(FrameworkPartAttribute))
             ? []
             : type.GetMembers(Declared)
-                .Where(member => member.IsDefined(typeof(IdAttribute)) && member
-                    is FieldInfo { IsPublic: false } or PropertyInfo { GetMethod.IsPublic: false })
-                .Where(member => !member.Name.StartsWith('<'))
+                .Where(member => member is FieldInfo { IsPublic: false }
+                    ? MemberIds.Of(type).Any(one => one.Name == member.Name)
+                    : member is PropertyInfo { GetMethod.IsPublic: false } && member.IsDefined(typeof(IdAttribute)))
                 .Concat(HiddenMembers(type.BaseType));
 
     /// <summary>Whether Json.NET can make a value for a member of this type. The JSON names the class of a value whose

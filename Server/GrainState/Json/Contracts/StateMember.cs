@@ -16,13 +16,14 @@ internal sealed class StateMember : IValueProvider
     private readonly Action<object, object?>? _assign;
     private readonly bool _setterHasCode;
     private readonly object? _zero;
-    private readonly FieldInfo? _filledField;
+    private readonly FieldInfo? _ownField;
+    private readonly bool _showsUnstored;
 
     /// <param name="isConverted">Whether a converter reads the member's value.</param>
     /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
     public StateMember(JsonProperty property, bool isConverted, bool isTrial)
     {
-        (Property, Type, _inner) = (property, property.PropertyType!, property.ValueProvider!);
+        (Property, Type, _inner, IsWanted) = (property, property.PropertyType!, property.ValueProvider!, property.ShouldSerialize);
         // An application's own value provider alone decides how its member is set.
         Type owner = _inner.GetType().Assembly == typeof(JsonProperty).Assembly ? property.DeclaringType! : typeof(object);
         string name = property.UnderlyingName ?? "";
@@ -40,12 +41,14 @@ internal sealed class StateMember : IValueProvider
             && !Type.IsAssignableTo(typeof(IEnumerable));
         _assign = usesField ? Field!.SetValue : property.Writable ? _inner.SetValue : setter is null ? null : declared!.SetValue;
         // An application's resolver has made the member read-only.
+        IsCustom = owner == typeof(object) || (!property.Writable && setter is { IsPublic: true });
         if (!property.Writable && setter is { IsPublic: true }) _assign = null;
         WasAlwaysAssigned = property.Writable || (_assign is not null && canCreate && !isConstant);
         if (!WasAlwaysAssigned && (isTrial || !IsSerialized || !MemberIds.IsMarked(Type))) _assign = null;
         _setterHasCode = _assign is not null && !usesField && setter?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
         MayFill = property.Readable && !Type.IsValueType && Type != typeof(string) && (!property.Writable || !canCreate);
-        if (MayFill) _filledField = Field ?? Array.Find(MemberIds.FieldsOf(owner), field => MemberIds.IsBehind(field, name));
+        _ownField = Field ?? Array.Find(MemberIds.FieldsOf(owner), field => MemberIds.IsBehind(field, name));
+        _showsUnstored = MayFill && _ownField is not null && !MemberIds.Of(_ownField.DeclaringType!).Any(one => one.Name == _ownField.Name);
         IsPlainCollection = !isConverted
             && (Type.IsArray || Type.Namespace is "System.Collections.Generic" or "System.Collections.Immutable");
         if (Type is not { IsValueType: true, IsByRefLike: false, ContainsGenericParameters: false }) return;
@@ -56,6 +59,12 @@ internal sealed class StateMember : IValueProvider
     public JsonProperty Property { get; }
 
     public Type Type { get; }
+
+    /// <summary>The application's <c>ShouldSerialize</c> method.</summary>
+    public Predicate<object>? IsWanted { get; }
+
+    /// <summary>Whether the application's resolver decides how the member is set.</summary>
+    public bool IsCustom { get; }
 
     public ObjectMaker Maker { get; set; } = null!;
 
@@ -74,7 +83,10 @@ internal sealed class StateMember : IValueProvider
     public bool CanAssign => _assign is not null;
 
     /// <summary>Whether the member has a setter that Orleans never calls, and that may change other members.</summary>
-    public bool IsFacade => _setterHasCode && !IsSerialized && Maker.HasIds;
+    public bool IsFacade => _setterHasCode && !IsSerialized && (Maker.HasIds || (Property.Readable && _ownField is null));
+
+    /// <summary>Whether it is a facade, and no field is named like it.</summary>
+    public bool IsView => IsFacade && _ownField is null;
 
     /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
     public bool MayFill { get; }
@@ -94,6 +106,16 @@ internal sealed class StateMember : IValueProvider
 
     public object? Get(object target) => Property.Readable ? _inner.GetValue(target) : null;
 
+    /// <summary>The value for <see cref="Restore"/>. Both use the member's field if they can, and so run none of its code.</summary>
+    public object? Peek(object target) => _ownField is null ? Get(target) : _ownField.GetValue(target);
+
+    public void Restore(object target, object? value)
+    {
+        if (StructValues.HaveSameFields(Peek(target), value)) return;
+        if (_ownField is null) Set(target, value);
+        else _ownField.SetValue(target, value);
+    }
+
     /// <summary>The object that the stored value is read into: the instance's own, or an empty collection with the
     /// comparer of the initial one. Null if the reader makes one.</summary>
     public object? InitialOf(object target) => Type.IsValueType || Get(target) is not { } initial ? null
@@ -104,20 +126,24 @@ internal sealed class StateMember : IValueProvider
     /// <remarks>It calls no getter, which might fail or cache its result while the other members lack their values.</remarks>
     /// <param name="target">Null stands for a new instance.</param>
     public object? PeekFilled(object? target) =>
-        _filledField is not null && (target ?? Maker.Sample) is var holder && _filledField.DeclaringType!.IsInstanceOfType(holder)
-        && _filledField.GetValue(holder) is { } initial && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
+        MayFill && _ownField is not null && (target ?? Maker.Sample) is var holder && _ownField.DeclaringType!.IsInstanceOfType(holder)
+        && _ownField.GetValue(holder) is { } initial && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
 
     /// <summary>The own objects that a getter with no field of its name might show.</summary>
     /// <inheritdoc cref="PeekFilled"/>
-    public IEnumerable<object> PeekShown(object? target) => _filledField is null && MayKeep && (target ?? Maker.Sample) is { } holder
+    public IEnumerable<object> PeekShown(object? target) => _ownField is null && MayKeep && (target ?? Maker.Sample) is { } holder
         ? OwnObjects.Within(Maker.PrivateFields.Select(field => field.GetValue(holder)))
             .Where(one => Type.IsInstanceOfType(one) && Fills(one))
         : [];
 
     /// <summary>The object that a getter shows, if the instance keeps it where no other member stores it.</summary>
     public object? KeptBy(object target) =>
-        MayKeep && Get(target) is { } shown && OwnObjects.IsMutable(shown)
+        MayKeep && ApplicationCode.ResultOf(() => Get(target)) is { } shown && OwnObjects.IsMutable(shown)
         && (OwnObjects.Has(shown) || OwnObjects.HoldersOf(shown, target, Maker.PrivateFields).Any()) ? shown : null;
+
+    /// <summary>Whether a getter's value is the mutable object in a field of its name, which has no id.</summary>
+    public bool ShowsUnstoredField(object target, object? value) =>
+        _showsUnstored && value is not null && _ownField!.GetValue(target) == value && OwnObjects.IsMutable(value);
 
     public void Set(object target, object? value)
     {

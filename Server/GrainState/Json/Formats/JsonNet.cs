@@ -20,6 +20,8 @@ internal sealed class JsonNet
     /// <summary>Twice <see cref="MaxNesting"/> and more, because a list takes two levels of JSON.</summary>
     public const int MaxDepth = 4096;
 
+    private static readonly string UsualTimeFormat = new JsonSerializerSettings().DateFormatString;
+
     private readonly JsonSerializerSettings _writes;
     private readonly JsonSerializerSettings _reads;
     private readonly JsonSerializerSettings _trials;
@@ -31,6 +33,7 @@ internal sealed class JsonNet
         (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
         _reads = Copy(services, reads: true, log.ConstructorThrows);
         ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
+        ((StateContracts)_writes.ContractResolver).NoteIgnored = ((StateContracts)_reads.ContractResolver!).NoteIgnored = log.IgnoresId;
         Settings = JsonSerializer.CreateDefault(_reads);
         HasErrorHandler = (_reads.Error ?? JsonConvert.DefaultSettings?.Invoke()?.Error) is not null;
     }
@@ -42,6 +45,12 @@ internal sealed class JsonNet
     public JsonSerializer Settings { get; }
 
     public bool HasErrorHandler { get; }
+
+    /// <summary>False if the application's settings convert times, for example to UTC.</summary>
+    public bool KeepsTimes => Settings is
+    {
+        DateFormatHandling: DateFormatHandling.IsoDateFormat, DateTimeZoneHandling: DateTimeZoneHandling.RoundtripKind,
+    } && Settings.DateFormatString == UsualTimeFormat;
 
     /// <summary>Whether the settings are Orleans' own, apart from converters and names. The codecs know no
     /// others.</summary>
@@ -56,11 +65,9 @@ internal sealed class JsonNet
         ConstructorHandling: ConstructorHandling.AllowNonPublicDefaultConstructor, EqualityComparer: null,
         ObjectCreationHandling: ObjectCreationHandling.Auto, ReferenceLoopHandling: ReferenceLoopHandling.Error,
         MetadataPropertyHandling: MetadataPropertyHandling.Default, StringEscapeHandling: StringEscapeHandling.Default,
-        DateFormatHandling: DateFormatHandling.IsoDateFormat, DateTimeZoneHandling: DateTimeZoneHandling.RoundtripKind,
         DateParseHandling: DateParseHandling.DateTime, FloatFormatHandling: FloatFormatHandling.String,
         FloatParseHandling: FloatParseHandling.Double, TraceWriter: null, Culture.Name: "",
-    } && Settings.DateFormatString == new JsonSerializerSettings().DateFormatString
-        && _reads is { Error: null, ReferenceResolverProvider: null };
+    } && KeepsTimes && _reads is { Error: null, ReferenceResolverProvider: null };
 
     /// <param name="references">The objects of the state that the value is a part of; null if it stands alone.</param>
     /// <param name="converter">The converter of the member that holds the value.</param>
@@ -70,6 +77,7 @@ internal sealed class JsonNet
         if (converter is not { CanWrite: true } && Nullable.GetUnderlyingType(declared) is not null)
             return WriteNullable(value, declared, references);
         JsonSerializer serializer = Create(_writes, references);
+        if (value is not null) converter ??= WholeDecimals.For(declared, serializer.Converters);
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         using (var writer = new JsonTextWriter(text) { Formatting = serializer.Formatting })
         {

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using Newtonsoft.Json;
 
 namespace Orleans.Raft.Server;
@@ -20,6 +21,9 @@ internal sealed class JsonOutput
     public int Capacity => _bytes.Length;
 
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Length);
+
+    /// <summary>The strings with half a surrogate pair, for which UTF-8 has only a replacement character.</summary>
+    public List<(int Offset, string Text)> Replaced { get; } = [];
 
     public static byte[] Quote(string text) => Encoding.UTF8.GetBytes(JsonConvert.ToString(text));
 
@@ -50,16 +54,24 @@ internal sealed class JsonOutput
 
     public void AddString(string text)
     {
-        if (text.AsSpan().ContainsAny(Escaped))
-        {
-            Add(Quote(text));
-            return;
-        }
+        (int start, bool isPlain) = (Length, !text.AsSpan().ContainsAny(Escaped));
+        ReadOnlySpan<char> inner = isPlain ? text : JsonConvert.ToString(text).AsSpan(1..^1);
         Add('"');
-        int most = text.Length < 1024 ? 3 * text.Length : Encoding.UTF8.GetByteCount(text);
-        int written = Encoding.UTF8.GetBytes(text, Room(most));
+        Span<byte> room = Room(inner.Length < 1024 ? 3 * inner.Length : Encoding.UTF8.GetByteCount(inner));
+        if (Utf8.FromUtf16(inner, room, out _, out int written, replaceInvalidSequences: false) != OperationStatus.Done)
+        {
+            written = Encoding.UTF8.GetBytes(inner, room);
+            Replaced.Add((start, text));
+        }
         Length += written;
         Add('"');
+    }
+
+    /// <summary>Whether a colon follows the string at an offset.</summary>
+    public bool IsName(int offset)
+    {
+        while (_bytes[++offset] != '"') offset += _bytes[offset] == '\\' ? 1 : 0;
+        return Written[offset..] is [_, (byte)':', ..];
     }
 
     public void AddBase64(ReadOnlySpan<byte> bytes)

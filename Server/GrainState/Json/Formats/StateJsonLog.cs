@@ -23,9 +23,9 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         if (_logged.TryAdd((state, "$"), true)) LogCannotRename(logger, state, reason);
     }
 
-    public void LeavesToJsonNet(Type type, string reason)
+    public void IgnoresId(Type owner, string name)
     {
-        if (_logged.TryAdd((type, "$Json.NET"), true)) LogLeavesToJsonNet(logger, type, reason);
+        if (_logged.TryAdd(((owner, name), "$ignored"), true)) LogIgnoresId(logger, $"{owner}.{name}");
     }
 
     public void ConstructorThrows(Type type, Exception failure)
@@ -44,10 +44,14 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         if (_logged.TryAdd(((owner, name), "$id"), true)) LogReusesName(logger, $"{owner}.{name}");
     }
 
+    public void GuessesRename(string owner, string name, string present)
+    {
+        if (_logged.TryAdd(((owner, name), "$position"), true)) LogGuessesRename(logger, $"{owner}.{present}", name);
+    }
+
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
 
-    [LoggerMessage(520, LogLevel.Warning, "'{Member}' is stored, but will not read back exactly: {Loss}. See 'The "
-        + "format of states' in the manual.")]
+    [LoggerMessage(520, LogLevel.Warning, "The exact form of '{Member}' cannot be read, so its JSON counts: {Loss}.")]
     private static partial void LogLoses(ILogger logger, string member, string loss);
 
     [LoggerMessage(521, LogLevel.Warning, "A stored {Class} has the member '{Member}', which the class cannot take. "
@@ -70,10 +74,13 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         + "with their name. If that is another member now, give it a name that the class has never had.")]
     private static partial void LogReusesName(ILogger logger, string member);
 
-    [LoggerMessage(560, LogLevel.Warning, "{Class} is written by Json.NET, because {Reason}. It may not read back exactly: "
-        + "0.00m becomes 0m, 5m becomes 5.0m, a list that occurs twice becomes two lists, and a number in an object member "
-        + "changes its type. See 'The format of states' in the manual.")]
-    private static partial void LogLeavesToJsonNet(ILogger logger, Type @class, string reason);
+    [LoggerMessage(526, LogLevel.Warning, "'{Member}' gets the stored value of '{Former}', which had its position among "
+        + "the record's parameters under version 0.5.0 or earlier. If that was no rename, correct these states.")]
+    private static partial void LogGuessesRename(ILogger logger, string member, string former);
+
+    [LoggerMessage(527, LogLevel.Warning, "'{Member}' has an id, but an attribute such as [JsonIgnore] keeps it out of the "
+        + "stored state. Remove the attribute to store it, or its [Id] to end this warning.")]
+    private static partial void LogIgnoresId(ILogger logger, string member);
 
     [LoggerMessage(530, LogLevel.Warning, "A stored {Class} is not standard JSON, so its renamed or removed members are "
         + "not found. {Reason}")]

@@ -17,14 +17,17 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// </summary>
     public const string Zero = "$zero";
 
+    /// <summary>Ends the class's name in the row of its constructor's parameters.</summary>
+    public const string Parameters = "()";
+
     /// <summary>What the class may have been called before it got its alias. Not stored.</summary>
     public string[] OtherClasses { get; init; } = [];
 
     /// <summary>A row for each of the application's classes in the hierarchy. The ids of an enum are its values.</summary>
     public static ClassRow[] Of(JsonContract contract) => [.. MemberIds.Levels(contract.CreatedType)
         .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
-        .Select(level => Of(level, contract is JsonObjectContract owner ? MembersOf(level, owner) : ValuesOf(level)))
-        .Where(row => row.Names.Length > 0)];
+        .SelectMany(level => (contract is JsonObjectContract owner ? RowsOf(level, owner) : [Of(level, ValuesOf(level))])
+            .SkipWhile(row => row.Names is []))];
 
     /// <exception cref="InvalidDataException">The row has another format.</exception>
     public static ClassRow Decode(string name, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => new(name,
@@ -39,20 +42,32 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// <summary>Invariant: names are only ever added, so silos of different builds agree on the row.</summary>
     public ClassRow With(ClassRow other) => this with { Names = [.. Names.Union(other.Names)] };
 
-    private static ClassRow Of(Type level, IEnumerable<(int, string)> names)
+    private static ClassRow Of(Type level, IEnumerable<(int, string)> names, string suffix = "")
     {
-        string name = (level.IsGenericType ? level.GetGenericTypeDefinition() : level).FullName!;
+        string name = MemberIds.DefinitionOf(level).FullName!;
         string[] aliases = [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
-        return new(aliases.FirstOrDefault(name),
-            [.. names, .. aliases.Take(1).Where(alias => alias != name).Select(_ => (OwnName, name))])
+        return new(aliases.FirstOrDefault(name) + suffix,
+            [.. names, .. aliases.Take(1).Where(alias => alias != name && suffix == "").Select(_ => (OwnName, name))])
         {
-            OtherClasses = aliases is [] ? [] : [name, .. aliases.Skip(1)],
+            OtherClasses = aliases is [] ? [] : [.. aliases.Skip(1).Prepend(name).Select(other => other + suffix)],
         };
     }
 
-    private static IEnumerable<(int, string)> MembersOf(Type level, JsonObjectContract contract)
+    /// <summary>Up to 0.5.0, the class's own row has the position of each parameter, counted down from -1. It still gets
+    /// those that are the ids too, so that such a silo follows a rename.</summary>
+    private static ClassRow[] RowsOf(Type level, JsonObjectContract contract)
     {
-        foreach ((int id, string name) in MemberIds.Of(level))
+        ILookup<bool, MemberId> byIsParameter = MemberIds.Of(level).ToLookup(member => member.IsParameter);
+        ParameterInfo[] primary = level.GetConstructors(StateContracts.Declared).FirstOrDefault()?.GetParameters() ?? [];
+        IEnumerable<MemberId> positions = byIsParameter[true].Where(one => primary.ElementAtOrDefault(one.Id)?.Name == one.Name)
+            .Select(one => one with { Id = -1 - one.Id });
+        return [Of(level, NamesOf(byIsParameter[true], level, contract), Parameters),
+            Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract))];
+    }
+
+    private static IEnumerable<(int, string)> NamesOf(IEnumerable<MemberId> ids, Type level, JsonObjectContract contract)
+    {
+        foreach ((int id, string name, _) in ids)
         {
             if (contract.Properties.FirstOrDefault(one => !one.Ignored && one.UnderlyingName == name) is not { } member) continue;
             yield return (id, member.PropertyName!);

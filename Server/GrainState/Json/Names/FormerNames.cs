@@ -14,6 +14,7 @@ internal sealed class FormerNames
 
     // The names that were looked up in the store. Null stands for a member that is gone.
     private readonly ConcurrentDictionary<string, string?> _settled = new();
+    private readonly ConcurrentDictionary<string, bool> _guessed = new();
     private readonly MemberNames _names;
     private readonly bool _takesAnyName;
     private volatile ClassRow[] _stored = [];
@@ -50,17 +51,47 @@ internal sealed class FormerNames
 
     public async Task LoadAsync(CancellationToken token)
     {
-        ClassRow[] stored = _stored = await Together.AllAsync(Rows.Select(own => _names.ReadAsync(own, token)));
-        foreach ((_, string name) in stored.SelectMany(row => row.Names)) _settled[name] = Find(name, stored);
+        ClassRow[] stored = _stored =
+            await Together.AllAsync(Rows.Select(async own => (await _names.ReadAsync(own, token)).With(own)));
+        foreach ((_, string name) in stored.SelectMany(row => row.Names))
+            _settled[name] = Find(name, stored) ?? Guess(name, stored);
     }
 
     /// <summary>Whether the member could not be null when its type was first stored. Needs the loaded rows.</summary>
-    public bool WasZero(string present) => _stored.Any(row => Array.Find(row.Names,
-        one => IsKind(one.Name) && _byId.GetValueOrDefault((row.Class, one.Id)) == present).Name == ClassRow.Zero);
+    public bool WasZero(string present) => _stored.Any(row =>
+        Array.Find(row.Names, one => IsKind(one.Name) && row.Names.Contains((one.Id, present))).Name == ClassRow.Zero);
+
+    /// <summary>How many ids the name has had in one class. Needs the loaded rows.</summary>
+    public int CountIds(string name) => _stored.Select(row => IdsOf(name, row).Count()).DefaultIfEmpty().Max();
+
+    /// <summary>Whether only its position leads from the stored name to its member.</summary>
+    public bool IsGuessed(string name) => _guessed.ContainsKey(name);
 
     private static bool IsKind(string name) => name is ClassRow.Zero or DefaultsMember.Nulls;
 
+    private static IEnumerable<int> IdsOf(string name, ClassRow row) =>
+        row.Names.Where(one => one.Name == name).Select(one => one.Id);
+
+    private static bool HasParameterId(string name, ClassRow[] stored) => stored.Any(row =>
+        row.Class.EndsWith(ClassRow.Parameters, StringComparison.Ordinal) && IdsOf(name, row).Any());
+
+    /// <summary>The position of a parameter does not count once its id is known.</summary>
     private string? Find(string name, ClassRow[] stored) => stored
-        .SelectMany(row => row.Names.Where(one => one.Name == name).TakeLast(1).Select(one => (row.Class, one.Id)))
-        .Select(_byId.GetValueOrDefault).FirstOrDefault();
+        .SelectMany(row => IdsOf(name, row).Where(id => id >= 0 || !HasParameterId(name, stored)).TakeLast(1)
+            .Select(id => _byId.GetValueOrDefault((row.Class, id))))
+        .FirstOrDefault(present => present is not null);
+
+    /// <summary>Follows a parameter that was replaced before 0.6.0, in a class whose ids are not its positions. A member
+    /// that has moved to its position is another one.</summary>
+    private string? Guess(string name, ClassRow[] stored)
+    {
+        string? present = HasParameterId(name, stored) ? null
+            : (from row in stored
+               from other in row.Names
+               where other.Id < 0 && row.Names.Contains((other.Id, name)) && IdsOf(other.Name, row).Count() == 1
+                   && HasParameterId(other.Name, stored) && !IsKind(other.Name)
+               select Find(other.Name, stored)).LastOrDefault();
+        if (present is not null) _guessed[name] = true;
+        return present;
+    }
 }

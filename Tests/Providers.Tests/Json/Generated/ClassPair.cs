@@ -49,6 +49,7 @@ internal sealed class ClassPair
         bool inherits = !kind.Contains("struct") && Chance(5);
         if (inherits) AddClass("Base", kind, parts);
         AddClass("State", kind, parts, inherits ? " : Base" : "");
+        Root = IsLeftToJsonNet ? null : Pick([null, null, null, typeof(List<>), typeof(Dictionary<,>)]);
         for (int release = 0; release < 2; release++)
         {
             Sources[release] = $"namespace {Namespace} {{\n{Sources[release]}public static class Shared {{\n"
@@ -61,6 +62,9 @@ internal sealed class ClassPair
     public string Namespace => $"Pair{(uint)Seed}";
 
     public string[] Sources { get; }
+
+    /// <summary>The collection of <c>State</c> that is stored; null for the class itself.</summary>
+    public Type? Root { get; }
 
     /// <summary>The manual promises less for a class with Json.NET's rarer attributes. Its states get no
     /// shared lists, inner structs or constructors that change their arguments, and the scale of a zero does not count.</summary>
@@ -78,25 +82,34 @@ internal sealed class ClassPair
     {
         int count = _random.Next(1, 5);
         int positional = kind.Contains("record") && name != "Base" ? _random.Next(count + 1) : 0;
-        Member[] first = [.. Enumerable.Range(0, count).Select(i => Draw(parts, i == 0 || i < positional ? 'A' : Pick([.. "AAANX"])))];
-        Member[] next = [.. first.Where(member => member.Letter != 'X' || Chance(2)).Select(Change),
-            .. Chance(3) ? (Member[])[Draw(parts, 'X')] : []];
-        _random.Shuffle(next.AsSpan(positional));
-        foreach ((int release, Member[] members) in new[] { first, next }.Index())
+        // With ids, which are explicit or derived from the names, parameters may move and go.
+        (bool derivesIds, bool marksIds) = (positional == count && Chance(3), positional > 0 && Chance(2));
+        Member[] first = [.. Enumerable.Range(0, count).Select(i => Draw(parts,
+            i == 0 ? 'A' : i >= positional ? Pick([.. "AAANX"]) : derivesIds || marksIds ? Pick([.. "AX"]) : 'A') with { IsParameter = i < positional })];
+        Member[] next = [.. first.Where(member => member.Letter != 'X' || Chance(2)).Select(member => derivesIds ? member : Change(member)),
+            .. Chance(3) ? (Member[])[Draw(parts, 'X') with { IsParameter = derivesIds || (marksIds && Chance(2)) }] : []];
+        bool optsIn = name != "Base" && parent == "" && !IsLeftToJsonNet && first.All(member => member.Letter != 'N') && Chance(6);
+        foreach ((int release, Member[] drawn) in new[] { first, next }.Index())
         {
+            Member[] members = [.. drawn.OrderBy(member => !member.IsParameter)];
+            positional = members.Count(member => member.IsParameter);
+            if (derivesIds || marksIds) _random.Shuffle(members.AsSpan(..positional));
+            if (release > 0) _random.Shuffle(members.AsSpan(positional));
             bool hasInitials = !kind.Contains("struct") || Chance(2);
             string[] lines =
             [
                 .. members[..positional].Where(_ => Chance(3))
                     .Select(member => $"public {member.Type} {member.Name} {{ get; init; }} = {Argument(member.Name)};"),
                 .. members[positional..].Select(member => Declare(member, hasInitials ? Initial(member.Type, release) : null)),
-                Getter(name, members[0], release),
+                Getter(name, members[0], release, mayHaveSetter: !derivesIds),
                 name != "Base" && !kind.Contains("record") && Chance(2) ? Constructor(name, members)
                     : positional == 0 && hasInitials ? $"public {name}() {{ }}" : "",
             ];
-            string parameters = string.Join(", ", members[..positional].Select(member => $"{member.Type} {member.Name}"));
+            string parameters = string.Join(", ", members[..positional]
+                .Select(member => $"{(marksIds && !derivesIds ? $"[Id({member.Id})] " : "")}{member.Type} {member.Name}"));
             // [Immutable] only saves compiling a copier.
-            Sources[release] += $"[GenerateSerializer, Immutable{(IsLeftToJsonNet ? ", JsonObject(ItemReferenceLoopHandling = 0)" : "")}] "
+            Sources[release] += $"[GenerateSerializer{(derivesIds ? "(GenerateFieldIds = GenerateFieldIds.PublicProperties)" : "")}, "
+                + $"{(optsIn ? "System.Runtime.Serialization.DataContract, " : "")}Immutable{(IsLeftToJsonNet ? ", JsonObject(ItemReferenceLoopHandling = 0)" : "")}] "
                 + $"public {kind} {name}{(positional > 0 ? $"({parameters})" : "")}{parent} {{\n"
                 + $"{string.Concat(lines.Where(line => line != "").Select(line => $"    {line}\n"))}}}\n";
         }
@@ -144,13 +157,15 @@ internal sealed class ClassPair
         return $"Shared.S{_shared[release].Count - 1}";
     }
 
-    private string Getter(string owner, Member member, int release) => _random.Next(6) switch
+    private string Getter(string owner, Member member, int release, bool mayHaveSetter) => _random.Next(8) switch
     {
         // Json.NET parses a getter's items, so there they must keep their kind.
         0 when IsLeftToJsonNet && member.Type[^1] is '>' or ']' => $"public {member.Type} Shown{member.Id} => {member.Name};",
         0 => $"public {member.Type} ShownBy{owner} => {member.Name};",
         1 => $"public List<int> ListOf{owner} => {Share("List<int>", release)};",
         2 => $"public List<int> ListOf{owner} => Code.IsDefault({member.Name}) ? new() : {Share("List<int>", release)};",
+        3 => $"public int AverageOf{owner} => throw new InvalidOperationException();",
+        4 when !IsLeftToJsonNet && mayHaveSetter => $"public long TimeOf{owner} {{ get => Code.Clock(); set => Code.Disturb(this); }}",
         _ => "",
     };
 
@@ -173,6 +188,8 @@ internal sealed class ClassPair
 
     private sealed record Member(char Letter, int Id, string[] Types, string Type, string Form)
     {
+        public bool IsParameter { get; init; }
+
         public string Name => $"{Letter}{Id}";
 
         public string Parameter => Name.ToLowerInvariant();

@@ -41,7 +41,11 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
     }
 
     private static IFormats FormatsOf(ClassPair pair, Release release) => (IFormats)Activator.CreateInstance(
-        typeof(Formats<>).MakeGenericType(release.ResolveType($"{pair.Namespace}.State")), release)!;
+        typeof(Formats<>).MakeGenericType(TypeOf(pair, release)), release)!;
+
+    private static Type TypeOf(ClassPair pair, Release release) =>
+        release.ResolveType($"{pair.Namespace}.State") is var state && pair.Root is null ? state
+        : pair.Root!.MakeGenericType(pair.Root == typeof(List<>) ? [state] : [typeof(string), state]);
 
     private static string Describe(object?[] values, string letters) =>
         Values.Describe(values, letters, letters == "N" ? null : new(ReferenceEqualityComparer.Instance));
@@ -57,7 +61,7 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         var random = new Random(pair.Seed);
         foreach ((int from, int to) in new[] { (0, 0), (0, 1), (1, 1), (1, 0) })
         {
-            Type type = releases[from].ResolveType($"{pair.Namespace}.State");
+            Type type = TypeOf(pair, releases[from]);
             object[] states = [.. Enumerable.Range(0, 2).Select(_ => new Values(random, pair.SharesObjects).Draw(type))];
             List<string> stored = [];
             if (await FindFaultAsync(pair, releases[from], releases[to], states, stored) is not { } fault) continue;

@@ -25,6 +25,13 @@ internal sealed class Release : TypeResolver
             public static bool IsDefault<T>(T value) => Equals(value, default(T));
             public static T Compute<T>(T value) => New<T>(IsDefault(value) ? 1 : 2);
             public static T Check<T>(T value) => IsDefault(value) ? throw new ArgumentException("It is missing.") : value;
+            private static long s_ticks;
+            public static long Clock() => ++s_ticks;
+            public static void Disturb(object target)
+            {
+                foreach (var field in target.GetType().GetFields((System.Reflection.BindingFlags)54))
+                    if ("ABab".Contains(field.Name.TrimStart('<', '_')[0])) field.SetValue(target, Draw(field.FieldType, 7));
+            }
             public static T Spoil<T>(T value)
             {
                 if (value is System.Collections.IList { IsReadOnly: false } list) list.Clear();
@@ -39,7 +46,7 @@ internal sealed class Release : TypeResolver
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Regex.IsMatch(Path.GetFileNameWithoutExtension(path),
-                @"^(System\.(Private\.(CoreLib|Uri)|Runtime|Memory|Collections.*|Net\.Primitives)|Newtonsoft\.Json"
+                @"^(System\.(Private\.(CoreLib|Uri)|Runtime(\.Serialization\.Primitives)?|Memory|Collections.*|Net\.Primitives)|Newtonsoft\.Json"
                 + @"|Orleans\.Serialization(\.Abstractions)?|Microsoft\.Extensions\.(Options|DependencyInjection\.Abstractions))$"))
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];

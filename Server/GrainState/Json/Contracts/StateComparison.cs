@@ -14,7 +14,7 @@ namespace Orleans.Raft.Server;
 /// Compares a state with the copy that its stored form gives, field by field. An application's <c>Equals</c> is not
 /// asked, because it may ignore the very member that the serializer ignores.
 /// </summary>
-internal sealed class StateComparison
+internal class StateComparison
 {
     private static readonly ConcurrentDictionary<Type, Layout> s_layouts = new();
 
@@ -22,6 +22,9 @@ internal sealed class StateComparison
     private readonly HashSet<Pair> _seen = [];
     private readonly Dictionary<object, object> _copies = new(ReferenceEqualityComparer.Instance);
     private MemberInfo? _lost;
+
+    /// <summary>The comparison for which this one tries a pair of items.</summary>
+    private StateComparison? _outer;
 
     /// <summary>The types of the objects that have been compared.</summary>
     public HashSet<Type> Classes { get; } = [];
@@ -31,6 +34,9 @@ internal sealed class StateComparison
 
     /// <summary>Whether a time's kind and offset count too, which its <c>Equals</c> ignores.</summary>
     public bool IsExact { get; init; }
+
+    /// <summary>The member that holds the object with the lost field.</summary>
+    public MemberInfo? LostIn { get; private set; }
 
     /// <summary>Whether a type belongs to .NET, Orleans or the compiler, whose private members may change freely.</summary>
     public static bool IsFramework(Type type) => type.IsArray || type.Namespace is "System"
@@ -48,12 +54,32 @@ internal sealed class StateComparison
     public MemberInfo? FindLostMember(object state, object? copy)
     {
         Add(state, copy, state.GetType());
-        while (_lost is null && _open.TryPop(out (object One, object Other, MemberInfo Place) next))
+        // It goes on after a loss, so that a subclass sees all fields.
+        while (_open.TryPop(out (object One, object Other, MemberInfo Place) next))
         {
-            if (!Compare(next.One, next.Other, next.Place)) _lost = next.Place;
+            if (!Compare(next.One, next.Other, next.Place)) _lost ??= next.Place;
+            if (_lost is not null) LostIn ??= next.Place;
         }
         return _lost;
     }
+
+    protected virtual StateComparison NewAlike() => new() { Ignored = Ignored, IsExact = IsExact };
+
+    protected virtual bool Counts(FieldInfo field, object one, object other) => true;
+
+    protected virtual bool CountsSharing(object value) => true;
+
+    /// <summary>Whether a collection that does not derive from one of .NET is compared by its items too.</summary>
+    protected virtual bool HasOwnItems(object value) => false;
+
+    protected virtual bool IsExempt(object one, object? other) => false;
+
+    protected virtual bool AreEqual(object one, object other) => one.Equals(other) && (!IsExact || one switch
+    {
+        DateTime time => time.Kind == ((DateTime)other).Kind,
+        DateTimeOffset time => time.EqualsExact((DateTimeOffset)other),
+        _ => true,
+    });
 
     private static Layout LayoutOf(object value) => s_layouts.GetOrAdd(value.GetType(), static type =>
     {
@@ -98,6 +124,9 @@ internal sealed class StateComparison
         return items;
     }
 
+    private static bool IsUninitialized(object value) =>
+        value is ValueType && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType()));
+
     /// <summary>The order of some sets and dictionaries depends on how they were filled.</summary>
     private static bool MayChangeOrder(object collection) => MemberIds.Levels(collection.GetType()).Any(level => level.Name
         is "Hashtable" or "ConcurrentDictionary`2" or "ConcurrentBag`1" or "ImmutableDictionary`2" or "ImmutableHashSet`1"
@@ -105,23 +134,36 @@ internal sealed class StateComparison
 
     private void Add(object? one, object? other, MemberInfo place)
     {
-        if (ReferenceEquals(one, other) || Ignored?.Contains(place) == true) return;
+        if ((one is not null && IsExempt(one, other)) || ReferenceEquals(one, other) || Ignored?.Contains(place) == true) return;
         if (one is null || other is null || (LayoutOf(one).IsPlain && !AreEqual(one, other))) _lost ??= place;
-        else if (!LayoutOf(one).IsPlain && (one is ValueType || _seen.Add(new(one, other)))) _open.Push((one, other, place));
+        else if (!LayoutOf(one).IsPlain && (one is ValueType || (!IsAssumed(new(one, other)) && _seen.Add(new(one, other)))))
+            _open.Push((one, other, place));
     }
 
-    private bool AreEqual(object one, object other) => one.Equals(other) && (!IsExact || one switch
+    private bool IsAssumed(Pair pair) => _outer is not null && (_outer._seen.Contains(pair) || _outer.IsAssumed(pair));
+
+    /// <summary>Moves the first equal key to each item's position. Hash codes cannot order keys that have no equality.</summary>
+    private void PairUp(List<(object? Key, object? Value)> items, List<(object? Key, object? Value)> others)
     {
-        DateTime time => time.Kind == ((DateTime)other).Kind,
-        DateTimeOffset time => time.EqualsExact((DateTimeOffset)other),
-        _ => true,
-    });
+        for (int i = 0; i < items.Count; i++)
+        {
+            if (items[i].Key is not { } key || key.Equals(others[i].Key)) continue;
+            int found = others.FindIndex(i, other =>
+            {
+                StateComparison trial = NewAlike();
+                trial._outer = this;
+                return trial.FindLostMember(key, other.Key) is null;
+            });
+            if (found > i) (others[i], others[found]) = (others[found], others[i]);
+        }
+    }
 
     /// <summary>Compares two objects, and leaves what they hold for later.</summary>
     private bool Compare(object one, object other, MemberInfo place)
     {
         // A later event that changes a shared object would change only one of its copies.
-        if (LayoutOf(one).IsMutable && one is not Array { Length: 0 } && !_copies.TryAdd(one, other)) return false;
+        if (LayoutOf(one).IsMutable && one is not Array { Length: 0 } && CountsSharing(one) && !_copies.TryAdd(one, other))
+            return false;
         if ((one, other) is (byte[] bytes, byte[] otherBytes)) return bytes.AsSpan().SequenceEqual(otherBytes);
         if (ContentsOf(one) is { } contents)
         {
@@ -133,10 +175,11 @@ internal sealed class StateComparison
         // A serializer may choose another class of collection for a member whose type is an interface.
         if (one.GetType() != other.GetType() && !(layout.HasItems && layout.Fields is [] && LayoutOf(other).HasItems))
             return false;
+        if (one is ValueType && layout.HasItems && IsUninitialized(one) != IsUninitialized(other)) return false;
         foreach ((FieldInfo field, bool isOwn) in layout.Fields)
-            Add(field.GetValue(one), field.GetValue(other), isOwn ? field : place);
+            if (Counts(field, one, other)) Add(field.GetValue(one), field.GetValue(other), isOwn ? field : place);
         // An ImmutableArray that was never initialized cannot be enumerated.
-        return !layout.HasItems || (one is ValueType && one.Equals(other))
+        return !(layout.HasItems || HasOwnItems(one)) || (one is ValueType && one.Equals(other))
             || CompareItems((IEnumerable)one, (IEnumerable)other, place);
     }
 
@@ -152,6 +195,7 @@ internal sealed class StateComparison
         {
             items = [.. items.OrderBy(item => item.Key?.GetHashCode())];
             others = [.. others.OrderBy(item => item.Key?.GetHashCode())];
+            PairUp(items, others);
         }
         foreach (((object? key, object? value), (object? otherKey, object? otherValue)) in items.Zip(others))
         {

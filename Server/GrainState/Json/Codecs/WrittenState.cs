@@ -1,0 +1,49 @@
+using System.Collections;
+using System.Reflection;
+using Newtonsoft.Json;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The JSON of a whole state, and what that loses.</summary>
+/// <remarks>Invariant: <see cref="Finish"/> returns bytes that read back as the state, or throws.</remarks>
+/// <param name="IsInDoubt">Whether only a read can show if something else is lost.</param>
+internal readonly record struct WrittenState(object? State, Type Declared, byte[] Json, ExactValue[] Exact, bool IsInDoubt)
+{
+    /// <exception cref="ArgumentException">The state cannot be kept exactly.</exception>
+    public byte[] Finish(StateCodecs codecs)
+    {
+        byte[] stored = Exact is [] ? Json : Join(codecs, Exact);
+        return IsInDoubt && State is not null ? Prove(codecs, State, stored) : stored;
+    }
+
+    private byte[] Prove(StateCodecs codecs, object state, byte[] stored)
+    {
+        (Type declared, object? copy) = (Declared, null);
+        if (ApplicationCode.FailureOf(() => copy = StateReader.ReadWhole(codecs, stored, declared, new(codecs, mayLoad: false)))
+            is { } failure) throw new ArgumentException($"A {declared} could not be read back, so nothing was written. {failure.Message}");
+        var comparison = new StoredComparison(codecs);
+        if (comparison.FindLostMember(state, copy) is not { } lost) return stored;
+        bool hasRoom = codecs.IsCompiled || (Json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
+            && codecs.Of(state.GetType()).IgnoresOtherMembers
+            && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore);
+        if (hasRoom && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
+            return Join(codecs, [.. Exact.Where(one => one.Offset > 0), new(ExactKind.Value, whole, Offset: 0)]);
+        string holder = comparison.LostIn is FieldInfo outer && outer != lost ? $" in '{StateComparison.NameOf(outer)}'" : "";
+        throw new ArgumentException($"'{StateComparison.NameOf(lost)}'{holder} could not be read back exactly, so nothing "
+            + "was written. Give its class, and those of its values and comparers, [GenerateSerializer] and an [Id] for "
+            + "each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
+    }
+
+    /// <summary>An object or a list takes <c>$exact</c> as its last member. Any other state becomes the <c>$json</c> of an
+    /// object, and so does a list that contains itself. Only 0.4.0 reads the binary copy beside that.</summary>
+    private byte[] Join(StateCodecs codecs, ExactValue[] exact)
+    {
+        if (!codecs.IsCompiled || (Json is [(byte)'{', ..] && codecs.Of(State!.GetType()).IgnoresOtherMembers
+            && !exact.Any(one => one is { Kind: ExactKind.Same, SameAs: 0 }))) return ExactValues.Append(Json, exact);
+        var output = new JsonOutput();
+        BytesCodec.BeginJson(output, codecs.ExactCopyOf(State!) ?? []);
+        int shift = output.Length;
+        return ExactValues.Append([.. output.Written, .. Json, (byte)'}'],
+            exact.Select(one => one with { Offset = one.Offset + shift, SameAs = one.SameAs + shift }));
+    }
+}

@@ -1,0 +1,81 @@
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using Orleans.Serialization.Configuration;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Reads the ids of a class from the method <c>Serialize</c> that Orleans has generated for it.</summary>
+/// <remarks>That calls <c>WriteField(ref writer, DISTANCE, MEMBER)</c> for each member, with the distance from the id
+/// before. A constructor's parameters come first, and end with <c>WriteEndBase</c>.</remarks>
+internal static class GeneratedIds
+{
+    private static readonly ConditionalWeakTable<Assembly, ILookup<Type, MethodInfo>> s_methods = [];
+
+    private static readonly Dictionary<short, OpCode> s_codes =
+        typeof(OpCodes).GetFields().Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
+
+    /// <param name="level">Has no type arguments.</param>
+    public static List<MemberId> Of(Type level)
+    {
+        // An application may generate the code for the classes of a library.
+        MethodInfo? method = AppDomain.CurrentDomain.GetAssemblies()
+            .Where(other => other.IsDefined(typeof(TypeManifestProviderAttribute))).Prepend(level.Assembly)
+            .SelectMany(assembly => s_methods.GetValue(assembly, MethodsIn)[level]).FirstOrDefault();
+        (List<MemberId> found, int id, int constant, string? name) = ([], 0, 0, null);
+        foreach ((OpCode code, int operand) in InstructionsOf(method?.GetMethodBody()?.GetILAsByteArray() ?? []))
+        {
+            if (code.Name!.StartsWith("ldc.i4", StringComparison.Ordinal)) (constant, name) = (operand, null);
+            // With [OmitDefaultMemberValues], the constant is the id, and the code subtracts the one before.
+            if (code == OpCodes.Sub) id = 0;
+            if (code.OperandType is not (OperandType.InlineField or OperandType.InlineMethod)) continue;
+            MemberInfo used = method!.Module.ResolveMember(
+                operand, method.DeclaringType!.GetGenericArguments(), method.GetGenericArguments())!;
+            if (used is MethodInfo { Name: "WriteEndBase" })
+                (found, id) = (found.ConvertAll(one => one with { IsParameter = true }), 0);
+            else if (used is MethodInfo { Name: "WriteField" }) found.Add(new(id += constant, name ?? ""));
+            else if (used.DeclaringType != method.DeclaringType) name = NameOf(used);
+            else name = used.GetCustomAttribute<UnsafeAccessorAttribute>()?.Name;
+        }
+        // Older generators read a private field through a delegate. Such a field has its id in an attribute.
+        return [.. found.Select(one => one with { Name = MemberIds.NameOf(one.Name) }).Where(one => one.Name != "")];
+
+        static string? NameOf(MemberInfo used) =>
+            used is FieldInfo ? used.Name : used.Name.StartsWith("get_", StringComparison.Ordinal) ? used.Name[4..] : null;
+    }
+
+    private static ILookup<Type, MethodInfo> MethodsIn(Assembly assembly)
+    {
+        Type?[] types = [];
+        if (ApplicationCode.FailureOf(() => types = assembly.GetTypes()) is ReflectionTypeLoadException partly)
+            types = partly.Types;
+        return (from type in types
+                where type?.Namespace?.StartsWith("OrleansCodeGen", StringComparison.Ordinal) == true
+                let method = type.GetMethod("Serialize", StateContracts.Declared)
+                let value = ApplicationCode.ResultOf(() => method?.GetParameters()[^1].ParameterType)
+                where value is not null
+                select (Class: MemberIds.DefinitionOf(value.GetElementType() ?? value), Method: method))
+            .ToLookup(one => one.Class, one => one.Method);
+    }
+
+    /// <summary>The operand is a token or an integer constant, if the instruction has one.</summary>
+    private static IEnumerable<(OpCode, int)> InstructionsOf(byte[] il)
+    {
+        for (int at = 0, size; at < il.Length; at += size)
+        {
+            OpCode code = s_codes[il[at] == 0xFE ? (short)(0xFE00 | il[at + 1]) : il[at]];
+            at += code.Size;
+            size = code.OperandType switch
+            {
+                OperandType.InlineNone => 0,
+                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
+                OperandType.InlineVar => 2,
+                OperandType.InlineI8 or OperandType.InlineR => 8,
+                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(il, at)),
+                _ => 4,
+            };
+            yield return (code,
+                size == 4 ? BitConverter.ToInt32(il, at) : size == 1 ? (sbyte)il[at] : code.Value - OpCodes.Ldc_I4_0.Value);
+        }
+    }
+}
