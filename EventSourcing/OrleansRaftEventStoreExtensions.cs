@@ -40,6 +40,7 @@ public static class OrleansRaftEventStoreExtensions
             services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services),
             new MovedStates(ElsewhereRow.Events + name, services)));
         builder.Services.AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Events + name));
+        builder.Services.AddSingleton<RehearsedRows>(services => trials => new EventRows(services, name, trials));
         return builder;
     }
 

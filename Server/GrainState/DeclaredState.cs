@@ -44,7 +44,8 @@ internal sealed record DeclaredState(
         : contract == typeof(IGrainWithGuidKey) || contract == typeof(IGrainWithGuidCompoundKey) ? GrainKeyKind.Guid
         : null;
 
-    private static Type? FindClass(GrainType type, IServiceProvider services)
+    /// <summary>Null if this silo lacks the grain's class.</summary>
+    public static Type? FindClass(GrainType type, IServiceProvider services)
     {
         try
         {

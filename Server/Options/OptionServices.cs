@@ -17,6 +17,7 @@ internal static class OptionServices
     /// are first needed.</summary>
     public static void ReadSiloOptions(this ISiloBuilder builder)
     {
+        RehearsalGate.AddTo(builder.Services, builder.Configuration);
         if (builder.Services.Has<SiloOptionsReader>()) return;
         builder.AddSecurity();
         var reader = new SiloOptionsReader(builder.Configuration, builder.Services);

@@ -24,7 +24,9 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
         BackupOptionsReader.Read(section, options);
         options.ReadProblems.AddRange(CopySection.DescribeUnread(configuration, services));
         options.ReadProblems.AddRange(DescribeUnknownKeys(section, [.. BackupOptionsReader.Keys,
-            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key]));
+            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key, .. RehearsalSettings.Keys]));
+        if (section[RehearsalSettings.SourceKey] is not null && services?.Has<RehearsalSettings>() == false)
+            options.ReadProblems.Add($"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");
     }
 
     public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options) =>

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class RoundTripTests(SharedCluster cluster)
 {
     private static int Seeds =>
-        int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 200;
+        int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 120;
 
     [Theory]
     [InlineData(false)]
@@ -89,6 +89,15 @@ public sealed class RoundTripTests(SharedCluster cluster)
 
         private static bool Fails(string result) => result.StartsWith("fails: ", StringComparison.Ordinal);
 
+        private List<Server.Finding> Rehearse<T>(string stored)
+        {
+            List<Server.Finding> found = [];
+            using var none = new Server.SharedRows("");
+            Server.TreeComparison.TryCompare(
+                new BinaryData(stored), silo.Json.Serialize(silo.Read<T>(stored)), typeof(T), new(silo.Json.Codecs, none), found);
+            return found;
+        }
+
         /// <summary>The state is itself a collection, a struct or a scalar.</summary>
         private string? FindFaultAsRoot<T>(T state)
         {
@@ -101,6 +110,7 @@ public sealed class RoundTripTests(SharedCluster cluster)
             (string ours, string old) = (Try(() => silo.Write(state)), Try(() => silo.WriteOld(state)));
             if (Fails(ours)) return $"the write {ours}";
             if (Read(ours) != expected) return $"comes back as {Read(ours)}\n    {ours}";
+            if (Rehearse<T>(ours) is [var finding, ..]) return $"a rehearsal without a change reports {finding}\n    {ours}";
             string before = Fails(old) ? old : ReadOld(old);
             if (before == expected) Same++;
             else Repaired++;

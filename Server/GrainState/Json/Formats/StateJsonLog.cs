@@ -8,48 +8,52 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
 {
     private readonly ConcurrentDictionary<(object, string), bool> _logged = new();
 
+    public bool IsOff { get; set; }
+
     public void Loses(string member, string loss)
     {
-        if (_logged.TryAdd((member, loss), true)) LogLoses(logger, member, loss);
+        if (IsFirst((member, loss))) LogLoses(logger, member, loss);
     }
 
     public void Drops(Type owner, string name)
     {
-        if (_logged.TryAdd((owner, name), true)) LogDrops(logger, owner, name);
+        if (IsFirst((owner, name))) LogDrops(logger, owner, name);
     }
 
     public void CannotRename(Type state, string reason)
     {
-        if (_logged.TryAdd((state, "$"), true)) LogCannotRename(logger, state, reason);
+        if (IsFirst((state, "$"))) LogCannotRename(logger, state, reason);
     }
 
     public void IgnoresId(Type owner, string name)
     {
-        if (_logged.TryAdd(((owner, name), "$ignored"), true)) LogIgnoresId(logger, $"{owner}.{name}");
+        if (IsFirst(((owner, name), "$ignored"))) LogIgnoresId(logger, $"{owner}.{name}");
     }
 
     public void ConstructorThrows(Type type, Exception failure)
     {
-        if (_logged.TryAdd((type, "$constructor"), true)) LogConstructorThrows(logger, type, failure.Message);
+        if (IsFirst((type, "$constructor"))) LogConstructorThrows(logger, type, failure.Message);
     }
 
     public void GuessesDefault(Type owner, string name, bool isZero)
     {
-        if (_logged.TryAdd(((owner, name), "$defaults"), true))
+        if (IsFirst(((owner, name), "$defaults")))
             LogGuessesDefault(logger, $"{owner}.{name}", isZero ? "zero" : "null");
     }
 
     public void ReusesName(string owner, string name)
     {
-        if (_logged.TryAdd(((owner, name), "$id"), true)) LogReusesName(logger, $"{owner}.{name}");
+        if (IsFirst(((owner, name), "$id"))) LogReusesName(logger, $"{owner}.{name}");
     }
 
     public void GuessesRename(string owner, string name, string present)
     {
-        if (_logged.TryAdd(((owner, name), "$position"), true)) LogGuessesRename(logger, $"{owner}.{present}", name);
+        if (IsFirst(((owner, name), "$position"))) LogGuessesRename(logger, $"{owner}.{present}", name);
     }
 
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
+
+    private bool IsFirst((object, string) warning) => !IsOff && _logged.TryAdd(warning, true);
 
     [LoggerMessage(520, LogLevel.Warning, "The exact form of '{Member}' cannot be read, so its JSON counts: {Loss}.")]
     private static partial void LogLoses(ILogger logger, string member, string loss);

@@ -16,6 +16,9 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     private ImmutableDictionary<string, ClassRow> _all = ImmutableDictionary<string, ClassRow>.Empty;
     private volatile ImmutableList<ClassRow> _unsaved = [];
 
+    /// <summary>A backup's rows by their keys, which a rehearsal reads in place of the store.</summary>
+    public IReadOnlyDictionary<string, byte[]>? Rehearsed { get; set; }
+
     private IKeyValueStore Store => services.GetStore();
 
     public void Add(ClassRow row)
@@ -53,7 +56,8 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     public IAsyncEnumerable<(string Name, string Alias)> ListRenamesAsync(CancellationToken token)
     {
         byte[] root = KeyOf("");
-        return from row in Store.ScanAsync(KeyRange.Prefix(root), default, token)
+        return from row in Rehearsed?.Select(row => new KeyValueEntry(ProviderKeys.Encode(row.Key), row.Value)).ToAsyncEnumerable()
+                   ?? Store.ScanAsync(KeyRange.Prefix(root), default, token)
                let alias = ProviderKeys.TextOf(ProviderKeys.Describe(row.Key[root.Length..]))
                where alias is not null
                from member in ClassRow.Decode(alias, row.Key, row.Value).Names
@@ -111,6 +115,8 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
         string name, Consistency consistency, CancellationToken token)
     {
         byte[] key = KeyOf(name);
+        if (Rehearsed is not null)
+            return (Rehearsed.TryGetValue(ProviderKeys.Describe(key), out byte[]? saved) ? ClassRow.Decode(name, key, saved) : new(name, []), 0);
         return await Store.ReadAsync(key, new ReadOptions(Consistency: consistency), token) is { } row
             ? (ClassRow.Decode(name, key, row.Value), row.Version)
             : (new ClassRow(name, []), 0);

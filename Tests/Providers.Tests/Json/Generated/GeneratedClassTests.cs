@@ -103,6 +103,8 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         foreach ((string part, string right, string ours) in parts.Zip(expected, actual))
             if (right != (pair.IsLeftToJsonNet ? ours.Replace("'0.0'", "'0'") : ours))
                 return $"{part} should be\n{right}, but are\n{ours}";
+        if (from == to && stored.Zip(read).SelectMany(one => reader.Rehearse(one.First, one.Second)).FirstOrDefault() is { } finding)
+            return $"A rehearsal without a change reports {finding}";
         _agreed++;
         return null;
     }
@@ -116,6 +118,8 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         string WriteJson(object state);
 
         Task<object?> ReadJsonAsync(string stored);
+
+        List<Finding> Rehearse(string stored, object? read);
     }
 
     private sealed class Formats<T>(Release release) : IFormats
@@ -128,5 +132,14 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
 
         public async Task<object?> ReadJsonAsync(string stored) =>
             await release.Silo.Json.DeserializeAsync<T>(new BinaryData(stored), default);
+
+        public List<Finding> Rehearse(string stored, object? read)
+        {
+            List<Finding> found = [];
+            using var none = new SharedRows("");
+            Assert.True(TreeComparison.TryCompare(
+                new BinaryData(stored), new BinaryData(WriteJson(read!)), typeof(T), new(release.Silo.Json.Codecs, none), found));
+            return found;
+        }
     }
 }

@@ -1,0 +1,50 @@
+using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>What a rehearsal is asked to do. Only the configuration and the command line set this.</summary>
+/// <param name="Source">A destination of backups, or one backup.</param>
+internal sealed record RehearsalSettings(string Source)
+{
+    public const string SourceKey = "Rehearse", AcceptKey = "RehearseAccept", ValuesKey = "RehearseShowValues";
+
+    public static readonly IReadOnlyList<string> Keys = [SourceKey, AcceptKey, ValuesKey];
+
+    /// <summary>The names of the findings that are intended.</summary>
+    public string[] Accepted { get; init; } = [];
+
+    public bool ShowsValues { get; init; }
+
+    /// <summary>Why the rehearsal cannot run; null if the settings are valid.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>A program may not pass its arguments to the configuration, and that skips a last argument without a
+    /// value. It would then start a silo with production's settings, so the arguments are read here too.</summary>
+    /// <returns>Null unless a rehearsal is asked for.</returns>
+    public static RehearsalSettings? Read(IConfiguration configuration, IReadOnlyList<string> arguments)
+    {
+        if (ValueOf(SourceKey) is not { } source) return null;
+        (string values, bool showsValues) = (ValueOf(ValuesKey) ?? "false", false);
+        return new(source)
+        {
+            Accepted = (ValueOf(AcceptKey) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
+            Problem = string.IsNullOrWhiteSpace(source) ? OrleansRaftSiloOptions.Describe(SourceKey, source, "a destination of backups")
+                : !bool.TryParse(values, out showsValues) ? OrleansRaftSiloOptions.Describe(ValuesKey, values, "true or false")
+                : null,
+            ShowsValues = showsValues,
+        };
+
+        string? ValueOf(string key)
+        {
+            string path = $"{OrleansRaftSiloOptions.Section}:{key}";
+            for (int i = arguments.Count - 1; i >= 0; i--)
+            {
+                string[] parts = arguments[i].TrimStart('-', '/').Split('=', 2);
+                if (parts[0].Equals(path, StringComparison.OrdinalIgnoreCase))
+                    return parts is [_, var value] ? value : arguments.ElementAtOrDefault(i + 1) ?? "";
+            }
+            return configuration.GetSection(path).ReadList();
+        }
+    }
+}

@@ -1,0 +1,137 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+internal enum FindingKind
+{
+    Unreadable,
+    Unwritable,
+    Lost,
+    Changed,
+    Duplicate,
+    RuleFails,
+    Orphaned,
+
+    /// <summary>Is listed, but fails no rehearsal.</summary>
+    Renamed,
+}
+
+/// <summary>A stored object.</summary>
+/// <param name="Unit">"state", "event" or "snapshot".</param>
+/// <param name="Type">The grain's type, as a part of a key. So is <paramref name="Key"/>.</param>
+internal readonly record struct Subject(string Unit, string Type, string Key)
+{
+    /// <summary>A part stays escaped if it is no printable text.</summary>
+    public static string TextOf(string part) =>
+        ProviderKeys.BytesOf(part) is { } bytes && Encoding.UTF8.GetString(bytes) is var text && !text.Any(char.IsControl) ? text : part;
+
+    public override string ToString() => $"{TextOf(Type)}/{TextOf(Key)}";
+}
+
+/// <param name="Name">The class with its member or index, by which the finding is accepted.</param>
+/// <param name="Detail">Has no stored value.</param>
+/// <param name="Values">Is printed only on request.</param>
+internal sealed partial record Finding(FindingKind Kind, string Name, string? Detail = null, string? Values = null)
+{
+    /// <summary>A type's name without type arguments, so that it can be typed.</summary>
+    public static string NameOf(string type) => TypeArguments().Replace(type, "").Replace('+', '.');
+
+    [GeneratedRegex(@"`\d+|\[.+")]
+    private static partial Regex TypeArguments();
+}
+
+/// <summary>Counts the findings of a rehearsal, and prints its report.</summary>
+internal sealed class Findings(RehearsalSettings settings)
+{
+    private const int MaxExamples = 3, MaxValueLength = 300;
+
+    /// <summary>Stored names may be without number, for example after a dictionary has become a class.</summary>
+    private const int MaxLines = 1000;
+
+    private readonly Dictionary<(FindingKind Kind, string Name, string? Detail, string Unit), Line> _lines = [];
+    private readonly SortedDictionary<(string Remark, string Unit), long> _counts = [];
+    private readonly Dictionary<string, long> _checked = new() { ["state"] = 0, ["event"] = 0, ["snapshot"] = 0 };
+
+    public static string Number(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
+
+    /// <summary>Counts one object, and each of its findings once.</summary>
+    public void Add(Subject subject, List<Finding> found)
+    {
+        _checked[subject.Unit]++;
+        if (found is []) return;
+        foreach (Finding finding in found.DistinctBy(one => (one.Kind, one.Name, one.Detail))) Note(subject, finding);
+    }
+
+    public void Note(Subject subject, Finding finding)
+    {
+        var key = (finding.Kind, finding.Name, finding.Detail, subject.Unit);
+        if (_lines.Count >= MaxLines && !_lines.ContainsKey(key))
+        {
+            if (IsAccepted(finding.Name)) return;
+            key = (finding.Kind, "further names", null, subject.Unit);
+        }
+        if (!_lines.TryGetValue(key, out Line? line)) _lines[key] = line = new();
+        line.Count++;
+        if (line.Examples.Count == MaxExamples || line.Examples.Exists(one => one.Grain == subject)) return;
+        line.Examples.Add((subject, settings.ShowsValues ? finding.Values : null));
+    }
+
+    /// <summary>Counts an object that is not checked in full.</summary>
+    public void Count(string unit, string remark) => _counts[(remark, unit)] = _counts.GetValueOrDefault((remark, unit)) + 1;
+
+    /// <returns>Whether the build has passed.</returns>
+    public bool Print(TextWriter report)
+    {
+        report.WriteLine($"Checked {string.Join(", ", _checked.Select(one => Amount(one.Value, one.Key)))}.");
+        foreach (((string remark, string unit), long count) in _counts) report.WriteLine($"Note: {Amount(count, unit)} {remark}.");
+        report.WriteLine("Not checked: histories, the events of streams, journals, and states that a migration has not copied yet.");
+        int open = 0;
+        foreach (((FindingKind kind, string name, string? detail, string unit), Line line) in
+            _lines.OrderBy(one => one.Key.Name, StringComparer.Ordinal).ThenBy(one => one.Key.Kind))
+        {
+            string verdict = kind == FindingKind.Renamed ? "renamed " : IsAccepted(name) ? "accepted" : "FINDING ";
+            open += verdict == "FINDING " ? 1 : 0;
+            report.WriteLine($"{verdict} {name}: {Describe(kind, detail)} in {Amount(line.Count, unit)}, such as "
+                + string.Join(", ", line.Examples.Select(one => one.Grain)));
+            foreach ((Subject grain, string? values) in line.Examples.Where(one => one.Values is not null))
+                report.WriteLine($"         {grain}: {values![..Math.Min(values!.Length, MaxValueLength)].ReplaceLineEndings(" ")}");
+        }
+        foreach (string unused in settings.Accepted.Where(one => !_lines.Keys.Any(key => Means(one, key.Name))))
+            report.WriteLine($"Note: '{unused}' is accepted, but no finding has that name.");
+        report.WriteLine(open == 0 ? "Passed." : $"Failed with {Amount(open, "finding")}. Accept intended ones with "
+            + $"--OrleansRaft:{RehearsalSettings.AcceptKey}=NAME,NAME"
+            + (settings.ShowsValues ? "." : $", and see values with --OrleansRaft:{RehearsalSettings.ValuesKey}=true."));
+        return open == 0;
+    }
+
+    private static string Amount(long count, string unit) => $"{Number(count)} {unit}{(count == 1 ? "" : "s")}";
+
+    private static string Describe(FindingKind kind, string? detail) => kind switch
+    {
+        FindingKind.Renamed => $"becomes {detail}",
+        _ when detail is not null => $"{Describe(kind, null)} ({detail.TrimEnd('.')})",
+        FindingKind.Unreadable => "cannot be read",
+        FindingKind.Unwritable => "cannot be written",
+        FindingKind.Lost => "loses its value",
+        FindingKind.Changed => "changes its value",
+        FindingKind.Duplicate => "is a unique index, but has the same value",
+        FindingKind.RuleFails => "throws",
+        _ => "is read by no grain class of this build",
+    };
+
+    /// <summary>The namespace may be left out.</summary>
+    private static bool Means(string accepted, string name) => name == accepted
+        || (accepted.AsSpan().ContainsAny(".:") && name.EndsWith($".{accepted}", StringComparison.Ordinal));
+
+    private bool IsAccepted(string name) => Array.Exists(settings.Accepted, one => Means(one, name));
+
+    private sealed class Line
+    {
+        public long Count { get; set; }
+
+        public List<(Subject Grain, string? Values)> Examples { get; } = [];
+    }
+}

@@ -1,0 +1,80 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Tries this build on the states of the latest backup.</summary>
+/// <remarks>It chooses, checks and reads the backup as a restore does, but loads it into no store: a backup's rows come
+/// in order, so two passes do. The first finds the rows that others refer to.</remarks>
+internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runtime) : IRehearsal
+{
+    private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(2);
+
+    public async Task<bool> RunAsync(RehearsalSettings settings, TextWriter report, TextWriter progress)
+    {
+        string? keyFile = services.GetOptions<OrleansRaftSiloOptions>().Backup.KeyFile;
+        using var source = new BackupSource(settings.Source, keyFile is null ? null : BackupKey.Read(keyFile));
+        BackupFile backup = await source.OpenLatestAsync(latest: null, runtime.Now, default)
+            ?? throw new BackupException("FileNotFound", "the destination has no backup");
+        await report.WriteLineAsync($"Rehearsing on the backup {backup.Name}.");
+        return await RunAsync(() => ClusterRestore.ReadDataAsync(backup, default), settings, report, progress);
+    }
+
+    /// <param name="read">Reads the rows in the order of their keys.</param>
+    public async Task<bool> RunAsync(
+        Func<IAsyncEnumerable<ArraySegment<BackupRow>>> read, RehearsalSettings settings, TextWriter report, TextWriter progress)
+    {
+        using var shared = new SharedRows(services.GetCluster().ServiceId);
+        long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows of the backup.", progress, (key, value) =>
+        {
+            shared.Take(key, value);
+            return default;
+        });
+        shared.RequireOwnService();
+        StateJson json = services.GetKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey) as StateJson
+            ?? new(services);
+        // A warning may quote a stored value.
+        (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
+        var findings = new Findings(settings);
+        using var trials = new StateTrials(services, json, shared, findings);
+        IRehearsedRows[] providers = [new GrainStateRows(services, trials), .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
+        await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
+            Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));
+        await trials.FinishAsync();
+        return findings.Print(report);
+    }
+
+    /// <summary>Visits the rows of the providers.</summary>
+    /// <returns>The number of all rows.</returns>
+    private async Task<long> VisitAsync(IAsyncEnumerable<ArraySegment<BackupRow>> pages, Func<long, string> describe,
+        TextWriter progress, Func<string, ReadOnlyMemory<byte>, ValueTask> visit)
+    {
+        (long done, DateTimeOffset due, byte[] root) = (0, runtime.Now + ProgressPeriod, ProviderKeys.Encode(ProviderKeys.Root));
+        await foreach (ArraySegment<BackupRow> page in pages)
+        {
+            foreach (BackupRow row in page)
+                if (row.Family == ColumnFamily.Default && row.Key.Span.StartsWith(root)) await visit(ProviderKeys.Describe(row.Key), row.Value);
+            done += page.Count;
+            if (runtime.Now < due) continue;
+            await progress.WriteLineAsync(describe(done));
+            due = runtime.Now + ProgressPeriod;
+        }
+        return done;
+    }
+}
+
+/// <summary>Finds the stored objects in the rows of a provider. It gets them in the order of their keys.</summary>
+internal interface IRehearsedRows
+{
+    bool Takes(string key);
+
+    /// <param name="value">Is valid only during the call.</param>
+    ValueTask CheckAsync(string key, ReadOnlyMemory<byte> value);
+}
+
+/// <summary>A package registers this to add its provider's rows to a rehearsal.</summary>
+internal delegate IRehearsedRows RehearsedRows(StateTrials trials);

@@ -1,0 +1,85 @@
+using System.Reflection;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The rows of a backup that are needed to read one service's states. The chunks of large values wait on disk.
+/// </summary>
+internal sealed class SharedRows(string serviceId) : IDisposable
+{
+    private readonly string _classes = ProviderKeys.Prefix("classes", serviceId);
+    private readonly Dictionary<string, (long Offset, int Length)> _chunks = [];
+    private readonly Dictionary<string, string> _notes = [];
+    private readonly SortedSet<string> _services = new(StringComparer.Ordinal);
+    private FileStream? _file;
+
+    /// <summary>As a part of a key.</summary>
+    public string Service { get; } = ProviderKeys.Part(serviceId);
+
+    /// <summary>The rows with the names of members, by their keys.</summary>
+    public Dictionary<string, byte[]> Classes { get; } = [];
+
+    /// <summary>Whether rows with the keys of 0.2.0 are strays.</summary>
+    public bool HasMovedKeys { get; private set; }
+
+    public void Take(string key, ReadOnlyMemory<byte> value)
+    {
+        if (key.StartsWith(ChunkSet.ChunkPrefix, StringComparison.Ordinal))
+        {
+            _chunks[key] = ((_file ??= ScratchFile.Create()).Position, value.Length);
+            _file.Write(value.Span);
+        }
+        else if (key.StartsWith(_classes, StringComparison.Ordinal)) Classes[key] = value.ToArray();
+        else if (key == StateLayout.Root + Service) HasMovedKeys = value.Span is [(byte)LayoutStage.Moved];
+        else if (key.Split('/', 4) is [_, "grains" or "state" or "transactional" or "events", var service, var rest])
+        {
+            _services.Add(service);
+            if (key.StartsWith(StateKind.Root, StringComparison.Ordinal) && rest.EndsWith("/class", StringComparison.Ordinal)
+                && rest.AsSpan().Count('/') == 3)
+                _notes[key] = RowFormat.Read(ProviderKeys.Encode(key), value, reader => reader.ReadString());
+        }
+    }
+
+    /// <summary>With a wrong service id, nothing would be checked, and the build would pass.</summary>
+    public void RequireOwnService()
+    {
+        if (_services.Count == 0 || _services.Contains(Service)) return;
+        throw new InvalidOperationException($"The backup has no states of the service '{serviceId}', but of "
+            + $"'{string.Join("', '", _services)}'. Give this program the ServiceId of the cluster.");
+    }
+
+    /// <summary>The name that a silo has noted for the class of a kind that no grain class declares.</summary>
+    public string? NoteOf(StateKind kind) => _notes.GetValueOrDefault(ProviderKeys.Describe(kind.ClassKey));
+
+    /// <summary>The names that have had an id in the class, or in one of its base classes.</summary>
+    public HashSet<string> NamesWithIds(Type type) =>
+    [
+        .. from level in MemberIds.Levels(type)
+           from name in level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)
+               .Append(MemberIds.DefinitionOf(level).FullName!)
+           from key in (string[])[_classes + ProviderKeys.Part(name), _classes + ProviderKeys.Part(name + ClassRow.Parameters)]
+           where Classes.ContainsKey(key)
+           from member in ClassRow.Decode(name, ProviderKeys.Encode(key), Classes[key]).Names
+           select member.Name,
+    ];
+
+    /// <returns>Null for a record that is cleared.</returns>
+    /// <exception cref="InvalidDataException">The row has an unknown format, or a chunk is missing.</exception>
+    public ReadOnlyMemory<byte>? ValueOf(string key, ReadOnlyMemory<byte> row)
+    {
+        var head = RecordHead.Decode(ProviderKeys.Encode(key), row);
+        if (head.Chunks is not { } chunks) return head.Value;
+        byte[] value = new byte[chunks.ValueBytes];
+        for (int i = 0; i < chunks.Count; i++)
+        {
+            Span<byte> part = value.AsSpan(chunks.RangeOf(i));
+            if (!_chunks.TryGetValue(ProviderKeys.Describe(chunks.KeyOf(i)), out (long Offset, int Length) chunk) || chunk.Length != part.Length)
+                throw new InvalidDataException($"The backup lacks a part of the value of '{key}'.");
+            _file!.Position = chunk.Offset;
+            _file.ReadExactly(part);
+        }
+        return value;
+    }
+
+    public void Dispose() => _file?.Dispose();
+}
