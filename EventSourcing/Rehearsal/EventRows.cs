@@ -7,8 +7,8 @@ using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.EventSourcing;
 
-/// <summary>The events and snapshots of one event store, for a rehearsal. A grain's rows come in this order: its head, its
-/// events, its snapshot, and the snapshot's shape.</summary>
+/// <summary>The events and snapshots of one event store, for a rehearsal. A grain's rows come in this order: its head,
+/// its events, its snapshot, and the snapshot's shape.</summary>
 internal sealed class EventRows(IServiceProvider services, string provider, StateTrials trials) : IRehearsedRows
 {
     private readonly string _prefix = ProviderKeys.Prefix("events", services.GetCluster().ServiceId, provider);
@@ -38,14 +38,17 @@ internal sealed class EventRows(IServiceProvider services, string provider, Stat
         }
         else if (trials.Shared.ValueOf(key, value) is not { } record) return;
         else if (rest is [_] && _hasFirstEvent) _replaceable = Snapshot.Decode(row, record);
-        else if (rest is [_]) await RunAsync(classes?.States, new("snapshot", type, grain), Snapshot.Decode(row, record).State);
+        else if (rest is [_])
+            await RunAsync(classes?.States, new("snapshot", type, grain), Snapshot.Decode(row, record).State);
         else if (_replaceable is not null && classes?.Shapes.Fits(ShapeRow.Decode(row, record).Shape) == true)
             await RunAsync(classes.States, new("snapshot", type, grain), _replaceable.State);
-        else if (_replaceable is not null) trials.Findings.Count("snapshot", "of a changed class, to be made again from the events");
+        else if (_replaceable is not null)
+            trials.Findings.Count("snapshot", "of a changed class, to be made again from the events");
     }
 
     private static int NumberOf(string hex) =>
-        int.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out int number) ? number : int.MaxValue;
+        int.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out int number) ? number
+            : int.MaxValue;
 
     private ValueTask RunAsync(StateTrial? trial, Subject subject, ReadOnlyMemory<byte> stored) =>
         trials.AddAsync(trial, subject, "events", stored);
@@ -53,7 +56,8 @@ internal sealed class EventRows(IServiceProvider services, string provider, Stat
     private Classes? FindClasses(string grainType)
     {
         if (trials.FindGrainType(grainType) is not { } type || DeclaredState.FindClass(type, services) is not { } grain
-            || MemberIds.Levels(grain).FirstOrDefault(level => level is { Namespace: "Orleans.EventSourcing", GenericTypeArguments.Length: 2 })
+            || MemberIds.Levels(grain)
+            .FirstOrDefault(level => level is { Namespace: "Orleans.EventSourcing", GenericTypeArguments.Length: 2 })
                 is not { GenericTypeArguments: [var state, var events] }) return null;
         var options = services.GetOptionsByName<OrleansRaftEventStoreOptions>(provider);
         return new(trials.Of(events, options, hasRules: false), trials.Of(state, options, hasRules: false),

@@ -9,6 +9,21 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
     public static StateRows RowsOf(IKeyValueStore store, string service) =>
         new(store, service, () => Task.FromResult(false));
 
+    /// <summary>The state that an edit replaces. Null also for an unreadable row, which is a reason to replace it.
+    /// </summary>
+    public static async Task<ReadOnlyMemory<byte>?> ReadAsync(
+        StateRows rows, StateAddress address, CancellationToken token)
+    {
+        try
+        {
+            return (await rows.ReadAsync(address, token))?.Value;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
     /// <param name="value">Null clears the state.</param>
     /// <param name="allows">Gets the row's version, and whether the state is cleared.</param>
     /// <exception cref="AdministrationRefusedException">Nothing was written.</exception>
@@ -24,7 +39,9 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
         if (silos is not null && await silos.PutAsync(address, value, expected, token) is { } there) return there;
         if (value is { } json && json.Span.IndexOf("\"$binary\""u8) >= 0 && json.Span.IndexOf("\"$json\""u8) >= 0)
             throw Refuse("has a binary copy that must agree with its '$json'");
-        if (value?.Span.IndexOf("\"$exact\""u8) >= 0) throw Refuse("has entries in '$exact' that must follow the edit");
+        if (value is { } edited && edited.Span.IndexOf("\"$exact\""u8) >= 0
+            && ExactChecksums.FindAffected(await ReadAsync(rows, address, token) ?? default, edited) is { } path)
+            throw Refuse($"has an entry in '$exact' for '{path}' that must follow the edit");
         try
         {
             RecordWrite write = await rows.ChangeAsync(address, expected, new StateChange(value, StateFacts.None)

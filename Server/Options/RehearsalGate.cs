@@ -12,7 +12,8 @@ internal interface IRehearsal
 
 /// <summary>Runs a rehearsal in place of the host's start, and ends the process.</summary>
 /// <remarks>Invariant: nothing of the host starts. Its lifetime comes first, and the seeds enter the cluster only after
-/// that. If the application replaces the lifetime, the first hosted service does the same while it is created.</remarks>
+/// that. If the application replaces the lifetime, the first hosted service does the same while it is created.
+/// </remarks>
 internal sealed class RehearsalGate(RehearsalSettings settings, IServiceProvider services) : IHostLifetime
 {
     private const int Passed = 0, HasFindings = 1, CouldNotRun = 2;
@@ -31,7 +32,8 @@ internal sealed class RehearsalGate(RehearsalSettings settings, IServiceProvider
     }
 
     /// <returns>The process's exit code.</returns>
-    public static async Task<int> RunAsync(RehearsalSettings settings, IServiceProvider services, TextWriter report, TextWriter errors)
+    public static async Task<int> RunAsync(
+        RehearsalSettings settings, IServiceProvider services, TextWriter report, TextWriter errors)
     {
         string? problem = settings.Problem;
         try
@@ -45,21 +47,25 @@ internal sealed class RehearsalGate(RehearsalSettings settings, IServiceProvider
         {
             problem = failure.Message;
         }
-        await errors.WriteLineAsync($"The rehearsal could not run: {(problem ?? "this program keeps no states in the store").TrimEnd('.')}.");
+        await errors.WriteLineAsync(
+            $"The rehearsal could not run: {(problem ?? "this program keeps no states in the store").TrimEnd('.')}.");
         return CouldNotRun;
     }
 
     public async Task WaitForStartAsync(CancellationToken cancellationToken) =>
-        Environment.Exit(await Task.Run(() => RunAsync(settings, services, Console.Out, Console.Error), CancellationToken.None));
+        Environment.Exit(
+            await Task.Run(() => RunAsync(settings, services, Console.Out, Console.Error), CancellationToken.None));
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Orleans' serializers need the silo's name and address. Those must come from no directory and no seed.</summary>
+    /// <summary>Orleans' serializers need the silo's name and address. Those must come from no directory and no seed.
+    /// </summary>
     private static void Detach(OrleansRaftSiloOptions silo)
     {
         // A silo without data must name a seed. Nothing contacts it.
         silo.Seeds = silo.Address = $"{System.Net.IPAddress.Loopback}";
         (silo.SeedPort, silo.FirstSilos, silo.StoresData) = (null, null, false);
-        (silo.RestoreFrom, silo.RestoreAt, silo.Follow, silo.Backup.To, silo.Backup.Continuous) = (null, null, null, null, false);
+        (silo.RestoreFrom, silo.RestoreAt, silo.Follow, silo.Backup.To, silo.Backup.Continuous) =
+            (null, null, null, null, false);
     }
 }

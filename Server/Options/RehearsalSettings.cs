@@ -28,9 +28,12 @@ internal sealed record RehearsalSettings(string Source)
         (string values, bool showsValues) = (ValueOf(ValuesKey) ?? "false", false);
         return new(source)
         {
-            Accepted = (ValueOf(AcceptKey) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
-            Problem = string.IsNullOrWhiteSpace(source) ? OrleansRaftSiloOptions.Describe(SourceKey, source, "a destination of backups")
-                : !bool.TryParse(values, out showsValues) ? OrleansRaftSiloOptions.Describe(ValuesKey, values, "true or false")
+            Accepted = (ValueOf(AcceptKey) ?? "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
+            Problem = string.IsNullOrWhiteSpace(source)
+                ? OrleansRaftSiloOptions.Describe(SourceKey, source, "a destination of backups")
+                : !bool.TryParse(values, out showsValues)
+                ? OrleansRaftSiloOptions.Describe(ValuesKey, values, "true or false")
                 : null,
             ShowsValues = showsValues,
         };

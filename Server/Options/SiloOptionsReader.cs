@@ -24,9 +24,11 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
         BackupOptionsReader.Read(section, options);
         options.ReadProblems.AddRange(CopySection.DescribeUnread(configuration, services));
         options.ReadProblems.AddRange(DescribeUnknownKeys(section, [.. BackupOptionsReader.Keys,
-            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key, .. RehearsalSettings.Keys]));
+            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key,
+            .. RehearsalSettings.Keys]));
         if (section[RehearsalSettings.SourceKey] is not null && services?.Has<RehearsalSettings>() == false)
-            options.ReadProblems.Add($"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");
+            options.ReadProblems.Add(
+                $"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");
     }
 
     public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options) =>

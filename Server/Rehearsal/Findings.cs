@@ -26,7 +26,8 @@ internal readonly record struct Subject(string Unit, string Type, string Key)
 {
     /// <summary>A part stays escaped if it is no printable text.</summary>
     public static string TextOf(string part) =>
-        ProviderKeys.BytesOf(part) is { } bytes && Encoding.UTF8.GetString(bytes) is var text && !text.Any(char.IsControl) ? text : part;
+        ProviderKeys.BytesOf(part) is { } bytes && Encoding.UTF8.GetString(bytes) is var text
+            && !text.Any(char.IsControl) ? text : part;
 
     public override string ToString() => $"{TextOf(Type)}/{TextOf(Key)}";
 }
@@ -80,14 +81,17 @@ internal sealed class Findings(RehearsalSettings settings)
     }
 
     /// <summary>Counts an object that is not checked in full.</summary>
-    public void Count(string unit, string remark) => _counts[(remark, unit)] = _counts.GetValueOrDefault((remark, unit)) + 1;
+    public void Count(string unit, string remark) =>
+        _counts[(remark, unit)] = _counts.GetValueOrDefault((remark, unit)) + 1;
 
     /// <returns>Whether the build has passed.</returns>
     public bool Print(TextWriter report)
     {
         report.WriteLine($"Checked {string.Join(", ", _checked.Select(one => Amount(one.Value, one.Key)))}.");
-        foreach (((string remark, string unit), long count) in _counts) report.WriteLine($"Note: {Amount(count, unit)} {remark}.");
-        report.WriteLine("Not checked: histories, the events of streams, journals, and states that a migration has not copied yet.");
+        foreach (((string remark, string unit), long count) in _counts)
+            report.WriteLine($"Note: {Amount(count, unit)} {remark}.");
+        report.WriteLine(
+            "Not checked: histories, the events of streams, journals, and states that a migration has not copied yet.");
         int open = 0;
         foreach (((FindingKind kind, string name, string? detail, string unit), Line line) in
             _lines.OrderBy(one => one.Key.Name, StringComparer.Ordinal).ThenBy(one => one.Key.Kind))
@@ -97,13 +101,15 @@ internal sealed class Findings(RehearsalSettings settings)
             report.WriteLine($"{verdict} {name}: {Describe(kind, detail)} in {Amount(line.Count, unit)}, such as "
                 + string.Join(", ", line.Examples.Select(one => one.Grain)));
             foreach ((Subject grain, string? values) in line.Examples.Where(one => one.Values is not null))
-                report.WriteLine($"         {grain}: {values![..Math.Min(values!.Length, MaxValueLength)].ReplaceLineEndings(" ")}");
+                report.WriteLine(
+                    $"         {grain}: {values![..Math.Min(values!.Length, MaxValueLength)].ReplaceLineEndings(" ")}");
         }
         foreach (string unused in settings.Accepted.Where(one => !_lines.Keys.Any(key => Means(one, key.Name))))
             report.WriteLine($"Note: '{unused}' is accepted, but no finding has that name.");
         report.WriteLine(open == 0 ? "Passed." : $"Failed with {Amount(open, "finding")}. Accept intended ones with "
             + $"--OrleansRaft:{RehearsalSettings.AcceptKey}=NAME,NAME"
-            + (settings.ShowsValues ? "." : $", and see values with --OrleansRaft:{RehearsalSettings.ValuesKey}=true."));
+            + (settings.ShowsValues ? "."
+                : $", and see values with --OrleansRaft:{RehearsalSettings.ValuesKey}=true."));
         return open == 0;
     }
 

@@ -13,19 +13,22 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
 {
     private const string Unit = "state";
 
-    private readonly string _states = $"{StateKind.Root}{trials.Shared.Service}/", _oldStates = $"{StateKind.OldRoot}{trials.Shared.Service}/";
+    private readonly string _states = $"{StateKind.Root}{trials.Shared.Service}/",
+        _oldStates = $"{StateKind.OldRoot}{trials.Shared.Service}/";
     private readonly string _transactional = $"{ProviderKeys.Root}transactional/{trials.Shared.Service}/";
     private readonly Dictionary<(StateKind, bool IsTransactional), StateTrial?> _kinds = [];
     private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
 
     public bool Takes(string key) => key.StartsWith(_states, StringComparison.Ordinal)
-        || key.StartsWith(_oldStates, StringComparison.Ordinal) || key.StartsWith(_transactional, StringComparison.Ordinal);
+        || key.StartsWith(_oldStates, StringComparison.Ordinal)
+        || key.StartsWith(_transactional, StringComparison.Ordinal);
 
     public async ValueTask CheckAsync(string key, ReadOnlyMemory<byte> value)
     {
         bool isTransactional = key.StartsWith(_transactional, StringComparison.Ordinal);
         StateAddress? address = !isTransactional ? StateAddress.Parse(ProviderKeys.Encode(key))
-            : key.Split('/') is [_, _, var service, var provider, _, var type, var grain, var name] ? new(new(service, provider, type, name), grain)
+            : key.Split('/') is [_, _, var service, var provider, _, var type, var grain, var name]
+            ? new(new(service, provider, type, name), grain)
             : null;
         if (address is null || (address.OldHash is not null && trials.Shared.HasMovedKeys)
             || trials.Shared.ValueOf(key, value) is not { } stored) return;
@@ -43,33 +46,45 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
     /// <returns>Null if no grain of this build would read such states.</returns>
     private StateTrial? FindTrial(StateKind kind, bool isTransactional, ReadOnlyMemory<byte> sample)
     {
-        if (OptionsOf(kind.Provider, isTransactional) is not { } options || trials.FindGrainType(kind.Type) is not { } grain) return null;
+        if (OptionsOf(kind.Provider, isTransactional) is not { } options
+            || trials.FindGrainType(kind.Type) is not { } grain) return null;
         DeclaredState[] declared = [.. DeclaredState.FindOf(grain, services)];
-        Type? type = Array.Find(declared, one => ProviderKeys.Part(one.Name) == kind.Name && ProviderKeys.Part(one.Provider) == kind.Provider)?.StateClass;
+        Type? type = Array.Find(declared, one =>
+            ProviderKeys.Part(one.Name) == kind.Name && ProviderKeys.Part(one.Provider) == kind.Provider)?.StateClass;
         if (isTransactional)
         {
-            return type is { IsGenericType: true } && type.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
+            return type is { IsGenericType: true }
+                && type.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
                 ? trials.Of(type.GenericTypeArguments[0], options)
                 : null;
         }
         // Orleans keeps a stream's subscriptions in the storage that is named like its provider.
-        type ??= Array.Find(declared, one => ProviderKeys.Part(one.Name) == kind.Name && !MemberIds.IsOwn(one.GrainClass))?.StateClass;
-        // A grain may make a state itself. If it declares one of that class instead, the state was renamed or has moved.
-        type ??= FindNoted(kind, options, sample) is { } noted && !declared.Any(one => one.StateClass == noted) ? noted : null;
+        type ??= Array.Find(declared, one =>
+            ProviderKeys.Part(one.Name) == kind.Name && !MemberIds.IsOwn(one.GrainClass))?.StateClass;
+        // A grain may make a state itself. If it declares one of that class instead, the state was renamed.
+        type ??= FindNoted(kind, options, sample) is { } noted && !declared.Any(one => one.StateClass == noted) ? noted
+            : null;
         return type is null ? null : trials.Of(type, options);
     }
 
-    private OrleansRaftStateOptions? OptionsOf(string provider, bool isTransactional) => !isTransactional
-        ? services.GetKeyedService<GrainStorageName>(provider) is { } storage
-            ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
-            : null
-        : ProviderKeys.TextOf(provider) is { } name && trials.Has<ITransactionalStateStorageFactory>(name)
-        && services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name) is { GrainStorageSerializer: not null } options
-            ? options
-            : null;
+    private OrleansRaftStateOptions? OptionsOf(string provider, bool isTransactional)
+    {
+        if (!isTransactional)
+        {
+            return services.GetKeyedService<GrainStorageName>(provider) is { } storage
+                ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
+                : null;
+        }
+        if (ProviderKeys.TextOf(provider) is not { } name || !trials.Has<ITransactionalStateStorageFactory>(name))
+            return null;
+        // Another provider of this name leaves these options without a serializer.
+        var options = services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name);
+        return options.GrainStorageSerializer is null ? null : options;
+    }
 
     private Type? FindNoted(StateKind kind, OrleansRaftStateOptions options, ReadOnlyMemory<byte> sample) =>
         trials.Shared.NoteOf(kind) is not { } name ? null
         : services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases.GetValueOrDefault(name)
-            ?? trials.Json.Codecs.Resolve(name) ?? ApplicationCode.ResultOf(() => options.Deserialize<object>(sample)?.GetType());
+            ?? trials.Json.Codecs.Resolve(name)
+            ?? ApplicationCode.ResultOf(() => options.Deserialize<object>(sample)?.GetType());
 }

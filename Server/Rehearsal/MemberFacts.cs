@@ -14,24 +14,27 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
     /// <param name="named">The value's <c>$type</c>, as this build has written it.</param>
     public ClassFacts Of(string? named, Type? declared)
     {
-        Type type = (named is null ? null : _types.GetOrAdd(named, static (name, codecs) => codecs.Resolve(name), codecs))
-            ?? declared ?? typeof(object);
+        Type? resolved = named is null ? null : _types.GetOrAdd(named, static (name, own) => own.Resolve(name), codecs);
+        Type type = resolved ?? declared ?? typeof(object);
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (_classes.TryGetValue(type, out ClassFacts? known)) return known;
         JsonContract? contract = type == typeof(object) ? null : codecs.Classes.ContractOf(type);
-        return _classes[type] = new(type, Finding.NameOf($"{type}"), contract, shared.NamesWithIds(type),
-            [.. (contract as JsonObjectContract)?.Properties.Where(member => IsOnlyShown(member, (JsonObjectContract)contract!))
-                .Select(member => member.PropertyName!) ?? []]);
+        HashSet<string> shown = contract is JsonObjectContract owner
+            ? [.. owner.Properties.Where(member => IsOnlyShown(member, owner)).Select(member => member.PropertyName!)]
+            : [];
+        return _classes[type] = new(type, Finding.NameOf($"{type}"), contract, shared.NamesWithIds(type), shown);
     }
 
-    /// <summary>Whether a property has no value of its own. It may then show another one at each write, as with a clock.
-    /// </summary>
+    /// <summary>Whether a property has no value of its own. It may then show another one at each write, as with a
+    /// clock.</summary>
     private static bool IsOnlyShown(JsonProperty member, JsonObjectContract owner)
     {
-        PropertyInfo? property = Array.Find(member.DeclaringType?.GetProperties(StateContracts.Declared | BindingFlags.Static) ?? [],
+        PropertyInfo? property =
+            Array.Find(member.DeclaringType?.GetProperties(StateContracts.Declared | BindingFlags.Static) ?? [],
             one => one.Name == member.UnderlyingName);
         if (property is null || MemberIds.Of(property.DeclaringType!).Any(one => one.Name == property.Name)
-            || (StateContracts.UsesParameters(owner) && owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null))
+            || (StateContracts.UsesParameters(owner)
+                && owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null))
             return false;
         FieldInfo[] fields = Array.FindAll(MemberIds.FieldsOf(owner.CreatedType), field => !MemberIds.IsIgnored(field));
         // A setter may keep its value in a field of another name.
@@ -42,9 +45,11 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
 
 /// <param name="Contract">Null if a converter decides what is stored.</param>
 /// <param name="HadIds">The names that have had an id, by the backup.</param>
-internal sealed record ClassFacts(Type Type, string Name, JsonContract? Contract, HashSet<string> HadIds, HashSet<string> OnlyShown)
+internal sealed record ClassFacts(
+    Type Type, string Name, JsonContract? Contract, HashSet<string> HadIds, HashSet<string> OnlyShown)
 {
     /// <summary>Whether the order of the items may differ from one process to the next.</summary>
     public bool IsUnordered { get; } = Type.Name.Contains("Set", StringComparison.Ordinal)
-        || Type.Name.Contains("Dictionary", StringComparison.Ordinal) || Type.Name is "ConcurrentBag`1" or "PriorityQueue`2";
+        || Type.Name.Contains("Dictionary", StringComparison.Ordinal)
+        || Type.Name is "ConcurrentBag`1" or "PriorityQueue`2";
 }

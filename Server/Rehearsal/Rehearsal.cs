@@ -25,23 +25,25 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     }
 
     /// <param name="read">Reads the rows in the order of their keys.</param>
-    public async Task<bool> RunAsync(
-        Func<IAsyncEnumerable<ArraySegment<BackupRow>>> read, RehearsalSettings settings, TextWriter report, TextWriter progress)
+    public async Task<bool> RunAsync(Func<IAsyncEnumerable<ArraySegment<BackupRow>>> read,
+        RehearsalSettings settings, TextWriter report, TextWriter progress)
     {
         using var shared = new SharedRows(services.GetCluster().ServiceId);
-        long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows of the backup.", progress, (key, value) =>
+        long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows.", progress, (key, value) =>
         {
             shared.Take(key, value);
             return default;
         });
         shared.RequireOwnService();
-        StateJson json = services.GetKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey) as StateJson
+        StateJson json =
+            services.GetKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey) as StateJson
             ?? new(services);
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         var findings = new Findings(settings);
         using var trials = new StateTrials(services, json, shared, findings);
-        IRehearsedRows[] providers = [new GrainStateRows(services, trials), .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
+        IRehearsedRows[] providers = [new GrainStateRows(services, trials),
+            .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
             Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));
         await trials.FinishAsync();
@@ -53,11 +55,13 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     private async Task<long> VisitAsync(IAsyncEnumerable<ArraySegment<BackupRow>> pages, Func<long, string> describe,
         TextWriter progress, Func<string, ReadOnlyMemory<byte>, ValueTask> visit)
     {
-        (long done, DateTimeOffset due, byte[] root) = (0, runtime.Now + ProgressPeriod, ProviderKeys.Encode(ProviderKeys.Root));
+        (long done, DateTimeOffset due, byte[] root) =
+            (0, runtime.Now + ProgressPeriod, ProviderKeys.Encode(ProviderKeys.Root));
         await foreach (ArraySegment<BackupRow> page in pages)
         {
             foreach (BackupRow row in page)
-                if (row.Family == ColumnFamily.Default && row.Key.Span.StartsWith(root)) await visit(ProviderKeys.Describe(row.Key), row.Value);
+                if (row.Family == ColumnFamily.Default && row.Key.Span.StartsWith(root))
+                    await visit(ProviderKeys.Describe(row.Key), row.Value);
             done += page.Count;
             if (runtime.Now < due) continue;
             await progress.WriteLineAsync(describe(done));

@@ -34,7 +34,8 @@ internal sealed class SharedRows(string serviceId) : IDisposable
         else if (key.Split('/', 4) is [_, "grains" or "state" or "transactional" or "events", var service, var rest])
         {
             _services.Add(service);
-            if (key.StartsWith(StateKind.Root, StringComparison.Ordinal) && rest.EndsWith("/class", StringComparison.Ordinal)
+            if (key.StartsWith(StateKind.Root, StringComparison.Ordinal)
+                && rest.EndsWith("/class", StringComparison.Ordinal)
                 && rest.AsSpan().Count('/') == 3)
                 _notes[key] = RowFormat.Read(ProviderKeys.Encode(key), value, reader => reader.ReadString());
         }
@@ -57,7 +58,8 @@ internal sealed class SharedRows(string serviceId) : IDisposable
         .. from level in MemberIds.Levels(type)
            from name in level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)
                .Append(MemberIds.DefinitionOf(level).FullName!)
-           from key in (string[])[_classes + ProviderKeys.Part(name), _classes + ProviderKeys.Part(name + ClassRow.Parameters)]
+           from suffix in (string[])["", ClassRow.Parameters]
+           let key = _classes + ProviderKeys.Part(name + suffix)
            where Classes.ContainsKey(key)
            from member in ClassRow.Decode(name, ProviderKeys.Encode(key), Classes[key]).Names
            select member.Name,
@@ -73,7 +75,8 @@ internal sealed class SharedRows(string serviceId) : IDisposable
         for (int i = 0; i < chunks.Count; i++)
         {
             Span<byte> part = value.AsSpan(chunks.RangeOf(i));
-            if (!_chunks.TryGetValue(ProviderKeys.Describe(chunks.KeyOf(i)), out (long Offset, int Length) chunk) || chunk.Length != part.Length)
+            if (!_chunks.TryGetValue(ProviderKeys.Describe(chunks.KeyOf(i)), out (long Offset, int Length) chunk)
+                || chunk.Length != part.Length)
                 throw new InvalidDataException($"The backup lacks a part of the value of '{key}'.");
             _file!.Position = chunk.Offset;
             _file.ReadExactly(part);

@@ -17,17 +17,20 @@ internal sealed record TriedObject(StateTrial Trial, Subject Subject, byte[][] V
     public bool IsCompared { get; set; } = true;
 }
 
-/// <summary>Reads stored objects of one class, writes them again in memory, and notes what differs. Thread-safe.</summary>
+/// <summary>Reads stored objects of one class, writes them again in memory, and notes what differs. Thread-safe.
+/// </summary>
 internal abstract partial class StateTrial
 {
     public abstract ValueTask RunAsync(TriedObject tried);
 
     /// <summary>The serializer's own messages begin with the member.</summary>
-    [GeneratedRegex(@"^(?:The getter of )?'(?<class>[^' ]+)\.(?<member>[^'.\]]+)' (?:cannot be read|could not|holds a|in '|throws)")]
+    [GeneratedRegex(@"^(?:The getter of )?'(?<class>[^' ]+)\.(?<member>[^'.\]]+)' "
+        + "(?:cannot be read|could not|holds a|in '|throws)")]
     protected static partial Regex NamedMember();
 }
 
-internal sealed class StateTrial<T>(StateJson json, MemberFacts members, OrleansRaftStateOptions options, StateRules<T>? rules) : StateTrial
+internal sealed class StateTrial<T>(
+    StateJson json, MemberFacts members, OrleansRaftStateOptions options, StateRules<T>? rules) : StateTrial
 {
     private readonly string _name = Finding.NameOf($"{typeof(T)}");
 
@@ -59,7 +62,8 @@ internal sealed class StateTrial<T>(StateJson json, MemberFacts members, Orleans
     {
         ReadOnlyMemory<byte> written = options.GrainStorageSerializer.Serialize(state).ToMemory();
         if (written.Length > options.MaxStateBytes)
-            throw new ArgumentException($"It has {written.Length} bytes; MaxStateBytes allows {options.MaxStateBytes}.");
+            throw new ArgumentException(
+                $"It has {written.Length} bytes; MaxStateBytes allows {options.MaxStateBytes}.");
         if (options.GrainStorageSerializer is StateJson || JsonText.IsJson(written.Span)) return written;
         T? copy = await options.DeserializeAsync<T>(written, default);
         return ApplicationCode.ResultOf(() => json.Serialize(copy))?.ToMemory() ?? written;

@@ -5,15 +5,18 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Runs the trials of one rehearsal in batches, on all cores, and counts their results in the order of the rows.</summary>
-internal sealed class StateTrials(IServiceProvider services, StateJson json, SharedRows shared, Findings findings) : IDisposable
+/// <summary>Runs the trials of one rehearsal in batches, on all cores, and counts their results in the order of the
+/// rows.</summary>
+internal sealed class StateTrials(IServiceProvider services, StateJson json, SharedRows shared, Findings findings)
+    : IDisposable
 {
     private const int BatchObjects = 1024, BatchBytes = 4 << 20;
 
     private readonly ProviderRuntime _runtime = services.GetRequiredService<ProviderRuntime>();
     private readonly MemberFacts _members = new(json.Codecs, shared);
     private readonly UniqueClaims _claims = new();
-    private readonly Dictionary<Type, StateRules> _rules = services.GetServices<StateRules>().ToDictionary(rules => rules.Class);
+    private readonly Dictionary<Type, StateRules> _rules =
+        services.GetServices<StateRules>().ToDictionary(rules => rules.Class);
     private readonly string _events = $"{ProviderKeys.Root}events/{shared.Service}/";
     private (List<TriedObject> Objects, long Bytes) _next = ([], 0);
     private (List<TriedObject> Objects, Task Work) _running = ([], Task.CompletedTask);
@@ -25,11 +28,13 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
     public Findings Findings => findings;
 
     /// <param name="hasRules">False for events and snapshots, which have no indexes.</param>
-    public StateTrial Of(Type type, OrleansRaftStateOptions options, bool hasRules = true) => (StateTrial)Activator.CreateInstance(
-        typeof(StateTrial<>).MakeGenericType(type), json, _members, options, hasRules ? _rules.GetValueOrDefault(type) : null)!;
+    public StateTrial Of(Type type, OrleansRaftStateOptions options, bool hasRules = true) =>
+        (StateTrial)Activator.CreateInstance(typeof(StateTrial<>).MakeGenericType(type),
+            json, _members, options, hasRules ? _rules.GetValueOrDefault(type) : null)!;
 
     /// <summary>Whether a provider is registered. It is not created.</summary>
-    public bool Has<T>(string name) => services.GetRequiredService<IServiceProviderIsKeyedService>().IsKeyedService(typeof(T), name);
+    public bool Has<T>(string name) =>
+        services.GetRequiredService<IServiceProviderIsKeyedService>().IsKeyedService(typeof(T), name);
 
     /// <param name="part">A part of a key.</param>
     /// <returns>Null if this build has no such grain class.</returns>
@@ -37,8 +42,10 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
     {
         var names = services.GetRequiredService<GrainTypeResolver>();
         IEnumerable<GrainType> candidates = ProviderKeys.BytesOf(part) is { } bytes ? [new(bytes)]
-            : services.GetOptions<GrainTypeOptions>().Classes.Select(names.GetGrainType).Where(type => ProviderKeys.Part(type.AsSpan()) == part);
-        return candidates.Where(type => DeclaredState.FindClass(type, services) is not null).Cast<GrainType?>().FirstOrDefault();
+            : services.GetOptions<GrainTypeOptions>().Classes.Select(names.GetGrainType)
+            .Where(type => ProviderKeys.Part(type.AsSpan()) == part);
+        return candidates.Where(type => DeclaredState.FindClass(type, services) is not null).Cast<GrainType?>()
+            .FirstOrDefault();
     }
 
     /// <param name="trial">Null if no grain of this build would read the object.</param>
@@ -47,7 +54,8 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
     {
         if (trial is null)
         {
-            findings.Add(subject, [new(FindingKind.Orphaned, $"{Subject.TextOf(subject.Type)}/{Subject.TextOf(name)}")]);
+            findings.Add(
+                subject, [new(FindingKind.Orphaned, $"{Subject.TextOf(subject.Type)}/{Subject.TextOf(name)}")]);
             return default;
         }
         _next.Objects.Add(new(trial, subject, Array.ConvertAll(versions, one => one.ToArray())));
@@ -58,7 +66,8 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
     /// <summary>Notes a row that no provider takes, if that holds the application's objects.</summary>
     public ValueTask Skip(string key)
     {
-        if (key.StartsWith(_events, StringComparison.Ordinal)) findings.Count("row", "of an event store, which this build lacks, not checked");
+        if (key.StartsWith(_events, StringComparison.Ordinal))
+            findings.Count("row", "of an event store, which this build lacks, not checked");
         return default;
     }
 
@@ -66,7 +75,8 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
     {
         await AdvanceAsync();
         await AdvanceAsync();
-        foreach ((string index, Subject subject) in _claims.FindShared()) findings.Note(subject, new(FindingKind.Duplicate, index));
+        foreach ((string index, Subject subject) in _claims.FindShared())
+            findings.Note(subject, new(FindingKind.Duplicate, index));
     }
 
     public void Dispose() => _claims.Dispose();
@@ -77,13 +87,14 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
         await _running.Work;
         List<TriedObject> done = _running.Objects;
         _running = (_next.Objects, _runtime.ForEachAsync(
-            _next.Objects, Environment.ProcessorCount, one => one.Trial.RunAsync(one).AsTask(), CancellationToken.None));
+            _next.Objects, Environment.ProcessorCount, one => one.Trial.RunAsync(one).AsTask(), default));
         _next = ([], 0);
         foreach (TriedObject tried in done)
         {
             findings.Add(tried.Subject, tried.Found);
             foreach ((string index, byte[][] values) in tried.Claims) _claims.Add(index, values, tried.Subject);
-            if (!tried.IsCompared) findings.Count(tried.Subject.Unit, "only read and written, wholly or in part: only JSON can be compared");
+            if (tried.IsCompared) continue;
+            findings.Count(tried.Subject.Unit, "only read and written, wholly or in part: only JSON can be compared");
         }
     }
 }

@@ -19,8 +19,8 @@ internal sealed class TreeComparison(MemberFacts classes)
     private int _uncompared;
 
     /// <returns>False if the state, or a part of it that differs, is no JSON.</returns>
-    public static bool TryCompare(
-        ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> written, Type declared, MemberFacts classes, List<Finding> found)
+    public static bool TryCompare(ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> written,
+        Type declared, MemberFacts classes, List<Finding> found)
     {
         if (stored.Span.SequenceEqual(written.Span)) return true;
         TreeComparison? done = LargeStack.IfNeeded(() =>
@@ -54,20 +54,23 @@ internal sealed class TreeComparison(MemberFacts classes)
         _ when old.Kind != now.Kind => false,
         (NodeKind.Number, _) => old.Text == now.Text || DigitsOf(old.Text) == DigitsOf(now.Text),
         // A local time is written with the offset of the machine.
-        (NodeKind.Text, _) => old.Text == now.Text || (TimeOf(old) is { } before && TimeOf(now) is { } after && before == after
+        (NodeKind.Text, _) =>
+            old.Text == now.Text || (TimeOf(old) is { } before && TimeOf(now) is { } after && before == after
             && after.Offset == TimeZoneInfo.Local.GetUtcOffset(after)),
         _ => old.Text == now.Text,
     };
 
     private static DateTimeOffset? TimeOf(TreeNode node) => DateTimeOffset.TryParseExact(node.Text,
-        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture, default, out DateTimeOffset time) ? time : null;
+        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture, default, out DateTimeOffset time) ? time
+            : null;
 
     /// <summary>The same for 5, 5.0 and 0.5E1, however many digits a number has.</summary>
     private static (bool IsNegative, string Digits, double Exponent) DigitsOf(string number)
     {
         string[] parts = number.TrimStart('-').Split('E', 'e'), sides = parts[0].Split('.');
         string digits = string.Concat(sides).TrimStart('0');
-        return digits == "" ? default : (number[0] == '-', digits.TrimEnd('0'), digits.Length - (sides.ElementAtOrDefault(1)?.Length ?? 0)
+        return digits == "" ? default
+            : (number[0] == '-', digits.TrimEnd('0'), digits.Length - (sides.ElementAtOrDefault(1)?.Length ?? 0)
             + (parts is [_, var power] ? double.Parse(power, CultureInfo.InvariantCulture) : 0));
     }
 
@@ -90,9 +93,11 @@ internal sealed class TreeComparison(MemberFacts classes)
     }
 
     /// <summary>Stands for the values inside a node, whatever their names and order.</summary>
-    private static int HashOf(TreeNode node, int depth = 0) => node.Target is var own && own.Kind is not (NodeKind.List or NodeKind.Object)
+    private static int HashOf(TreeNode node, int depth = 0) =>
+        node.Target is var own && own.Kind is not (NodeKind.List or NodeKind.Object)
         ? own.Text.GetHashCode(StringComparison.Ordinal)
-        : depth > 2 ? 0 : own.Parts.Where(part => !part.Name.StartsWith('$')).Aggregate(0, (sum, part) => sum + HashOf(part.Value, depth + 1));
+        : depth > 2 ? 0 : own.Parts.Where(part => !part.Name.StartsWith('$'))
+        .Aggregate(0, (sum, part) => sum + HashOf(part.Value, depth + 1));
 
     private void Compare(TreeNode old, TreeNode now, Type? declared, Place place)
     {
@@ -101,8 +106,10 @@ internal sealed class TreeComparison(MemberFacts classes)
         if (old.Kind != now.Kind || old.Kind is not (NodeKind.List or NodeKind.Object))
         {
             bool isSame = HaveSameValue(old, now);
-            if (!isSame && (old.Kind == NodeKind.Binary || now.Kind == NodeKind.Binary) && !IsDefault(old) && !IsDefault(now)) _uncompared++;
-            else if (!isSame) Report(IsDefault(now) && !IsDefault(old) ? FindingKind.Lost : FindingKind.Changed, place, old, now);
+            if (!isSame && (old.Kind == NodeKind.Binary || now.Kind == NodeKind.Binary) && !IsDefault(old)
+                && !IsDefault(now)) _uncompared++;
+            else if (!isSame)
+                Report(IsDefault(now) && !IsDefault(old) ? FindingKind.Lost : FindingKind.Changed, place, old, now);
             else if (old.Exact is not null && old.Exact != now.Exact && (declared ?? typeof(object)) == typeof(object))
                 Report(FindingKind.Changed, place, old, now, "its type");
             return;
@@ -117,7 +124,8 @@ internal sealed class TreeComparison(MemberFacts classes)
             else _uncompared++;
         }
         if (old.Kind == NodeKind.List) CompareItems(old, now, facts, place);
-        else if (facts.Contract is JsonObjectContract owner) CompareMembers(MembersOf(old), MembersOf(now), facts, owner);
+        else if (facts.Contract is JsonObjectContract owner)
+            CompareMembers(MembersOf(old), MembersOf(now), facts, owner);
         else CompareEntries(old, now, facts.Contract as JsonDictionaryContract, place);
     }
 
@@ -134,17 +142,20 @@ internal sealed class TreeComparison(MemberFacts classes)
         for (int i = 0; i < olds.Count; i++)
         {
             int other = !facts.IsUnordered ? -1
-                : nows.FindIndex(i, Math.Min(MaxCandidates, nows.Count - i), candidate => TryMatch(olds[i], candidate, item, place));
+                : nows.FindIndex(i, Math.Min(MaxCandidates, nows.Count - i), candidate =>
+                    TryMatch(olds[i], candidate, item, place));
             if (other >= 0) (nows[i], nows[other]) = (nows[other], nows[i]);
             else Compare(olds[i], nows[i], item, place);
         }
     }
 
     /// <summary>Takes out the items that their hash leads to, and leaves the others in their order.</summary>
-    private (List<TreeNode>, List<TreeNode>) WithoutEqual(List<TreeNode> olds, List<TreeNode> nows, Type? item, Place place)
+    private (List<TreeNode>, List<TreeNode>) WithoutEqual(
+        List<TreeNode> olds, List<TreeNode> nows, Type? item, Place place)
     {
         (ILookup<int, TreeNode> byHash, HashSet<TreeNode> taken) = (nows.ToLookup(node => HashOf(node)), []);
-        List<TreeNode> left = olds.FindAll(old => byHash[HashOf(old)].Where(now => !taken.Contains(now)).Take(MaxCandidates)
+        List<TreeNode> left =
+            olds.FindAll(old => byHash[HashOf(old)].Where(now => !taken.Contains(now)).Take(MaxCandidates)
             .FirstOrDefault(now => TryMatch(old, now, item, place)) is not { } same || !taken.Add(same));
         return (left, nows.FindAll(now => !taken.Contains(now)));
     }
@@ -153,22 +164,26 @@ internal sealed class TreeComparison(MemberFacts classes)
     private void CompareEntries(TreeNode old, TreeNode now, JsonDictionaryContract? contract, Place place)
     {
         Dictionary<string, TreeNode> nows = now.Parts.DistinctBy(part => part.Name).ToDictionary();
-        List<(string Name, TreeNode Value)> added = [.. now.Parts.ExceptBy(old.Parts.Select(part => part.Name), part => part.Name)];
+        List<(string Name, TreeNode Value)> added =
+            [.. now.Parts.ExceptBy(old.Parts.Select(part => part.Name), part => part.Name)];
         foreach ((string key, TreeNode value) in old.Parts)
         {
             if (nows.TryGetValue(key, out TreeNode? same)) Compare(value, same, contract?.DictionaryValueType, place);
             else if (contract?.DictionaryKeyType is { IsEnum: true } kind
-                && added.FindIndex(other => TryMatch(value, other.Value, contract.DictionaryValueType, place)) is >= 0 and int renamed)
+                && added.FindIndex(other =>
+                    TryMatch(value, other.Value, contract.DictionaryValueType, place)) is >= 0 and int renamed)
             {
                 _found.Add(new(FindingKind.Renamed, $"{Finding.NameOf($"{kind}")}.{key}", added[renamed].Name));
                 added.RemoveAt(renamed);
             }
             else _found.Add(new(FindingKind.Lost, $"{place}", Values: $"the key \"{key}\" is gone"));
         }
-        if (contract is not null && now.Parts.Count > old.Parts.Count) Report(FindingKind.Changed, place, old, now, "it gets keys");
+        if (contract is not null && now.Parts.Count > old.Parts.Count)
+            Report(FindingKind.Changed, place, old, now, "it gets keys");
     }
 
-    private void CompareMembers(Dictionary<string, TreeNode> olds, Dictionary<string, TreeNode> nows, ClassFacts facts, JsonObjectContract owner)
+    private void CompareMembers(Dictionary<string, TreeNode> olds, Dictionary<string, TreeNode> nows, ClassFacts facts,
+        JsonObjectContract owner)
     {
         List<string> added = [.. nows.Keys.Where(name => !olds.ContainsKey(name) && !facts.OnlyShown.Contains(name))];
         foreach ((string name, TreeNode old) in olds)
@@ -185,13 +200,16 @@ internal sealed class TreeComparison(MemberFacts classes)
                 if (!IsDefault(old)) _found.Add(new(FindingKind.Renamed, $"{place}", successor.TrimStart('#')));
             }
             // A private field may have become the property that showed it, or the other way round.
-            else if (nows.Keys.Any(other => other != name && Plain(other) == Plain(name) && TryMatch(old, nows[other], TypeOf(other), place))) continue;
+            else if (nows.Keys.Any(other => other != name && Plain(other) == Plain(name)
+                && TryMatch(old, nows[other], TypeOf(other), place))) continue;
             else if (isShown && nows.TryGetValue(name, out TreeNode? shown)) Compare(old, shown, TypeOf(name), place);
             // A member without a setter is left out while it has its default.
-            else if (!IsDefault(old) || owner.Properties.GetProperty(name, StringComparison.Ordinal) is not { Ignored: false })
+            else if (!IsDefault(old)
+                || owner.Properties.GetProperty(name, StringComparison.Ordinal) is not { Ignored: false })
             {
                 _found.Add(new(FindingKind.Lost, $"{place}", Values: $"{old} is gone",
-                    Detail: facts.HadIds.Count > 0 && !facts.HadIds.Contains(name) ? "it had no [Id], so it may have been a computed getter" : null));
+                    Detail: facts.HadIds.Count > 0 && !facts.HadIds.Contains(name)
+                        ? "it had no [Id], so it may have been a computed getter" : null));
             }
         }
 
@@ -205,7 +223,8 @@ internal sealed class TreeComparison(MemberFacts classes)
     {
         (int found, int seen, int uncompared) = (_found.Count, _seenInOrder.Count, _uncompared);
         Compare(old, now, declared, place);
-        if (_uncompared == uncompared && _found.Skip(found).All(finding => finding.Kind == FindingKind.Renamed)) return true;
+        if (_uncompared == uncompared && _found.Skip(found).All(finding => finding.Kind == FindingKind.Renamed))
+            return true;
         _found.RemoveRange(found, _found.Count - found);
         _seen.ExceptWith(_seenInOrder.Skip(seen));
         _seenInOrder.RemoveRange(seen, _seenInOrder.Count - seen);

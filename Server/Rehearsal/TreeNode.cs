@@ -23,10 +23,12 @@ internal enum NodeKind
     Object,
 }
 
-/// <summary>A value of a state's JSON, without the format's wrappers. It shares no code with the serializer's reader.</summary>
+/// <summary>A value of a state's JSON, without the format's wrappers. It shares no code with the serializer's reader.
+/// </summary>
 internal sealed class TreeNode(NodeKind kind, string text = "")
 {
-    public static readonly TreeNode Null = new(NodeKind.Null, "null"), Zero = new(NodeKind.Zero, "0"), Default = new(NodeKind.Default, "0");
+    public static readonly TreeNode Null = new(NodeKind.Null, "null"), Zero = new(NodeKind.Zero, "0"),
+        Default = new(NodeKind.Default, "0");
 
     private TreeNode? _target;
 
@@ -74,9 +76,11 @@ internal sealed class TreeNode(NodeKind kind, string text = "")
         private readonly List<TreeNode> _references = [];
 
         private readonly ILookup<string?, string>? _exact =
-            root.ValueKind == JsonValueKind.Object && root.TryGetProperty("$exact", out JsonElement all) && all.ValueKind == JsonValueKind.Array
+            root.ValueKind == JsonValueKind.Object && root.TryGetProperty("$exact", out JsonElement all)
+                && all.ValueKind == JsonValueKind.Array
                 ? all.EnumerateArray().Where(entry => entry.GetArrayLength() >= 4 && !entry[2].ValueEquals("Same")
-                    && !entry[entry.GetArrayLength() - 1].ValueEquals("0.4.0")).ToLookup(entry => entry[0].GetString(), entry => $"{entry[3]}")
+                    && !entry[entry.GetArrayLength() - 1].ValueEquals("0.4.0"))
+                    .ToLookup(entry => entry[0].GetString(), entry => $"{entry[3]}")
                 : null;
 
         public TreeNode Finish()
@@ -107,7 +111,8 @@ internal sealed class TreeNode(NodeKind kind, string text = "")
         private TreeNode ParseList(JsonElement items, string path)
         {
             var list = new TreeNode(NodeKind.List);
-            foreach (JsonElement item in items.EnumerateArray()) list.Parts.Add(("", Parse(item, Below(path, list.Parts.Count))));
+            foreach (JsonElement item in items.EnumerateArray())
+                list.Parts.Add(("", Parse(item, Below(path, list.Parts.Count))));
             return list;
         }
 
@@ -117,7 +122,8 @@ internal sealed class TreeNode(NodeKind kind, string text = "")
             foreach (JsonProperty member in value.EnumerateObject())
             {
                 // Only the first of these names are the format's. Later ones are keys of a dictionary.
-                bool isFirst = node is { Kind: NodeKind.Object, Parts: [] }, isText = member.Value.ValueKind == JsonValueKind.String;
+                bool isFirst = node is { Kind: NodeKind.Object, Parts: [] },
+                    isText = member.Value.ValueKind == JsonValueKind.String;
                 string name = member.Name;
                 if (isFirst && isText && name == "$id" && (id, type) is (null, null)) id = member.Value.GetString();
                 else if (isFirst && isText && name == "$type" && type is null) type = member.Value.GetString();
@@ -127,7 +133,8 @@ internal sealed class TreeNode(NodeKind kind, string text = "")
                 else if (isFirst && name == "$value" && type is not null && id is null)
                     node = new(type == "$binary" ? NodeKind.Binary : NodeKind.Literal, member.Value.GetRawText());
                 else if (isFirst && name is "$values" or "$pairs" && member.Value.ValueKind == JsonValueKind.Array)
-                    node = name == "$values" ? ParseList(member.Value, Below(path, name)) : InPairs(ParseList(member.Value, Below(path, name)));
+                    node = name == "$values" ? ParseList(member.Value, Below(path, name))
+                        : InPairs(ParseList(member.Value, Below(path, name)));
                 else if (name != "$exact" || member.Value.ValueKind != JsonValueKind.Array)
                     node.Parts.Add((name, Parse(member.Value, Below(path, name))));
             }

@@ -3,7 +3,8 @@ using System.Text;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Finds the states that share a value of a unique index. Their hashes wait on disk, so memory is bounded.</summary>
+/// <summary>Finds the states that share a value of a unique index. Their hashes wait on disk, so memory is bounded.
+/// </summary>
 /// <param name="maxInMemory">How many values are compared at once.</param>
 internal sealed class UniqueClaims(int maxInMemory = 100_000) : IDisposable
 {
@@ -43,7 +44,8 @@ internal sealed class UniqueClaims(int maxInMemory = 100_000) : IDisposable
                 {
                     (int Index, Guid Hash) claim = (reader.Read7BitEncodedInt(), new Guid(reader.ReadBytes(16)));
                     var state = new Subject("state", reader.ReadString(), reader.ReadString());
-                    if ((uint)claim.Hash.GetHashCode() / Parts % passes != pass || owners.TryAdd(claim, state)) continue;
+                    if ((uint)claim.Hash.GetHashCode() / Parts % passes != pass || owners.TryAdd(claim, state))
+                        continue;
                     if (owners[claim] is { } first) yield return (_indexes[claim.Index], first);
                     owners[claim] = null;
                     yield return (_indexes[claim.Index], state);

@@ -22,15 +22,18 @@ public sealed class RehearsalProcessTests : IDisposable
         await BackUpFormerCounterAsync();
         string[] before = ListFiles();
 
-        Assert.Matches("^1 (.|\n)*FINDING  CounterState.Extra: loses its value .*in 1 state, such as counter/a", await RehearseAsync(Backups));
-        Assert.Matches("^0 (.|\n)*Passed", await RehearseAsync(Backups, "--OrleansRaft:RehearseAccept=CounterState.Extra"));
+        Assert.Matches("^1 (.|\n)*FINDING  CounterState.Extra: loses its value .*in 1 state, such as counter/a",
+            await RehearseAsync(Backups));
+        Assert.Matches(
+            "^0 (.|\n)*Passed", await RehearseAsync(Backups, "--OrleansRaft:RehearseAccept=CounterState.Extra"));
         Assert.Matches("^2 .*could not run", await RehearseAsync(Path.Combine(_directory, "missing")));
         Assert.Equal(before, ListFiles());
     }
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    private string[] ListFiles() => [.. new DirectoryInfo(_directory).EnumerateFileSystemInfos("*", SearchOption.AllDirectories)
+    private string[] ListFiles() =>
+        [.. new DirectoryInfo(_directory).EnumerateFileSystemInfos("*", SearchOption.AllDirectories)
         .Select(file => $"{file.FullName} {(file as FileInfo)?.LastWriteTimeUtc.Ticks}").Order()];
 
     private async Task BackUpFormerCounterAsync()
@@ -38,9 +41,11 @@ public sealed class RehearsalProcessTests : IDisposable
         using var ports = new TestClusterPortAllocator();
         (int port, _) = ports.AllocateConsecutivePortPairs(3);
         Directory.CreateDirectory(Backups);
-        using IHost silo = Host.CreateEmptyApplicationBuilder(new()).UseOrleans(builder => builder.UseOrleansRaft(options =>
+        using IHost silo =
+            Host.CreateEmptyApplicationBuilder(new()).UseOrleans(builder => builder.UseOrleansRaft(options =>
         {
-            (options.DataDirectory, options.SiloPort, options.GatewayPort, options.SeedPort) = (Path.Combine(_directory, "data"), port, 0, port + 1);
+            (options.DataDirectory, options.SiloPort, options.GatewayPort, options.SeedPort) =
+                (Path.Combine(_directory, "data"), port, 0, port + 1);
             (options.Backup.To, options.Backup.Every) = (Backups, TimeSpan.FromSeconds(1));
         })).Build();
         await silo.StartAsync();
@@ -59,7 +64,8 @@ public sealed class RehearsalProcessTests : IDisposable
     {
         // These are production's settings, none of which may take effect.
         using Process process = Process.Start(new ProcessStartInfo("dotnet", [typeof(CounterState).Assembly.Location,
-            $"--OrleansRaft:Rehearse={source}", $"--OrleansRaft:Backup:To={Backups}", $"--OrleansRaft:RestoreFrom={Backups}",
+            $"--OrleansRaft:Rehearse={source}", $"--OrleansRaft:Backup:To={Backups}",
+            $"--OrleansRaft:RestoreFrom={Backups}",
             $"--OrleansRaft:DataDirectory={Path.Combine(_directory, "new")}", .. more])
         {
             WorkingDirectory = _directory,
@@ -67,7 +73,8 @@ public sealed class RehearsalProcessTests : IDisposable
             RedirectStandardError = true,
             Environment = { ["TMPDIR"] = _directory, ["DOTNET_EnableDiagnostics"] = "0" },
         })!;
-        string[] said = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        string[] said =
+            await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
         return $"{process.ExitCode} {string.Concat(said)}";
     }

@@ -17,7 +17,8 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     public BinaryData Serialize<T>(T? input) => new((Codecs.IsCompiled
         ? StateWriter.Write(Codecs, input, typeof(T))
         // With an application's own settings, only a read shows what comes back.
-        : new WrittenState(input, typeof(T), Codecs.Json.Write(input, Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)),
+        : new WrittenState(
+            input, typeof(T), Codecs.Json.Write(input, Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T)),
             Exact: [], IsInDoubt: true)).Finish(Codecs));
 
     /// <remarks>Blocks for one read of the store when this silo first meets a name that it lacks. Grains use

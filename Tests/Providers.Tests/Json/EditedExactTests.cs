@@ -24,7 +24,8 @@ public sealed class EditedExactTests(SharedCluster cluster)
                 2 => (object)(10L + i),
                 _ => Book((byte)i),
             })];
-            int[] order = [.. Enumerable.Range(0, items.Count).Where(_ => random.Next(3) > 0).OrderBy(_ => random.Next())];
+            int[] order = [.. Enumerable.Range(0, items.Count).Where(_ => random.Next(3) > 0)
+                .OrderBy(_ => random.Next())];
             List<object> read = Edit(items, root =>
                 root["$values"] = new JsonArray([.. order.Select(i => root["$values"]![i]!.DeepClone())]));
             Assert.Equal(Description.Of(order.Select(i => items[i]).ToList()), Description.Of(read));
@@ -47,7 +48,8 @@ public sealed class EditedExactTests(SharedCluster cluster)
     [Fact]
     public void A_dictionary_keeps_its_comparer_when_it_gets_a_key_and_its_items_get_other_defaults()
     {
-        Box<Dictionary<string, Box<int>>> state = new() { Value = new(StringComparer.OrdinalIgnoreCase) { ["a"] = new() } };
+        Box<Dictionary<string, Box<int>>> state =
+            new() { Value = new(StringComparer.OrdinalIgnoreCase) { ["a"] = new() } };
         Dictionary<string, Box<int>> read = Edit(state, root =>
         {
             root["Value"]!["a"]!["Value"] = 4;
@@ -76,7 +78,8 @@ public sealed class EditedExactTests(SharedCluster cluster)
             root["$values"]![0]!.ToJsonString().Replace("\"$id\":\"", "\"$id\":\"9"))), "/$values/0/Value");
         AssertRefused<List<object>>([1, 1L, 1], root => root["$values"]!.AsArray().RemoveAt(0), "/$values/");
         AssertRefused<List<Cell>>([cell, cell], root => root["$values"]!.AsArray().RemoveAt(0), "/$values/0/$ref");
-        AssertRefused(new Dictionary<object, int> { [1] = 1, [2] = 2 }, root => root["$json"]!.AsObject().Remove("1"), "/$json");
+        AssertRefused(new Dictionary<object, int> { [1] = 1, [2] = 2 }, root =>
+            root["$json"]!.AsObject().Remove("1"), "/$json");
     }
 
     [Fact]
@@ -90,7 +93,8 @@ public sealed class EditedExactTests(SharedCluster cluster)
     [Fact]
     public void Another_state_is_taken_only_while_its_entries_fit()
     {
-        BinaryData stored = new(_silo.Write<List<Booking>>([Book(1)])), other = new(_silo.Write<List<Booking>>([Book(2), Book(3)]));
+        BinaryData stored = new(_silo.Write<List<Booking>>([Book(1)])),
+            other = new(_silo.Write<List<Booking>>([Book(2), Book(3)]));
         Assert.Null(EditedDefaults.Fix(_silo.Json.Codecs, other, typeof(List<Booking>), stored));
         JsonNode root = JsonNode.Parse(other)!;
         root["$values"]!.AsArray().RemoveAt(0);
@@ -99,18 +103,35 @@ public sealed class EditedExactTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void Without_the_class_an_edit_may_not_touch_a_member_that_has_an_entry()
+    {
+        string stored = _silo.Write(new Box<List<object>> { Value = [1, 2L], Number = 7 });
+        Assert.Null(FindAffected(stored, stored.Replace("\"Number\":7", "\"Number\": 8")));
+        Assert.Null(FindAffected("", stored));
+        Assert.Equal("/Value/$values/0", FindAffected(stored, stored.Replace("[1,2]", "[1]")));
+        Assert.Equal("/Value/$values/0", FindAffected("", stored.Replace("[1,2]", "[2]")));
+
+        static string? FindAffected(string before, string edited) =>
+            Extensions.ExactChecksums.FindAffected(new BinaryData(before), new BinaryData(edited));
+    }
+
+    [Fact]
     public void A_damaged_edit_is_applied_or_refused()
     {
         List<int> shared = [1];
-        byte[] valid = _silo.Json.Serialize<List<object>>([Book(1), shared, shared, new HashSet<string>(StringComparer.OrdinalIgnoreCase)]).ToArray();
+        byte[] valid = _silo.Json.Serialize<List<object>>(
+            [Book(1), shared, shared, new HashSet<string>(StringComparer.OrdinalIgnoreCase)]).ToArray();
         int applied = 0;
         for (int seed = 0; seed < 1000; seed++)
         {
             (var random, byte[] edited) = (new Random(seed), [.. valid]);
             edited[random.Next(edited.Length)] = valid[random.Next(valid.Length)];
+            Extensions.ExactChecksums.FindAffected(valid, edited);
             // A silo has read the edit before.
-            if (!Extensions.JsonText.IsJson(edited) || Record.Exception(() => _silo.Json.Deserialize<List<object>>(new(edited))) is not null) continue;
-            Exception? failure = Record.Exception(() => EditedDefaults.Fix(_silo.Json.Codecs, edited, typeof(List<object>), valid));
+            if (!Extensions.JsonText.IsJson(edited)
+                || Record.Exception(() => _silo.Json.Deserialize<List<object>>(new(edited))) is not null) continue;
+            Exception? failure =
+                Record.Exception(() => EditedDefaults.Fix(_silo.Json.Codecs, edited, typeof(List<object>), valid));
             Assert.True(failure is null or KeyValueArgumentException, $"seed {seed}: {failure}");
             applied += failure is null ? 1 : 0;
         }
@@ -125,9 +146,11 @@ public sealed class EditedExactTests(SharedCluster cluster)
         JsonNode root = JsonNode.Parse(stored)!;
         change(root);
         var edited = new BinaryData(root.ToJsonString(
-            new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }));
+            new() { WriteIndented = true,
+                Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }));
         return _silo.Json.Deserialize<T>(
-            EditedDefaults.Fix(_silo.Json.Codecs, edited, typeof(T), new BinaryData(stored)) is { } agreeing ? new(agreeing) : edited)!;
+            EditedDefaults.Fix(_silo.Json.Codecs, edited, typeof(T), new BinaryData(stored)) is { } agreeing
+                ? new(agreeing) : edited)!;
     }
 
     private void AssertRefused<T>(T state, Action<JsonNode> change, string path) =>

@@ -85,16 +85,19 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     [Fact]
     public void The_rows_of_a_record_have_only_those_positions_that_are_ids()
     {
-        Assert.Equal(["Cell(): 0 X, 1 Y", "Cell: -1 X, -2 Y", "Numbered(): 2 Balance", "Numbered: "], RowsOf<Cell>().Concat(RowsOf<Numbered>()));
+        Assert.Equal(["Cell(): 0 X, 1 Y", "Cell: -1 X, -2 Y", "Numbered(): 2 Balance", "Numbered: "],
+            RowsOf<Cell>().Concat(RowsOf<Numbered>()));
 
         IEnumerable<string> RowsOf<T>() => ClassRow.Of(_silo.Json.Codecs.Classes.ContractOf(typeof(T))!).Select(row =>
-            $"{row.Class.Split('.', '+')[^1]}: {string.Join(", ", row.Names.Where(one => one.Name[0] != '$').Select(one => $"{one.Id} {one.Name}"))}");
+            $"{row.Class.Split('.', '+')[^1]}: "
+            + string.Join(", ", row.Names.Where(one => one.Name[0] != '$').Select(one => $"{one.Id} {one.Name}")));
     }
 
     [Fact]
     public void Ids_are_those_that_Orleans_has_generated()
     {
-        Assert.Equal([new(1, "Second", true), new(300, "First", true), new(0, "Body")], GeneratedIds.Of(typeof(Sparse<>)));
+        Assert.Equal(
+            [new(1, "Second", true), new(300, "First", true), new(0, "Body")], GeneratedIds.Of(typeof(Sparse<>)));
         Assert.Equal([new(unchecked((int)2866756706), "_k")], MemberIds.Of(typeof(Hashed)));
     }
 

@@ -94,7 +94,8 @@ public sealed class RoundTripTests(SharedCluster cluster)
             List<Server.Finding> found = [];
             using var none = new Server.SharedRows("");
             Server.TreeComparison.TryCompare(
-                new BinaryData(stored), silo.Json.Serialize(silo.Read<T>(stored)), typeof(T), new(silo.Json.Codecs, none), found);
+                new BinaryData(stored), silo.Json.Serialize(silo.Read<T>(stored)), typeof(T),
+                    new(silo.Json.Codecs, none), found);
             return found;
         }
 
@@ -110,7 +111,8 @@ public sealed class RoundTripTests(SharedCluster cluster)
             (string ours, string old) = (Try(() => silo.Write(state)), Try(() => silo.WriteOld(state)));
             if (Fails(ours)) return $"the write {ours}";
             if (Read(ours) != expected) return $"comes back as {Read(ours)}\n    {ours}";
-            if (Rehearse<T>(ours) is [var finding, ..]) return $"a rehearsal without a change reports {finding}\n    {ours}";
+            if (Rehearse<T>(ours) is [var finding, ..])
+                return $"a rehearsal without a change reports {finding}\n    {ours}";
             string before = Fails(old) ? old : ReadOld(old);
             if (before == expected) Same++;
             else Repaired++;

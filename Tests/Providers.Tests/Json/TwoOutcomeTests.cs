@@ -40,7 +40,8 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     [InlineData("""{"$type":"$binary","$value":"","$json":"a\ufffd","$exact":[["/$json",3118359855,"Text","YQA92A==","0.6.0"]]}""", 1)]
     public void The_forms_of_the_sixth_release_open(string stored, int expected) => Assert.Equal(
         ((object[])[1.5m, "a😀"[..2]])[expected],
-        NewSilo().Read<object>(stored.Replace("\\ufffd", "\ufffd")) is var read && read is object[] items ? items[0] : read);
+        NewSilo().Read<object>(stored.Replace("\\ufffd", "\ufffd")) is var read && read is object[] items ? items[0]
+            : read);
 
     [Fact]
     public void Half_a_surrogate_pair_is_kept_in_a_value_and_refused_in_a_key()
@@ -111,7 +112,7 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     public void A_comparer_that_Orleans_cannot_serialize_is_refused_unless_the_class_brings_it_back()
     {
         AssertRefused(new Box<HashSet<int>> { Value = new(new LastDigit()) { 1, 2 } }, "Box.*Value");
-        Assert.True(NewSilo().Copy(new Digits([1, 2])).Seen.Contains(12));
+        Assert.False(NewSilo().Copy(new Digits([1, 2])).Seen.Add(12));
     }
 
     [Fact]
@@ -164,7 +165,8 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     }
 
     [Fact]
-    public void A_getter_that_makes_objects_without_end_is_left_out() => Assert.Equal(3, NewSilo().Copy(new Endless(3)).Number);
+    public void A_getter_that_makes_objects_without_end_is_left_out() =>
+        Assert.Equal(3, NewSilo().Copy(new Endless(3)).Number);
 
     [Fact]
     public void A_stored_member_whose_getter_throws_is_named() => AssertRefused(new Broken(), "Broken.Value");
@@ -183,7 +185,8 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     }
 
     private void AssertRefused<T>(T state, string member, Mode mode = Mode.Codecs) =>
-        Assert.Matches($"{member}.*nothing was written", Assert.Throws<ArgumentException>(() => NewSilo(mode).Write(state)).Message);
+        Assert.Matches($"{member}.*nothing was written",
+            Assert.Throws<ArgumentException>(() => NewSilo(mode).Write(state)).Message);
 
     private sealed class OwnResolver : DefaultContractResolver;
 
@@ -331,7 +334,8 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     [GenerateSerializer]
     public sealed class Scores
     {
-        public IEnumerable<object> Summary => Enumerable.Range(0, 2).Select(i => i == 0 ? (object)new Cell(0, 0) : Points[0]);
+        public IEnumerable<object> Summary =>
+            Enumerable.Range(0, 2).Select(i => i == 0 ? (object)new Cell(0, 0) : Points[0]);
 
         [Id(0)] public List<int> Points { get; set; } = [];
 

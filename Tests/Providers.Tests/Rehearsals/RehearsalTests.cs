@@ -13,7 +13,8 @@ using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Providers.Tests;
 
-/// <summary>The host of these tests is never started. They give it the rows that an earlier build would have stored.</summary>
+/// <summary>The host of these tests is never started. They give it the rows that an earlier build would have stored.
+/// </summary>
 public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<RehearsalTests.Build>
 {
     private const string Service = "shop";
@@ -27,15 +28,22 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     public async Task A_changed_class_is_reported_by_member_without_its_values()
     {
         PutIds(typeof(Account), (0, "Limit"), (1, "Balance"), (2, "Mail"));
-        for (int i = 0; i < 1500; i++) PutState($"a{i}", $$"""{"Limit":5000,"Balance":{{(i == 7 ? "19.99" : "100")}},"Mail":"secret{{Math.Max(i, 1)}}"}""");
+        for (int i = 0; i < 1500; i++)
+            PutState($"a{i}",
+                $$"""{"Limit":5000,"Balance":{{(i == 7 ? "19.99" : "100")}},"Mail":"secret{{Math.Max(i, 1)}}"}""");
 
         string report = await RehearseAsync(passes: false);
 
         Assert.Contains("Checked 1,500 states", report);
-        Assert.Contains($"FINDING  {Name}.Account.Balance: cannot be read (a number does not fit) in 1 state, such as rehearsed/a7\n", report);
-        Assert.Matches($@"FINDING  {Name}.Account.Limit: loses its value in 1,499 states, such as (rehearsed/a\d+(, |\n)){{3}}", report);
+        Assert.Contains(
+            $"FINDING  {Name}.Account.Balance: cannot be read (a number does not fit) "
+            + "in 1 state, such as rehearsed/a7\n", report);
+        Assert.Matches(
+            $@"FINDING  {Name}.Account.Limit: loses its value in 1,499 states, such as (rehearsed/a\d+(, |\n)){{3}}",
+            report);
         Assert.Contains($"renamed  {Name}.Account.Mail: becomes Email in 1,499 states", report);
-        Assert.Matches($"FINDING  {Name}.Account:email: .* in 2 states, such as rehearsed/a[01], rehearsed/a[01]\n", report);
+        Assert.Matches(
+            $"FINDING  {Name}.Account:email: .* in 2 states, such as rehearsed/a[01], rehearsed/a[01]\n", report);
         Assert.DoesNotMatch(@"secret|5000|19\.99", report);
         Assert.Contains("5000 is gone", await RehearseAsync(passes: false, new("") { ShowsValues = true }));
     }
@@ -50,13 +58,16 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         Assert.Contains("'Account.Other' is accepted, but no finding", report);
     }
 
-    /// <summary>With these ids the reader does what it did when it took positions for ids: it gives Balance the limit.</summary>
+    /// <summary>With these ids the reader does what it did when it took positions for ids: it gives Balance the limit.
+    /// </summary>
     [Fact]
     public async Task A_mistake_of_the_reader_is_found()
     {
         PutIds(typeof(Misread), (1, "Limit"), (1, "Balance"));
-        _rows[new StateAddress(Accounts with { Name = "misread" }, "a").Path] = RecordHead.Inline("""{"Limit":5000,"Balance":100}"""u8, 0);
-        Assert.Matches($"FINDING  {Name}.Misread.Balance: changes its value in 1 state, such as rehearsed/a\n.*100 becomes 5000",
+        _rows[new StateAddress(Accounts with { Name = "misread" }, "a").Path] =
+            RecordHead.Inline("""{"Limit":5000,"Balance":100}"""u8, 0);
+        Assert.Matches(
+            $"FINDING  {Name}.Misread.Balance: changes its value in 1 state, such as rehearsed/a\n.*100 becomes 5000",
             await RehearseAsync(passes: false, new("") { ShowsValues = true }));
     }
 
@@ -68,12 +79,15 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         for (int i = 0; i < chunks.Count; i++) _rows[ProviderKeys.Describe(chunks.KeyOf(i))] = json[chunks.RangeOf(i)];
         _rows[new StateAddress(Accounts, "large").Path] = RecordHead.Chunked(chunks, 0);
         _rows[new StateAddress(Accounts, "cleared").Path] = RecordHead.Cleared(0);
-        _rows[ProviderKeys.Describe(new StateAddress(Accounts, "old") { OldHash = 1 }.OldRowKey)] = RecordHead.Inline(json, 0);
+        _rows[ProviderKeys.Describe(new StateAddress(Accounts, "old") { OldHash = 1 }.OldRowKey)] =
+            RecordHead.Inline(json, 0);
         var serializer = build.Services.GetRequiredService<Serializer>();
         _rows[new StateAddress(Accounts, "binary").Path] =
             RecordHead.Inline(new OrleansGrainStorageSerializer(serializer).Serialize(new Account(1, null)), 0);
-        _rows[ProviderKeys.Describe(new GrainKeys("transactional", Service, "Default").Of(GrainId.Create("rehearsed", "t"), "sum"))] = RecordHead.Inline(
-            serializer.SerializeToArray(TransactionalRecord.Empty with { Pending = [new(1, "", default, default, json)] }), 0);
+        _rows[ProviderKeys.Describe(new GrainKeys("transactional", Service, "Default")
+            .Of(GrainId.Create("rehearsed", "t"), "sum"))] = RecordHead.Inline(
+            serializer.SerializeToArray(
+                TransactionalRecord.Empty with { Pending = [new(1, "", default, default, json)] }), 0);
 
         string report = await RehearseAsync(passes: false);
 
@@ -87,11 +101,15 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     [Fact]
     public async Task A_state_that_no_grain_would_read_is_a_finding()
     {
-        foreach (StateKind kind in (StateKind[])[Accounts with { Type = "gone" }, Accounts with { Name = "former" }, Accounts with { Name = "own" }])
+        foreach (StateKind kind in (StateKind[])[Accounts with { Type = "gone" }, Accounts with { Name = "former" },
+            Accounts with { Name = "own" }])
             _rows[new StateAddress(kind, "a").Path] = RecordHead.Inline("""{"Value":1}"""u8, 0);
-        _rows[ProviderKeys.Describe((Accounts with { Name = "own" }).ClassKey)] = RowFormat.Write(writer => writer.Write($"{typeof(Sum)}"));
+        _rows[ProviderKeys.Describe((Accounts with { Name = "own" }).ClassKey)] =
+            RowFormat.Write(writer => writer.Write($"{typeof(Sum)}"));
         string report = await RehearseAsync(passes: false);
-        Assert.Matches("FINDING  gone/account: is read by no grain.*\nFINDING  rehearsed/former: .*\nFailed with 2 findings", report);
+        Assert.Matches(
+            "FINDING  gone/account: is read by no grain.*\nFINDING  rehearsed/former: .*\nFailed with 2 findings",
+            report);
     }
 
     [Theory]
@@ -101,9 +119,12 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     {
         string log = ProviderKeys.Describe(new GrainKeys("events", Service, "Default").Of(GrainId.Create("sum", "1")));
         _rows[$"{log}head"] = RecordHead.Inline(new LogHead(1, 2, []).Encode(), 0);
-        byte[] stored = Encoding.UTF8.GetBytes($$"""{"$type":"{{typeof(Added)}}, {{typeof(Added).Assembly.GetName().Name}}","By":"ann"}""");
-        for (int i = firstEvent; i < 3; i++) _rows[$"{log}log/00000001/{i:x8}"] = _rows[$"{log}log/00000000/{i:x8}"] = stored;
-        _rows[$"{log}snapshot/00000001"] = RecordHead.Inline(new Snapshot(2, """{"Gone":1}"""u8.ToArray(), []).Encode(), 0);
+        byte[] stored = Encoding.UTF8.GetBytes(
+            $$"""{"$type":"{{typeof(Added)}}, {{typeof(Added).Assembly.GetName().Name}}","By":"ann"}""");
+        for (int i = firstEvent; i < 3; i++)
+            _rows[$"{log}log/00000001/{i:x8}"] = _rows[$"{log}log/00000000/{i:x8}"] = stored;
+        _rows[$"{log}snapshot/00000001"] =
+            RecordHead.Inline(new Snapshot(2, """{"Gone":1}"""u8.ToArray(), []).Encode(), 0);
         _rows[$"{log}snapshot/00000001/shape"] = RecordHead.Inline(new ShapeRow(default, ["other"]).Encode(), 0);
 
         string report = await RehearseAsync(passes: false);
@@ -116,15 +137,19 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     public async Task A_backup_of_another_service_does_not_pass()
     {
         _rows[new StateAddress(Accounts with { Service = "other" }, "a").Path] = RecordHead.Inline("{}"u8, 0);
-        Assert.Contains("but of 'other'", (await Assert.ThrowsAsync<InvalidOperationException>(() => RehearseAsync(passes: false))).Message);
+        Assert.Contains("but of 'other'",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => RehearseAsync(passes: false))).Message);
     }
 
     [Fact]
     public void Shared_values_are_found_with_few_in_memory()
     {
         using var claims = new UniqueClaims(maxInMemory: 2);
-        for (int i = 0; i < 1000; i++) claims.Add($"index-{i % 2}", [BitConverter.GetBytes(i < 994 ? i : 0), BitConverter.GetBytes(i)], new("state", "t", $"{i}"));
-        Assert.Equal(["0", "994", "995", "996", "997", "998", "999"], claims.FindShared().Select(one => one.State.Key).Order());
+        for (int i = 0; i < 1000; i++)
+            claims.Add($"index-{i % 2}", [BitConverter.GetBytes(i < 994 ? i : 0), BitConverter.GetBytes(i)],
+                new("state", "t", $"{i}"));
+        Assert.Equal(
+            ["0", "994", "995", "996", "997", "998", "999"], claims.FindShared().Select(one => one.State.Key).Order());
     }
 
     [Theory]
@@ -140,10 +165,12 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         Assert.Contains(reason, $"{errors}");
     }
 
-    private void PutState(string key, string json) => _rows[new StateAddress(Accounts, key).Path] = RecordHead.Inline(Encoding.UTF8.GetBytes(json), 0);
+    private void PutState(string key, string json) =>
+        _rows[new StateAddress(Accounts, key).Path] = RecordHead.Inline(Encoding.UTF8.GetBytes(json), 0);
 
     private void PutIds(Type type, params (int, string)[] names) =>
-        _rows[ProviderKeys.Prefix("classes", Service) + ProviderKeys.Part(type.FullName + ClassRow.Parameters)] = new ClassRow("", names).Encode();
+        _rows[ProviderKeys.Prefix("classes", Service) + ProviderKeys.Part(type.FullName + ClassRow.Parameters)] =
+            new ClassRow("", names).Encode();
 
     private async Task<string> RehearseAsync(bool passes, RehearsalSettings? settings = null)
     {
@@ -162,8 +189,10 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
 
         public Build()
         {
-            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["OrleansRaft:Rehearse=unused"] });
-            builder.UseOrleans(silo => silo.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ServiceId = Service)
+            HostApplicationBuilder builder =
+                Host.CreateEmptyApplicationBuilder(new() { Args = ["OrleansRaft:Rehearse=unused"] });
+            builder.UseOrleans(silo =>
+                silo.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ServiceId = Service)
                 .AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault()
                 .AddStateIndex<Account>("email", account => account.Email, unique: true));
             _host = builder.Build();

@@ -34,19 +34,23 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     [InlineData("{'Tags':['a','b']}", "{'Tags':['b','x']}", "Changed Tags")]
     [InlineData("{'Totals':{'ann':1}}", "{'Totals':{'bob':1}}", "Lost Totals")]
     [InlineData("{'$id':'1','Count':1,'Next':{'$ref':'1'}}", "{'$id':'7','Count':1,'Next':{'$ref':'7'}}", "")]
-    [InlineData("{'Gone':{'$id':'2','Count':1},'Next':{'$ref':'2'}}", "{'Next':{'$id':'2','Count':2}}", "Changed Count, Lost Gone")]
+    [InlineData("{'Gone':{'$id':'2','Count':1},'Next':{'$ref':'2'}}", "{'Next':{'$id':'2','Count':2}}",
+        "Changed Count, Lost Gone")]
     [InlineData("{'Any':1,'$exact':[['/Any',1,'Value','AA==']]}", "{'Any':1}", "Changed Any")]
     public void A_difference_is_reported_for_its_member(string stored, string written, string expected)
     {
-        Assert.True(TryCompare(stored.Replace('\'', '"'), written.Replace('\'', '"'), typeof(Sample), out List<Finding> found));
-        Assert.Equal(expected, string.Join(", ", found.Select(one => $"{one.Kind} {one.Name.Split('.')[^1]}").Distinct().Order()));
+        Assert.True(TryCompare(
+            stored.Replace('\'', '"'), written.Replace('\'', '"'), typeof(Sample), out List<Finding> found));
+        Assert.Equal(expected,
+            string.Join(", ", found.Select(one => $"{one.Kind} {one.Name.Split('.')[^1]}").Distinct().Order()));
     }
 
     [Fact]
     public void A_set_of_objects_may_change_its_order_together_with_its_class()
     {
         string[] items = [.. Enumerable.Range(0, 40).Select(i => $$"""{"Count":{{i}}}""")];
-        Assert.True(TryCompare($"[{string.Join(',', items)}]", $"[{string.Join(',', items.Reverse()).Replace("}", ",\"Added\":1}")}]",
+        Assert.True(TryCompare(
+            $"[{string.Join(',', items)}]", $"[{string.Join(',', items.Reverse()).Replace("}", ",\"Added\":1}")}]",
             typeof(ImmutableHashSet<Sample>), out List<Finding> found));
         Assert.Empty(found);
     }
@@ -60,16 +64,19 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     [Fact]
     public void The_deepest_state_is_compared_on_a_small_stack()
     {
-        string stored = $$"""{{string.Concat(Enumerable.Repeat("""{"Next":""", 999))}}{"Count":1}{{new string('}', 999)}}""";
+        string stored =
+            $$"""{{string.Concat(Enumerable.Repeat("""{"Next":""", 999))}}{"Count":1}{{new string('}', 999)}}""";
         List<Finding> found = [];
-        Assert.True(LargeStack.RunOnThread(() => TryCompare(stored, stored.Replace('1', '2'), typeof(Sample), out found), 256 << 10));
+        Assert.True(LargeStack.RunOnThread(() =>
+            TryCompare(stored, stored.Replace('1', '2'), typeof(Sample), out found), 256 << 10));
         Assert.Equal(FindingKind.Changed, Assert.Single(found).Kind);
     }
 
     [Fact]
     public void A_damaged_state_is_compared_or_said_not_to_be()
     {
-        var list = new List<object?> { 1.5m, new Cell(1, 2), new byte[] { 1 }, Int128.One, null, new HashSet<int> { 1, 2 } };
+        var list = new List<object?> { 1.5m, new Cell(1, 2), new byte[] { 1 }, Int128.One, null,
+            new HashSet<int> { 1, 2 } };
         string valid = _silo.Write(new Twins<object>(
             new Twins<object>(list, list), new Dictionary<Cell, Color[]> { [(Cell)list[1]!] = [Color.Red] }));
         int reported = 0;
@@ -77,7 +84,8 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
         {
             var random = new Random(seed);
             int at = random.Next(valid.Length);
-            string damaged = valid[..at] + (seed % 2 == 0 ? valid[random.Next(valid.Length)..] : valid[random.Next(valid.Length)] + valid[(at + 1)..]);
+            string damaged = valid[..at] + (seed % 2 == 0 ? valid[random.Next(valid.Length)..]
+                : valid[random.Next(valid.Length)] + valid[(at + 1)..]);
             TryCompare(damaged, valid, typeof(Twins<object>), out List<Finding> found);
             reported += found.Count > 0 ? 1 : 0;
         }
@@ -88,7 +96,8 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     {
         using var none = new SharedRows("");
         return TreeComparison.TryCompare(
-            Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(written), declared, new(_silo.Json.Codecs, none), found = []);
+            Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(written), declared, new(_silo.Json.Codecs, none),
+                found = []);
     }
 
     public sealed class Sample

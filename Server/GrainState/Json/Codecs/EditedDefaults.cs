@@ -18,12 +18,14 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
     /// <param name="stored">The state that the edit replaces, if there is one.</param>
     /// <returns>Null if the state needs no change.</returns>
     /// <exception cref="KeyValueArgumentException">The edit cannot be applied exactly.</exception>
-    public static byte[]? Fix(StateCodecs codecs, ReadOnlyMemory<byte> edited, Type declared, ReadOnlyMemory<byte>? stored = null) =>
+    public static byte[]? Fix(
+        StateCodecs codecs, ReadOnlyMemory<byte> edited, Type declared, ReadOnlyMemory<byte>? stored = null) =>
         LargeStack.IfNeeded(() =>
         {
             ReadOnlyMemory<byte> before = stored is { } old && JsonText.IsJson(old.Span) ? old : default;
             ReadOnlyMemory<byte> state = EditedExact.Carry(codecs, before, edited);
-            if (Begin(codecs, state, declared, before).Rewrite(state, declared) is { } agreeing) state = EditedExact.Renew(state, agreeing);
+            if (Begin(codecs, state, declared, before).Rewrite(state, declared) is { } agreeing)
+                state = EditedExact.Renew(state, agreeing);
             return state.Span.SequenceEqual(edited.Span) ? null : state.ToArray();
         });
 
@@ -36,7 +38,8 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
         return NestedParts(stored, owner, members);
     }
 
-    private static EditedDefaults Begin(StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared, ReadOnlyMemory<byte> before)
+    private static EditedDefaults Begin(
+        StateCodecs codecs, ReadOnlyMemory<byte> state, Type declared, ReadOnlyMemory<byte> before)
     {
         var edit = new EditedDefaults(KeptCollections.ReadUnshared(() =>
         {
@@ -45,21 +48,23 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
             return whole;
         }), before);
         foreach ((int offset, object? value) in edit.Reader.Copies!)
-            edit.Replace(StoredValue.Parse(state, offset), Convert.ToBase64String(value is null ? [] : codecs.CopyOf(value, out _) ?? []));
+            edit.Replace(StoredValue.Parse(state, offset),
+                Convert.ToBase64String(value is null ? [] : codecs.CopyOf(value, out _) ?? []));
         return edit;
     }
 
-    /// <summary>A read lets the stored members win over a view of them, so an edit of the view alone would have no effect.
-    /// </summary>
+    /// <summary>A read lets the stored members win over a view of them, so an edit of the view alone would have no
+    /// effect.</summary>
     private void RequireNoEditedView(StoredValue edited, Dictionary<JsonProperty, StoredMember> members)
     {
-        string[] views = [.. members.Where(one => one.Key is { Readable: true, ValueProvider: StateMember { IsView: true } })
+        string[] views =
+            [.. members.Where(one => one.Key is { Readable: true, ValueProvider: StateMember { IsView: true } })
             .Select(one => one.Value.Name)];
         if (views is [] || before.IsEmpty || edited["$id"]?.Text is not { } id
             || !(_offsetsBefore ??= StateReader.FindIds(before.Span)).TryGetValue(id, out int offset)) return;
         StoredValue old = StoredValue.Parse(before, offset);
         string[] changed = [.. edited.Parts.Where(part => !part.Name!.StartsWith('$') && (old[part.Name] is not { } was
-            || ExactValues.ChecksumAt(was.Bytes, 0) != ExactValues.ChecksumAt(part.Bytes, 0))).Select(part => part.Name!)];
+            || ExactChecksums.Of(was.Bytes) != ExactChecksums.Of(part.Bytes))).Select(part => part.Name!)];
         if (changed is [var first, ..] && changed.All(views.Contains) && edited.Parts.Count >= old.Parts.Count)
         {
             throw new KeyValueArgumentException("BadArgument",

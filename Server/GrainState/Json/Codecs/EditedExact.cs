@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
@@ -21,13 +22,15 @@ internal sealed class EditedExact
 
     /// <param name="stored">The state that the edit replaces; empty if that is no JSON.</param>
     /// <exception cref="KeyValueArgumentException">The edit would change a value that it does not show.</exception>
-    public static ReadOnlyMemory<byte> Carry(StateCodecs codecs, ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> edited)
+    public static ReadOnlyMemory<byte> Carry(
+        StateCodecs codecs, ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> edited)
     {
         (Text text, Text? before) = (new(edited), stored.IsEmpty ? null : new(stored));
         foreach (StoredValue value in text.Values)
         {
             if (value is { Name: "$ref", Text: { } id } && before?.ById.Contains(id) == true && !text.ById.Contains(id))
-                throw Refuse(text.Paths[value.Start], "refers to an object that the edit has removed", "Put the object there");
+                throw Refuse(
+                    text.Paths[value.Start], "refers to an object that the edit has removed", "Put the object there");
         }
         if (text.Entries is []) return edited;
         // A state that nobody has edited may be an earlier version, or another grain's.
@@ -40,13 +43,20 @@ internal sealed class EditedExact
     {
         if (ExactValues.EntriesOf(after) is []) return after;
         (Text old, Text text) = (new(before), new(after));
-        return ExactValues.Replace(after, text.Entries.Select(entry =>
-            entry with { Checksum = text.SumOf(text.ByPath[entry.Path].ElementAt(old.ByPath[entry.Path].ToList().IndexOf(old.Find(entry)!))) }));
+        return ExactValues.Replace(after,
+            from entry in text.Entries
+            let position = old.ByPath[entry.Path].ToList().IndexOf(old.Find(entry)!)
+            select entry with { Checksum = SumOf(text.ByPath[entry.Path].ElementAt(position)) });
     }
 
     private static KeyValueArgumentException Refuse(string path, string problem, string advice =
         "Edit it in a smaller step, or remove its entry from '$exact' to store only what the JSON shows") =>
         new("BadArgument", $"The value at '{(path == "" ? "/" : path)}' {problem}, so nothing was written. {advice}.");
+
+    private static uint SumOf(StoredValue value) => ExactChecksums.Of(value.Bytes);
+
+    /// <summary>The checksum without the ids of objects.</summary>
+    private static uint LookOf(StoredValue value) => ExactChecksums.Of(value.Bytes, countsIds: false);
 
     private static IEnumerable<string?> NamesOf(StoredValue dictionary) => dictionary.Parts.Select(part => part.Name);
 
@@ -59,7 +69,8 @@ internal sealed class EditedExact
             // An entry that did not fit the stored state had no effect there.
             if (_before.Find(entry) is not { } old)
             {
-                if (_before == _edited && !entry.IsForRollback) throw Refuse(entry.Path, "does not fit its entry in '$exact'");
+                if (_before == _edited && !entry.IsForRollback)
+                    throw Refuse(entry.Path, "does not fit its entry in '$exact'");
                 continue;
             }
             StoredValue? now = _successors.GetValueOrDefault(old);
@@ -67,15 +78,17 @@ internal sealed class EditedExact
             if (entry.IsForRollback) continue;
             had.Add(old);
             if (now is not null) has.Add(now);
-            if (now is null || (entry.Kind == ExactKind.Value && !old.IsOneToken)) suspects.Add((entry.Path, _before.LookOf(old)));
+            if (now is null || (entry.Kind == ExactKind.Value && !old.IsOneToken))
+                suspects.Add((entry.Path, LookOf(old)));
         }
         // A further value that looks like one with an entry was moved or copied, and its JSON does not tell all.
         (ILookup<uint, StoredValue> plainBefore, ILookup<uint, StoredValue> plain) =
-            (_before.Values.Except(had).ToLookup(_before.LookOf), _edited.Values.Except(has).ToLookup(_edited.LookOf));
+            (_before.Values.Except(had).ToLookup(LookOf), _edited.Values.Except(has).ToLookup(LookOf));
         foreach ((string path, uint look) in suspects)
         {
             if (plain[look].Count() > plainBefore[look].Count())
-                throw Refuse(path, "has an entry in '$exact', and the edit has copied it, or does not show where it went");
+                throw Refuse(
+                    path, "has an entry in '$exact', and the edit has copied it, or does not show where it went");
         }
         return carried;
     }
@@ -83,29 +96,33 @@ internal sealed class EditedExact
     /// <returns>Null for a copy for 0.4.0 that is out of date.</returns>
     private ExactEntry? Carry(ExactEntry entry, StoredValue old, StoredValue now)
     {
-        bool isSame = _before.LookOf(old) == _edited.LookOf(now);
+        bool isSame = LookOf(old) == LookOf(now);
         if (!isSame && entry.IsForRollback) return null;
         string? data = entry.Kind switch
         {
             ExactKind.Same => isSame && _before.ByPath[entry.Data].FirstOrDefault() is { } first
-                && _successors.GetValueOrDefault(first) is { } shared && shared.Start < now.Start ? _edited.Paths[shared.Start] : null,
+                && _successors.GetValueOrDefault(first) is { } shared && shared.Start < now.Start
+                ? _edited.Paths[shared.Start] : null,
             _ when isSame => entry.Data,
-            ExactKind.Keys when NamesOf(old).SequenceEqual(NamesOf(now)) || Read(entry) is object?[] and [_, null] => entry.Data,
+            ExactKind.Keys when NamesOf(old).SequenceEqual(NamesOf(now)) || Read(entry) is object?[] and [_, null] =>
+                entry.Data,
             ExactKind.Value when old.IsOneToken && old.Kind == now.Kind => Convert(now, Read(entry)?.GetType()),
             _ => null,
         };
         return data is null
             ? throw Refuse(entry.Path, "has more than its JSON shows, and the edit cannot be applied to that")
-            : entry with { Path = _edited.Paths[now.Start], Checksum = _edited.SumOf(now), Data = data };
+            : entry with { Path = _edited.Paths[now.Start], Checksum = SumOf(now), Data = data };
     }
 
-    private object? Read(ExactEntry entry) => ApplicationCode.ResultOf(() => _codecs.Binary.Read(System.Convert.FromBase64String(entry.Data)));
+    private object? Read(ExactEntry entry) =>
+        ApplicationCode.ResultOf(() => _codecs.Binary.Read(System.Convert.FromBase64String(entry.Data)));
 
     /// <summary>An edited number or string keeps its type.</summary>
     private string? Convert(StoredValue token, Type? type)
     {
         Utf8JsonReader json = StateReader.Open(token.Bytes);
-        return type is not null && _codecs.Of(type).TryReadPlain(ref json, out object? value) && _codecs.Binary.TryWrite(value) is { } bytes
+        return type is not null && _codecs.Of(type).TryReadPlain(ref json, out object? value)
+            && _codecs.Binary.TryWrite(value) is { } bytes
             ? System.Convert.ToBase64String(bytes)
             : null;
     }
@@ -115,34 +132,34 @@ internal sealed class EditedExact
     private void Align(StoredValue old, StoredValue? now)
     {
         LargeStack.EnsureRoom();
-        if (_before != _edited && old["$id"]?.Text is { } id && _before.ById[id].Count() == 1 && _edited.ById[id].ToArray() is [var same])
+        if (_before != _edited && old["$id"]?.Text is { } id && _before.ById[id].Count() == 1
+            && _edited.ById[id].ToArray() is [var same])
             now = same;
         if (now is not null) _successors[old] = now;
         if (old.IsOneToken) return;
-        Func<StoredValue, object> keyBefore = part => part.Name ?? (object)_before.SumOf(part);
-        ILookup<object, StoredValue> olds = old.Parts.ToLookup(keyBefore),
-            nows = (now?.Parts ?? []).ToLookup(part => part.Name ?? (object)_edited.SumOf(part));
+        ILookup<object, StoredValue> olds = old.Parts.ToLookup(KeyOf), nows = (now?.Parts ?? []).ToLookup(KeyOf);
         Dictionary<object, int> seen = [];
         foreach ((int index, StoredValue part) in old.Parts.Index())
         {
-            object key = keyBefore(part);
+            object key = KeyOf(part);
             int ordinal = (seen[key] = seen.GetValueOrDefault(key) + 1) - 1;
             StoredValue? inPlace = part.Name is null && now?.Parts.Count == old.Parts.Count ? now.Parts[index] : null;
             Align(part, olds[key].Count() == nows[key].Count() ? nows[key].ElementAt(ordinal)
-                : inPlace is not null && _edited.SumOf(inPlace) is var sum && (key.Equals(sum) || !olds.Contains(sum))
+                : inPlace is not null && SumOf(inPlace) is var sum && (key.Equals(sum) || !olds.Contains(sum))
                     && inPlace["$id"] is null ? inPlace
                 : null);
         }
+
+        static object KeyOf(StoredValue part) => part.Name ?? (object)SumOf(part);
     }
 
     /// <summary>One JSON text, with its values in their order.</summary>
     private sealed class Text
     {
-        private readonly ReadOnlyMemory<byte> _json;
-
         public Text(ReadOnlyMemory<byte> json)
         {
-            (_json, Root, Paths, Entries) = (json, StoredValue.Parse(json), ExactValues.PathsOf(json.Span), ExactValues.EntriesOf(json.Span));
+            (Root, Paths, Entries) =
+                (StoredValue.Parse(json), ExactValues.PathsOf(json.Span), ExactValues.EntriesOf(json.Span));
             for (Stack<StoredValue> open = new([Root]); open.TryPop(out StoredValue? value);)
             {
                 Values.Add(value);
@@ -169,11 +186,7 @@ internal sealed class EditedExact
         public bool IsAsWritten => Entries.All(entry => Find(entry) is not null)
             && ById.Select((same, index) => same.Key == $"{index + 1}" && same.Count() == 1).All(fits => fits);
 
-        public StoredValue? Find(ExactEntry entry) => ByPath[entry.Path].FirstOrDefault(value => SumOf(value) == entry.Checksum);
-
-        public uint SumOf(StoredValue value) => ExactValues.ChecksumAt(_json.Span, value.Start);
-
-        /// <summary>The checksum without the ids of objects.</summary>
-        public uint LookOf(StoredValue value) => ExactValues.ChecksumAt(_json.Span, value.Start, countsIds: false);
+        public StoredValue? Find(ExactEntry entry) =>
+            ByPath[entry.Path].FirstOrDefault(value => SumOf(value) == entry.Checksum);
     }
 }

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
-using System.Numerics;
 using System.Text;
 using System.Text.Json;
+using Orleans.Raft.Extensions;
 using JsonConvert = Newtonsoft.Json.JsonConvert;
 
 namespace Orleans.Raft.Server;
@@ -36,7 +36,8 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
 
 /// <summary>An <see cref="ExactValue"/> as it is stored.</summary>
 /// <param name="Data">Base64, or the path of the earlier list.</param>
-internal sealed record ExactEntry(string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum);
+internal sealed record ExactEntry(
+    string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum);
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
@@ -48,15 +49,20 @@ internal static class ExactValues
     public static byte[] Append(byte[] json, IEnumerable<ExactValue> values)
     {
         Dictionary<int, string> paths = PathsOf(json);
-        byte[] entries = Write(values.Select(value => new ExactEntry(paths[value.Offset], ChecksumAt(json, value.Offset), value.Kind,
-            value.Kind == ExactKind.Same ? paths[value.SameAs] : Convert.ToBase64String(value.Data), value.IsForRollback, value.Enum)));
+        byte[] entries = Write(
+            from value in values
+            let data = value.Kind == ExactKind.Same ? paths[value.SameAs] : Convert.ToBase64String(value.Data)
+            select new ExactEntry(
+                paths[value.Offset], ExactChecksums.Of(json.AsSpan(value.Offset)), value.Kind, data,
+                value.IsForRollback, value.Enum));
         return [.. json.AsSpan(..^1), .. paths.Count > 1 ? ","u8 : [], .. "\"$exact\":"u8, .. entries, (byte)'}'];
     }
 
     /// <param name="json">A whole state that has the member.</param>
     public static byte[] Replace(ReadOnlyMemory<byte> json, IEnumerable<ExactEntry> entries)
     {
-        StoredValue old = StoredValue.Parse(json).Parts.Find(part => part is { Name: "$exact", Kind: JsonTokenType.StartArray })!;
+        StoredValue old =
+            StoredValue.Parse(json).Parts.Find(part => part is { Name: "$exact", Kind: JsonTokenType.StartArray })!;
         return [.. json.Span[..old.Start], .. Write(entries), .. json.Span[old.End..]];
     }
 
@@ -67,11 +73,11 @@ internal static class ExactValues
         if (EntriesOf(json) is not [_, ..] entries) return null;
         ILookup<string, int> offsets = PathsOf(json).ToLookup(place => place.Value, place => place.Key);
         Dictionary<int, ExactValue> found = [];
-        foreach ((string path, uint checksum, ExactKind kind, string data, _, string? type) in entries.Where(entry => !entry.IsForRollback))
+        foreach ((string path, uint checksum, ExactKind kind, string data, bool isForRollback, string? type) in entries)
         {
             foreach (int offset in offsets[path])
             {
-                if (ChecksumAt(json, offset) != checksum) continue;
+                if (isForRollback || ExactChecksums.Of(json[offset..]) != checksum) continue;
                 found[offset] = kind == ExactKind.Same
                     ? new(kind, [], offset, offsets[data].FirstOrDefault(-1))
                     : new(kind, Convert.FromBase64String(data), offset) { Enum = type };
@@ -96,29 +102,6 @@ internal static class ExactValues
         return [];
     }
 
-    /// <summary>White space does not count, because an editor may indent the state. Nor does <c>$exact</c> itself.
-    /// </summary>
-    public static uint ChecksumAt(ReadOnlySpan<byte> json, int offset, bool countsIds = true)
-    {
-        Utf8JsonReader reader = StateReader.Open(json[offset..]);
-        uint sum = 0;
-        do
-        {
-            if (reader.TokenType == JsonTokenType.PropertyName && (reader.ValueSpan.SequenceEqual("$exact"u8)
-                ? reader.CurrentDepth == 1
-                : !countsIds && reader.ValueSpan.SequenceEqual("$id"u8)))
-            {
-                reader.Skip();
-                continue;
-            }
-            sum = BitOperations.Crc32C(sum, (byte)reader.TokenType);
-            foreach (byte next in reader.ValueSpan) sum = BitOperations.Crc32C(sum, next);
-        }
-        while ((reader.CurrentDepth > 0 || reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
-            && reader.Read());
-        return sum;
-    }
-
     public static Dictionary<int, string> PathsOf(ReadOnlySpan<byte> json)
     {
         Dictionary<int, string> paths = new() { [json.Length - json.TrimStart(" \t\r\n"u8).Length] = "" };
@@ -141,18 +124,25 @@ internal static class ExactValues
         return paths;
     }
 
-    private static byte[] Write(IEnumerable<ExactEntry> entries) => Encoding.UTF8.GetBytes($"[{string.Join(',', entries.Select(one =>
-        $"[{JsonConvert.ToString(one.Path)},{one.Checksum},\"{one.Kind}\",{JsonConvert.ToString(one.Data)}"
-        + (one.Enum is not null ? $",\"Enum\",{JsonConvert.ToString(one.Enum)}]"
-            : one.IsForRollback ? ",\"0.4.0\"]" : one.Kind == ExactKind.Text ? ",\"0.6.0\"]" : "]")))}]");
+    private static byte[] Write(IEnumerable<ExactEntry> entries) =>
+        Encoding.UTF8.GetBytes($"[{string.Join(',', entries.Select(Write))}]");
+
+    private static string Write(ExactEntry entry) =>
+        $"[{JsonConvert.ToString(entry.Path)},{entry.Checksum},\"{entry.Kind}\",{JsonConvert.ToString(entry.Data)}"
+        + (entry.Enum is not null ? $",\"Enum\",{JsonConvert.ToString(entry.Enum)}]"
+            : entry.IsForRollback ? ",\"0.4.0\"]"
+            : entry.Kind == ExactKind.Text ? ",\"0.6.0\"]"
+            : "]");
 
     private static ExactEntry Parse(JsonElement entry)
     {
         try
         {
             (ExactKind kind, string data) = (Enum.Parse<ExactKind>(entry[2].GetString()!), entry[3].GetString()!);
-            return entry[0].GetString() is { } path && data is not null && (kind == ExactKind.Same || Base64.IsValid(data))
-                ? new(path, entry[1].GetUInt32(), kind, data, IsForRollback: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
+            return entry[0].GetString() is { } path && data is not null
+                && (kind == ExactKind.Same || Base64.IsValid(data))
+                ? new(path, entry[1].GetUInt32(), kind, data,
+                    IsForRollback: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
                     Enum: entry.GetArrayLength() == 6 ? entry[5].GetString() : null)
                 : throw new FormatException();
         }

@@ -91,7 +91,8 @@ internal sealed class MemberCodec<T> : MemberCodec
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             return IsComputed || writer.IsComputed ? false
-                : throw new ArgumentException($"The getter of '{this}' throws, so nothing was written. {failure.Message}", failure);
+                : throw new ArgumentException(
+                    $"The getter of '{this}' throws, so nothing was written. {failure.Message}", failure);
         }
         bool isDefault = IsDefault(value);
         if (isDefault && _omitsDefault)

@@ -165,14 +165,16 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         found.IsAssigned = true;
     }
 
-    /// <summary>A member that has a getter and never had an id is a view of the others. Its setter may use the clock, so it
-    /// must not change their stored values. Any other may carry an old member's value over to a new one.</summary>
+    /// <summary>A member that has a getter and never had an id is a view of the others. Its setter may use the clock,
+    /// so it must not change their stored values. Any other may carry an old member's value over to a new one.
+    /// </summary>
     private readonly void AssignFacade(MemberCodec facade, object? value)
     {
         (Found[] found, object target) = (_found, _target);
         bool isView = facade.Property.Readable && !reader.Names.HadId(_members.Former, facade.Name);
         MemberCodec[] kept = Array.FindAll(_members.All,
-            other => found[other.Index].IsAssigned && (other.Access.IsHidden || (isView && other.Access is { CanAssign: true, IsFacade: false })));
+            other => found[other.Index].IsAssigned
+                && (other.Access.IsHidden || (isView && other.Access is { CanAssign: true, IsFacade: false })));
         object?[] values = Array.ConvertAll(kept, other => other.Access.Peek(target));
         SavedValues? saved = isView ? new(values, except: target, isForView: true) : null;
         facade.Access.Set(target, value);

@@ -62,10 +62,12 @@ internal sealed class StateCodecs
     }
 
     public JsonConverter? ConverterOf(Type type) => _converters.GetOrAdd(type, static (type, settings) =>
-        settings.ContractResolver.ResolveContract(type).Converter ?? settings.Converters.FirstOrDefault(one => one.CanConvert(type)),
+        settings.ContractResolver.ResolveContract(type).Converter
+            ?? settings.Converters.FirstOrDefault(one => one.CanConvert(type)),
         Json.Settings);
 
-    /// <summary>The value in Orleans' binary format; null if that fails, or would show what the application hides.</summary>
+    /// <summary>The value in Orleans' binary format; null if that fails, or would show what the application hides.
+    /// </summary>
     public byte[]? CopyOf(object value, out bool isExact)
     {
         var comparison = new StoredComparison(this, isBinary: true);
@@ -74,7 +76,8 @@ internal sealed class StateCodecs
         return comparison.MetHidden ? null : bytes;
     }
 
-    /// <summary>Like <see cref="CopyOf"/>, but also null if the copy loses something, such as a member without an id.</summary>
+    /// <summary>Like <see cref="CopyOf"/>, but also null if the copy loses something, such as a member without an id.
+    /// </summary>
     public byte[]? ExactCopyOf(object value) => CopyOf(value, out bool isExact) is { } bytes && isExact ? bytes : null;
 
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.

@@ -42,8 +42,10 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         return reader;
     }
 
-    public static object? ReadWhole(StateCodecs codecs, ReadOnlyMemory<byte> stored, Type declared, NameMatcher names) =>
-        LargeStack.IfNeeded(() => KeptCollections.ReadUnshared(() => new StateReader(codecs, stored, names).Read(declared)));
+    public static object? ReadWhole(
+        StateCodecs codecs, ReadOnlyMemory<byte> stored, Type declared, NameMatcher names) =>
+        LargeStack.IfNeeded(() =>
+            KeptCollections.ReadUnshared(() => new StateReader(codecs, stored, names).Read(declared)));
 
     public object? Read(Type declared)
     {
@@ -123,7 +125,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     /// <summary>Reads an item of a collection.</summary>
     public T ReadItem<T>(ref Utf8JsonReader json, Codec declared) =>
-        declared is LeafCodec<T> leaf && (_exact is null || default(T) is not null) && leaf.TryRead(ref json, out T plain) ? plain
+        declared is LeafCodec<T> leaf && (_exact is null || default(T) is not null)
+            && leaf.TryRead(ref json, out T plain) ? plain
         : Read(ref json, declared) is { } item ? (T)item
         : default(T) is null ? default!
         : throw new JsonSerializationException($"A stored item is null, which no {typeof(T)} can be.");
@@ -267,7 +270,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     /// <summary>The object may have been skipped, as a part of a member that is computed or gone.</summary>
     private object? Resolve(int id, Codec declared) => Known(id, declared) is { } known ? known
-        : (_offsetsById ??= FindIds(stored.Span)).GetValueOrDefault($"{id}") is > 0 and int offset ? ReadAt(offset, declared)
+        : (_offsetsById ??= FindIds(stored.Span)).GetValueOrDefault($"{id}") is > 0 and int offset
+        ? ReadAt(offset, declared)
         : null;
 
     /// <summary>Null if the object must be read. A shared collection is read again for a member whose type was widened.</summary>
@@ -280,8 +284,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     {
         Dictionary<string, int> offsets = [];
         Utf8JsonReader json = Open(state);
-        for (int start = (int)json.TokenStartIndex; json.Read(); start = json.TokenType == JsonTokenType.StartObject ? (int)json.TokenStartIndex : -1)
+        for (int start = (int)json.TokenStartIndex; json.Read();)
+        {
             if (start >= 0 && IsAt(ref json, "$id"u8) && json.Read()) offsets.TryAdd(TextOf(ref json) ?? "", start);
+            start = json.TokenType == JsonTokenType.StartObject ? (int)json.TokenStartIndex : -1;
+        }
         return offsets;
     }
 }

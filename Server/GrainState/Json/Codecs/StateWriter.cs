@@ -125,7 +125,8 @@ internal sealed class StateWriter : IReferenceResolver
         catch (Exception failure) when (failure is not OutOfMemoryException && member.Access.KeptBy(target) is null)
         {
             (Output.Length, IsComputed, (_depth, Member, MemberDepth, IsInCopy)) = (length, false, before);
-            foreach ((object value, _) in _ids.Count > ids ? _ids.Where(one => one.Value > ids) : []) _ids.Remove(value);
+            foreach ((object value, _) in _ids.Count > ids ? _ids.Where(one => one.Value > ids) : [])
+                _ids.Remove(value);
             foreach ((object list, _) in Lists.Where(one => one.Value.Offset >= length)) Lists.Remove(list);
             _exact.RemoveRange(exact, _exact.Count - exact);
             _references.RemoveAll(reference => reference.Offset >= length);

@@ -7,8 +7,10 @@ using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Compares the fields that belong to a state. What the application hides or converts does not count.</summary>
-/// <param name="isBinary">Whether the copy stems from Orleans' binary format, which knows none of Json.NET's rules.</param>
+/// <summary>Compares the fields that belong to a state. What the application hides or converts does not count.
+/// </summary>
+/// <param name="isBinary">Whether the copy stems from Orleans' binary format, which knows none of Json.NET's rules.
+/// </param>
 internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false) : StateComparison
 {
     private static readonly ConditionalWeakTable<JsonContract, ConcurrentDictionary<FieldInfo, Rule>> s_rules = [];
@@ -21,7 +23,8 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
         /// <summary>The application leaves the field out, or its own code stores it.</summary>
         Hidden,
 
-        /// <summary>A private field of an unmarked class. It may be a cache, so it counts if a getter shows its loss.</summary>
+        /// <summary>A private field of an unmarked class. It may be a cache, so it counts if a getter shows its loss.
+        /// </summary>
         Private,
     }
 
@@ -36,14 +39,16 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
 
     protected override StateComparison NewAlike() => new StoredComparison(codecs, isBinary);
 
-    protected override bool CountsSharing(object value) => Settings.PreserveReferencesHandling != PreserveReferencesHandling.None;
+    protected override bool CountsSharing(object value) =>
+        Settings.PreserveReferencesHandling != PreserveReferencesHandling.None;
 
     protected override bool HasOwnItems(object value) => value is IEnumerable && MemberIds.IsOwn(value.GetType())
         && Settings.ContractResolver.ResolveContract(value.GetType()) is JsonArrayContract or JsonDictionaryContract;
 
     protected override bool IsExempt(object one, object? other)
     {
-        if (!isBinary && one is DateTime or DateTimeOffset && other?.GetType() == one.GetType()) return !codecs.Json.KeepsTimes;
+        if (!isBinary && one is DateTime or DateTimeOffset && other?.GetType() == one.GetType())
+            return !codecs.Json.KeepsTimes;
         if (codecs.ConverterOf(one.GetType()) is not { } converter) return false;
         MetHidden |= IsOwn(converter);
         // In a member of the type object, a converted value comes back as a string or the like.
@@ -52,7 +57,8 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
 
     protected override bool AreEqual(object one, object other) => one switch
     {
-        decimal or double or float => StructValues.HaveSameFields(one, other) || (one is double.NaN or float.NaN && one.Equals(other)),
+        decimal or double or float =>
+            StructValues.HaveSameFields(one, other) || (one is double.NaN or float.NaN && one.Equals(other)),
         DateTime time => time.Equals(other) && time.Kind == ((DateTime)other).Kind,
         DateTimeOffset time => other is DateTimeOffset second && time.EqualsExact(second),
         _ => one.Equals(other),
@@ -66,7 +72,8 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
         JsonContract contract = Settings.ContractResolver.ResolveContract(one.GetType());
         (Role role, JsonProperty? member, bool hasId) = s_rules.GetOrCreateValue(contract)
             .GetOrAdd(field, static (field, contract) => RuleOf(field, contract), contract);
-        if (member?.ShouldSerialize?.Invoke(one) == false || member?.GetIsSpecified?.Invoke(one) == false) role = Role.Hidden;
+        if (member?.ShouldSerialize?.Invoke(one) == false || member?.GetIsSpecified?.Invoke(one) == false)
+            role = Role.Hidden;
         MetHidden |= role == Role.Hidden && (hasId || member is { Ignored: false });
         MetCallback |= contract.OnDeserializedCallbacks.Count > 0;
         return role == Role.Private
@@ -81,7 +88,8 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
     {
         Type level = field.DeclaringType!;
         bool hasId = MemberIds.Of(level).Any(one => MemberIds.IsBehind(field, one.Name));
-        bool isPublic = field.IsPublic || level.GetProperties().Any(one => $"<{one.Name}>k__BackingField" == field.Name);
+        bool isPublic = field.IsPublic
+            || level.GetProperties().Any(one => $"<{one.Name}>k__BackingField" == field.Name);
         // A collection's private fields hold its items. Any other such class stores itself, as ISerializable does.
         if (contract is not JsonObjectContract owner)
         {
@@ -115,10 +123,12 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
     private static bool ShowsLoss(JsonObjectContract owner, object one, object other)
     {
         StateMember[] members = [.. owner.Properties.Select(member => member.ValueProvider).OfType<StateMember>()];
-        return members.Where(member => !member.CanAssign || member.Field is null).Count(member =>
-                ApplicationCode.ResultOf(() => member.Get(one)) is { } shown && shown != one
-                && new StateComparison().FindLostMember(shown, ApplicationCode.ResultOf(() => member.Get(other))) is not null) > 0
+        return members.Where(member => !member.CanAssign || member.Field is null).Any(Differs)
             || one is ValueType || !members.Any(member => member.CanAssign || member.Maker.ParameterOf(member) >= 0);
+
+        bool Differs(StateMember getter) => ApplicationCode.ResultOf(() => getter.Get(one)) is var shown && shown != one
+            && ApplicationCode.ResultOf(() => getter.Get(other)) is var copy
+            && (shown is null ? copy is not null : new StateComparison().FindLostMember(shown, copy) is not null);
     }
 
     private sealed record Rule(Role Role, JsonProperty? Member, bool HasId);

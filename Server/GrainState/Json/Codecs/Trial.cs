@@ -18,7 +18,8 @@ internal sealed class Trial
     /// <summary>Why Json.NET cannot write the value or read it back; null if it can.</summary>
     public string? Failure { get; }
 
-    /// <param name="comparesBytes">Whether Orleans' binary format is asked too. It knows the insides of .NET's types.</param>
+    /// <param name="comparesBytes">Whether Orleans' binary format is asked too. It knows the insides of .NET's types.
+    /// </param>
     public bool Loses(bool comparesBytes) => !(_value is ValueType && StructValues.HaveSameFields(_value, _copy))
         && (new StoredComparison(_codecs).FindLostMember(_value, _copy) is not null || (comparesBytes
             && _codecs.Binary.TryWrite(_value)?.SequenceEqual(_codecs.Binary.TryWrite(_copy)) == false));

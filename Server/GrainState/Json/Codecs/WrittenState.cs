@@ -7,7 +7,8 @@ namespace Orleans.Raft.Server;
 /// <summary>The JSON of a whole state, and what that loses.</summary>
 /// <remarks>Invariant: <see cref="Finish"/> returns bytes that read back as the state, or throws.</remarks>
 /// <param name="IsInDoubt">Whether only a read can show if something else is lost.</param>
-internal readonly record struct WrittenState(object? State, Type Declared, byte[] Json, ExactValue[] Exact, bool IsInDoubt)
+internal readonly record struct WrittenState(
+    object? State, Type Declared, byte[] Json, ExactValue[] Exact, bool IsInDoubt)
 {
     /// <exception cref="ArgumentException">The state cannot be kept exactly.</exception>
     public byte[] Finish(StateCodecs codecs)
@@ -19,8 +20,13 @@ internal readonly record struct WrittenState(object? State, Type Declared, byte[
     private byte[] Prove(StateCodecs codecs, object state, byte[] stored)
     {
         (Type declared, object? copy) = (Declared, null);
-        if (ApplicationCode.FailureOf(() => copy = StateReader.ReadWhole(codecs, stored, declared, new(codecs, mayLoad: false)))
-            is { } failure) throw new ArgumentException($"A {declared} could not be read back, so nothing was written. {failure.Message}");
+        Exception? failure = ApplicationCode.FailureOf(
+            () => copy = StateReader.ReadWhole(codecs, stored, declared, new(codecs, mayLoad: false)));
+        if (failure is not null)
+        {
+            throw new ArgumentException(
+                $"A {declared} could not be read back, so nothing was written. {failure.Message}");
+        }
         var comparison = new StoredComparison(codecs);
         if (comparison.FindLostMember(state, copy) is not { } lost) return stored;
         bool hasRoom = codecs.IsCompiled || (Json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
@@ -28,14 +34,15 @@ internal readonly record struct WrittenState(object? State, Type Declared, byte[
             && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore);
         if (hasRoom && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
             return Join(codecs, [.. Exact.Where(one => one.Offset > 0), new(ExactKind.Value, whole, Offset: 0)]);
-        string holder = comparison.LostIn is FieldInfo outer && outer != lost ? $" in '{StateComparison.NameOf(outer)}'" : "";
-        throw new ArgumentException($"'{StateComparison.NameOf(lost)}'{holder} could not be read back exactly, so nothing "
-            + "was written. Give its class, and those of its values and comparers, [GenerateSerializer] and an [Id] for "
-            + "each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
+        string holder =
+            comparison.LostIn is FieldInfo outer && outer != lost ? $" in '{StateComparison.NameOf(outer)}'" : "";
+        throw new ArgumentException($"'{StateComparison.NameOf(lost)}'{holder} could not be read back exactly, so "
+            + "nothing was written. Give its class, and those of its values and comparers, [GenerateSerializer] and "
+            + "an [Id] for each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
     }
 
-    /// <summary>An object or a list takes <c>$exact</c> as its last member. Any other state becomes the <c>$json</c> of an
-    /// object, and so does a list that contains itself. Only 0.4.0 reads the binary copy beside that.</summary>
+    /// <summary>An object or a list takes <c>$exact</c> as its last member. Any other state becomes the <c>$json</c> of
+    /// an object, and so does a list that contains itself. Only 0.4.0 reads the binary copy beside that.</summary>
     private byte[] Join(StateCodecs codecs, ExactValue[] exact)
     {
         if (!codecs.IsCompiled || (Json is [(byte)'{', ..] && codecs.Of(State!.GetType()).IgnoresOtherMembers

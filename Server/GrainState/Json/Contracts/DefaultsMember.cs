@@ -32,7 +32,8 @@ internal sealed class DefaultsMember(StateMember[] members) : IValueProvider
         string.Join(',', [.. namesByIsZero[true], Nulls, .. namesByIsZero[false]]);
 
     public object? GetValue(object target) => members
-        .Where(member => member.IsWanted?.Invoke(target) != false && member.Property.GetIsSpecified?.Invoke(target) != false
+        .Where(member =>
+            member.IsWanted?.Invoke(target) != false && member.Property.GetIsSpecified?.Invoke(target) != false
             && StructValues.HaveSameFields(member.Get(target), member.Default))
         .ToLookup(member => member.DefaultIsZero, member => member.Property.PropertyName!) is { Count: > 0 } names
             ? Join(names)

@@ -41,7 +41,8 @@ internal static class GeneratedIds
         return [.. found.Select(one => one with { Name = MemberIds.NameOf(one.Name) }).Where(one => one.Name != "")];
 
         static string? NameOf(MemberInfo used) =>
-            used is FieldInfo ? used.Name : used.Name.StartsWith("get_", StringComparison.Ordinal) ? used.Name[4..] : null;
+            used is FieldInfo ? used.Name : used.Name.StartsWith("get_", StringComparison.Ordinal) ? used.Name[4..]
+                : null;
     }
 
     private static ILookup<Type, MethodInfo> MethodsIn(Assembly assembly)
@@ -75,7 +76,8 @@ internal static class GeneratedIds
                 _ => 4,
             };
             yield return (code,
-                size == 4 ? BitConverter.ToInt32(il, at) : size == 1 ? (sbyte)il[at] : code.Value - OpCodes.Ldc_I4_0.Value);
+                size == 4 ? BitConverter.ToInt32(il, at) : size == 1 ? (sbyte)il[at]
+                    : code.Value - OpCodes.Ldc_I4_0.Value);
         }
     }
 }

@@ -48,12 +48,15 @@ internal static class MemberIds
 
     public static Type DefinitionOf(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
 
-    /// <summary>The members that the class itself declares. An <c>[Id]</c> counts also without generated code.</summary>
+    /// <summary>The members that the class itself declares. An <c>[Id]</c> counts also without generated code.
+    /// </summary>
     public static MemberId[] Of(Type level) => s_ids.GetOrAdd(DefinitionOf(level), static level =>
     [
         .. level.GetMembers(StateContracts.Declared)
-            .Where(member => member is FieldInfo or PropertyInfo && member.IsDefined(typeof(IdAttribute), inherit: false))
-            .Select(member => new MemberId((int)member.GetCustomAttribute<IdAttribute>(inherit: false)!.Id, NameOf(member)))
+            .Where(member =>
+                member is FieldInfo or PropertyInfo && member.IsDefined(typeof(IdAttribute), inherit: false))
+            .Select(member =>
+                new MemberId((int)member.GetCustomAttribute<IdAttribute>(inherit: false)!.Id, NameOf(member)))
             .UnionBy(IsMarked(level) ? GeneratedIds.Of(level) : [], member => member.Name),
     ]);
 }

@@ -34,7 +34,8 @@ internal sealed class SavedValues
             foreach (FieldInfo field in fields)
             {
                 open.Push(field.GetValue(value));
-                if (!isForView || !MemberIds.IsOwn(field.DeclaringType!) || !IsZero(open.Peek())) _fields.Add((value, field, open.Peek()));
+                if (!isForView || !MemberIds.IsOwn(field.DeclaringType!) || !IsZero(open.Peek()))
+                    _fields.Add((value, field, open.Peek()));
             }
         }
     }
@@ -53,13 +54,18 @@ internal sealed class SavedValues
     private static bool IsZero(object? value) =>
         value is null || (value is ValueType && value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType())));
 
-    private static FieldInfo[] StoredFieldsOf((Type Type, bool IsForView) key) => Array.FindAll(MemberIds.FieldsOf(key.Type), field =>
-        field.DeclaringType!.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true
-            ? !field.FieldType.IsAssignableTo(typeof(Delegate))
-            : MemberIds.Of(field.DeclaringType).Select(member => member.Name)
-                .Concat(key.IsForView && MemberIds.IsOwn(field.DeclaringType)
-                    ? field.DeclaringType.GetProperties(StateContracts.Declared & ~BindingFlags.NonPublic).Select(member => member.Name)
-                    : [])
-                .Any(name => MemberIds.IsBehind(field, name)
-                    && !field.DeclaringType.GetMember(name, StateContracts.Declared)[0].IsDefined(typeof(JsonIgnoreAttribute))));
+    private static FieldInfo[] StoredFieldsOf((Type Type, bool IsForView) key) =>
+        Array.FindAll(MemberIds.FieldsOf(key.Type), field => IsStored(field, field.DeclaringType!, key.IsForView));
+
+    private static bool IsStored(FieldInfo field, Type level, bool isForView)
+    {
+        if (level.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true)
+            return !field.FieldType.IsAssignableTo(typeof(Delegate));
+        PropertyInfo[] shown = isForView && MemberIds.IsOwn(level)
+            ? level.GetProperties(StateContracts.Declared & ~BindingFlags.NonPublic)
+            : [];
+        return MemberIds.Of(level).Select(member => member.Name).Concat(shown.Select(member => member.Name)).Any(name =>
+            MemberIds.IsBehind(field, name)
+            && !level.GetMember(name, StateContracts.Declared)[0].IsDefined(typeof(JsonIgnoreAttribute)));
+    }
 }

@@ -134,15 +134,18 @@ internal class StateComparison
 
     private void Add(object? one, object? other, MemberInfo place)
     {
-        if ((one is not null && IsExempt(one, other)) || ReferenceEquals(one, other) || Ignored?.Contains(place) == true) return;
+        if ((one is not null && IsExempt(one, other)) || ReferenceEquals(one, other)
+            || Ignored?.Contains(place) == true) return;
         if (one is null || other is null || (LayoutOf(one).IsPlain && !AreEqual(one, other))) _lost ??= place;
-        else if (!LayoutOf(one).IsPlain && (one is ValueType || (!IsAssumed(new(one, other)) && _seen.Add(new(one, other)))))
+        else if (!LayoutOf(one).IsPlain
+            && (one is ValueType || (!IsAssumed(new(one, other)) && _seen.Add(new(one, other)))))
             _open.Push((one, other, place));
     }
 
     private bool IsAssumed(Pair pair) => _outer is not null && (_outer._seen.Contains(pair) || _outer.IsAssumed(pair));
 
-    /// <summary>Moves the first equal key to each item's position. Hash codes cannot order keys that have no equality.</summary>
+    /// <summary>Moves the first equal key to each item's position. Hash codes cannot order keys that have no equality.
+    /// </summary>
     private void PairUp(List<(object? Key, object? Value)> items, List<(object? Key, object? Value)> others)
     {
         for (int i = 0; i < items.Count; i++)
@@ -162,7 +165,8 @@ internal class StateComparison
     private bool Compare(object one, object other, MemberInfo place)
     {
         // A later event that changes a shared object would change only one of its copies.
-        if (LayoutOf(one).IsMutable && one is not Array { Length: 0 } && CountsSharing(one) && !_copies.TryAdd(one, other))
+        if (LayoutOf(one).IsMutable && one is not Array { Length: 0 } && CountsSharing(one)
+            && !_copies.TryAdd(one, other))
             return false;
         if ((one, other) is (byte[] bytes, byte[] otherBytes)) return bytes.AsSpan().SequenceEqual(otherBytes);
         if (ContentsOf(one) is { } contents)

@@ -33,7 +33,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     /// <summary>Gets each member that has an id, and an attribute that hides it.</summary>
     public Action<Type, string>? NoteIgnored { get; set; }
 
-    private JsonConverter[] Converters => [.. settings.Converters, .. JsonConvert.DefaultSettings?.Invoke()?.Converters ?? []];
+    private JsonConverter[] Converters =>
+        [.. settings.Converters, .. JsonConvert.DefaultSettings?.Invoke()?.Converters ?? []];
 
     /// <summary>Whether Json.NET makes the class's objects by a constructor with parameters.</summary>
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
@@ -120,7 +121,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             (member.PropertyName, member.Readable) = ($"#{hidden.Name}", true);
             contract.Properties.Add(member);
         }
-        foreach (JsonProperty member in contract.Properties.Where(one => one.Ignored)) StoreUnlessHidden(member, contract);
+        foreach (JsonProperty member in contract.Properties.Where(one => one.Ignored))
+            StoreUnlessHidden(member, contract);
         StateMember[] members = [.. contract.Properties
             .Where(one => one is { Ignored: false, PropertyType: { }, DeclaringType: { }, ValueProvider: { } })
             .Select(property => new StateMember(property, IsConverted(property), isTrial: reads && warn is null))];
@@ -155,7 +157,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             && !declared.Any(one => one.IsDefined(typeof(JsonExtensionDataAttribute)))) member.Ignored = false;
     }
 
-    /// <summary>Json.NET would fail for a getter that throws, and leave out a value that only equals the default.</summary>
+    /// <summary>Json.NET would fail for a getter that throws, and leave out a value that only equals the default.
+    /// </summary>
     private void CompleteWriting(StateMember member, JsonObjectContract owner)
     {
         (JsonProperty property, Predicate<object>? wanted) = (member.Property, member.IsWanted);
@@ -163,7 +166,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
         if (!member.CanAssign)
         {
             property.ShouldSerialize = target => wanted?.Invoke(target) != false && ApplicationCode.FailureOf(
-                () => _ = member.Get(target) is IEnumerable items and not (ICollection or string) ? items.Cast<object>().Count() : 0) is null;
+                () => _ = member.Get(target) is IEnumerable items and not (ICollection or string)
+                    ? items.Cast<object>().Count() : 0) is null;
         }
         else if (member is { DefaultIsZero: true, Default: not char, Property.DefaultValueHandling: null }
             && settings.DefaultValueHandling == DefaultValueHandling.Ignore && member.Type is not { IsEnum: true }

@@ -23,7 +23,8 @@ internal sealed class StateMember : IValueProvider
     /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
     public StateMember(JsonProperty property, bool isConverted, bool isTrial)
     {
-        (Property, Type, _inner, IsWanted) = (property, property.PropertyType!, property.ValueProvider!, property.ShouldSerialize);
+        (Property, Type, _inner, IsWanted) =
+            (property, property.PropertyType!, property.ValueProvider!, property.ShouldSerialize);
         // An application's own value provider alone decides how its member is set.
         Type owner = _inner.GetType().Assembly == typeof(JsonProperty).Assembly ? property.DeclaringType! : typeof(object);
         string name = property.UnderlyingName ?? "";
@@ -48,7 +49,8 @@ internal sealed class StateMember : IValueProvider
         _setterHasCode = _assign is not null && !usesField && setter?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
         MayFill = property.Readable && !Type.IsValueType && Type != typeof(string) && (!property.Writable || !canCreate);
         _ownField = Field ?? Array.Find(MemberIds.FieldsOf(owner), field => MemberIds.IsBehind(field, name));
-        _showsUnstored = MayFill && _ownField is not null && !MemberIds.Of(_ownField.DeclaringType!).Any(one => one.Name == _ownField.Name);
+        _showsUnstored = MayFill && _ownField is not null
+            && !MemberIds.Of(_ownField.DeclaringType!).Any(one => one.Name == _ownField.Name);
         IsPlainCollection = !isConverted
             && (Type.IsArray || Type.Namespace is "System.Collections.Generic" or "System.Collections.Immutable");
         if (Type is not { IsValueType: true, IsByRefLike: false, ContainsGenericParameters: false }) return;
@@ -83,7 +85,8 @@ internal sealed class StateMember : IValueProvider
     public bool CanAssign => _assign is not null;
 
     /// <summary>Whether the member has a setter that Orleans never calls, and that may change other members.</summary>
-    public bool IsFacade => _setterHasCode && !IsSerialized && (Maker.HasIds || (Property.Readable && _ownField is null));
+    public bool IsFacade =>
+        _setterHasCode && !IsSerialized && (Maker.HasIds || (Property.Readable && _ownField is null));
 
     /// <summary>Whether it is a facade, and no field is named like it.</summary>
     public bool IsView => IsFacade && _ownField is null;
@@ -106,7 +109,8 @@ internal sealed class StateMember : IValueProvider
 
     public object? Get(object target) => Property.Readable ? _inner.GetValue(target) : null;
 
-    /// <summary>The value for <see cref="Restore"/>. Both use the member's field if they can, and so run none of its code.</summary>
+    /// <summary>The value for <see cref="Restore"/>. Both use the member's field if they can, and so run none of its
+    /// code.</summary>
     public object? Peek(object target) => _ownField is null ? Get(target) : _ownField.GetValue(target);
 
     public void Restore(object target, object? value)
@@ -126,12 +130,14 @@ internal sealed class StateMember : IValueProvider
     /// <remarks>It calls no getter, which might fail or cache its result while the other members lack their values.</remarks>
     /// <param name="target">Null stands for a new instance.</param>
     public object? PeekFilled(object? target) =>
-        MayFill && _ownField is not null && (target ?? Maker.Sample) is var holder && _ownField.DeclaringType!.IsInstanceOfType(holder)
-        && _ownField.GetValue(holder) is { } initial && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
+        MayFill && _ownField is not null && (target ?? Maker.Sample) is var holder
+        && _ownField.DeclaringType!.IsInstanceOfType(holder) && _ownField.GetValue(holder) is { } initial
+        && Type.IsInstanceOfType(initial) && Fills(initial) ? initial : null;
 
     /// <summary>The own objects that a getter with no field of its name might show.</summary>
     /// <inheritdoc cref="PeekFilled"/>
-    public IEnumerable<object> PeekShown(object? target) => _ownField is null && MayKeep && (target ?? Maker.Sample) is { } holder
+    public IEnumerable<object> PeekShown(object? target) =>
+        _ownField is null && MayKeep && (target ?? Maker.Sample) is { } holder
         ? OwnObjects.Within(Maker.PrivateFields.Select(field => field.GetValue(holder)))
             .Where(one => Type.IsInstanceOfType(one) && Fills(one))
         : [];

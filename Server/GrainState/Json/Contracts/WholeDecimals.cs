@@ -3,7 +3,8 @@ using Newtonsoft.Json;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Writes a decimal with its own digits. Json.NET would add ".0" to a whole one, which changes its scale.</summary>
+/// <summary>Writes a decimal with its own digits. Json.NET would add ".0" to a whole one, which changes its scale.
+/// </summary>
 internal sealed class WholeDecimals : JsonConverter<decimal>
 {
     private static readonly WholeDecimals s_instance = new();

@@ -33,7 +33,8 @@ internal sealed class JsonNet
         (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
         _reads = Copy(services, reads: true, log.ConstructorThrows);
         ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
-        ((StateContracts)_writes.ContractResolver).NoteIgnored = ((StateContracts)_reads.ContractResolver!).NoteIgnored = log.IgnoresId;
+        ((StateContracts)_writes.ContractResolver).NoteIgnored =
+            ((StateContracts)_reads.ContractResolver!).NoteIgnored = log.IgnoresId;
         Settings = JsonSerializer.CreateDefault(_reads);
         HasErrorHandler = (_reads.Error ?? JsonConvert.DefaultSettings?.Invoke()?.Error) is not null;
     }

@@ -78,12 +78,12 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         + "with their name. If that is another member now, give it a name that the class has never had.")]
     private static partial void LogReusesName(ILogger logger, string member);
 
-    [LoggerMessage(526, LogLevel.Warning, "'{Member}' gets the stored value of '{Former}', which had its position among "
-        + "the record's parameters under version 0.5.0 or earlier. If that was no rename, correct these states.")]
+    [LoggerMessage(526, LogLevel.Warning, "'{Member}' gets the stored value of '{Former}', which had its position "
+        + "among the record's parameters under version 0.5.0 or earlier. If that was no rename, correct these states.")]
     private static partial void LogGuessesRename(ILogger logger, string member, string former);
 
-    [LoggerMessage(527, LogLevel.Warning, "'{Member}' has an id, but an attribute such as [JsonIgnore] keeps it out of the "
-        + "stored state. Remove the attribute to store it, or its [Id] to end this warning.")]
+    [LoggerMessage(527, LogLevel.Warning, "'{Member}' has an id, but an attribute such as [JsonIgnore] keeps it out of "
+        + "the stored state. Remove the attribute to store it, or its [Id] to end this warning.")]
     private static partial void LogIgnoresId(ILogger logger, string member);
 
     [LoggerMessage(530, LogLevel.Warning, "A stored {Class} is not standard JSON, so its renamed or removed members are "

@@ -26,7 +26,8 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// <summary>A row for each of the application's classes in the hierarchy. The ids of an enum are its values.</summary>
     public static ClassRow[] Of(JsonContract contract) => [.. MemberIds.Levels(contract.CreatedType)
         .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
-        .SelectMany(level => (contract is JsonObjectContract owner ? RowsOf(level, owner) : [Of(level, ValuesOf(level))])
+        .SelectMany(level =>
+            (contract is JsonObjectContract owner ? RowsOf(level, owner) : [Of(level, ValuesOf(level))])
             .SkipWhile(row => row.Names is []))];
 
     /// <exception cref="InvalidDataException">The row has another format.</exception>
@@ -53,19 +54,22 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
         };
     }
 
-    /// <summary>Up to 0.5.0, the class's own row has the position of each parameter, counted down from -1. It still gets
-    /// those that are the ids too, so that such a silo follows a rename.</summary>
+    /// <summary>Up to 0.5.0, the class's own row has the position of each parameter, counted down from -1. It still
+    /// gets those that are the ids too, so that such a silo follows a rename.</summary>
     private static ClassRow[] RowsOf(Type level, JsonObjectContract contract)
     {
         ILookup<bool, MemberId> byIsParameter = MemberIds.Of(level).ToLookup(member => member.IsParameter);
-        ParameterInfo[] primary = level.GetConstructors(StateContracts.Declared).FirstOrDefault()?.GetParameters() ?? [];
-        IEnumerable<MemberId> positions = byIsParameter[true].Where(one => primary.ElementAtOrDefault(one.Id)?.Name == one.Name)
+        ParameterInfo[] primary = level.GetConstructors(StateContracts.Declared).FirstOrDefault()?.GetParameters()
+            ?? [];
+        IEnumerable<MemberId> positions =
+            byIsParameter[true].Where(one => primary.ElementAtOrDefault(one.Id)?.Name == one.Name)
             .Select(one => one with { Id = -1 - one.Id });
         return [Of(level, NamesOf(byIsParameter[true], level, contract), Parameters),
             Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract))];
     }
 
-    private static IEnumerable<(int, string)> NamesOf(IEnumerable<MemberId> ids, Type level, JsonObjectContract contract)
+    private static IEnumerable<(int, string)> NamesOf(
+        IEnumerable<MemberId> ids, Type level, JsonObjectContract contract)
     {
         foreach ((int id, string name, _) in ids)
         {

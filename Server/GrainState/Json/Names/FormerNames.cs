@@ -81,8 +81,8 @@ internal sealed class FormerNames
             .Select(id => _byId.GetValueOrDefault((row.Class, id))))
         .FirstOrDefault(present => present is not null);
 
-    /// <summary>Follows a parameter that was replaced before 0.6.0, in a class whose ids are not its positions. A member
-    /// that has moved to its position is another one.</summary>
+    /// <summary>Follows a parameter that was replaced before 0.6.0, in a class whose ids are not its positions. A
+    /// member that has moved to its position is another one.</summary>
     private string? Guess(string name, ClassRow[] stored)
     {
         string? present = HasParameterId(name, stored) ? null

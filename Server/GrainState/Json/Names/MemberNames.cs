@@ -56,8 +56,10 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     public IAsyncEnumerable<(string Name, string Alias)> ListRenamesAsync(CancellationToken token)
     {
         byte[] root = KeyOf("");
-        return from row in Rehearsed?.Select(row => new KeyValueEntry(ProviderKeys.Encode(row.Key), row.Value)).ToAsyncEnumerable()
-                   ?? Store.ScanAsync(KeyRange.Prefix(root), default, token)
+        IAsyncEnumerable<KeyValueEntry> rows = Rehearsed is null
+            ? Store.ScanAsync(KeyRange.Prefix(root), default, token)
+            : Rehearsed.Select(row => new KeyValueEntry(ProviderKeys.Encode(row.Key), row.Value)).ToAsyncEnumerable();
+        return from row in rows
                let alias = ProviderKeys.TextOf(ProviderKeys.Describe(row.Key[root.Length..]))
                where alias is not null
                from member in ClassRow.Decode(alias, row.Key, row.Value).Names
@@ -116,7 +118,10 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     {
         byte[] key = KeyOf(name);
         if (Rehearsed is not null)
-            return (Rehearsed.TryGetValue(ProviderKeys.Describe(key), out byte[]? saved) ? ClassRow.Decode(name, key, saved) : new(name, []), 0);
+        {
+            byte[]? saved = Rehearsed.GetValueOrDefault(ProviderKeys.Describe(key));
+            return (saved is null ? new(name, []) : ClassRow.Decode(name, key, saved), 0);
+        }
         return await Store.ReadAsync(key, new ReadOptions(Consistency: consistency), token) is { } row
             ? (ClassRow.Decode(name, key, row.Value), row.Version)
             : (new ClassRow(name, []), 0);

@@ -85,10 +85,14 @@ internal sealed class ClassPair
         // With ids, which are explicit or derived from the names, parameters may move and go.
         (bool derivesIds, bool marksIds) = (positional == count && Chance(3), positional > 0 && Chance(2));
         Member[] first = [.. Enumerable.Range(0, count).Select(i => Draw(parts,
-            i == 0 ? 'A' : i >= positional ? Pick([.. "AAANX"]) : derivesIds || marksIds ? Pick([.. "AX"]) : 'A') with { IsParameter = i < positional })];
-        Member[] next = [.. first.Where(member => member.Letter != 'X' || Chance(2)).Select(member => derivesIds ? member : Change(member)),
-            .. Chance(3) ? (Member[])[Draw(parts, 'X') with { IsParameter = derivesIds || (marksIds && Chance(2)) }] : []];
-        bool optsIn = name != "Base" && parent == "" && !IsLeftToJsonNet && first.All(member => member.Letter != 'N') && Chance(6);
+            i == 0 ? 'A' : i >= positional ? Pick([.. "AAANX"]) : derivesIds || marksIds ? Pick([.. "AX"])
+                : 'A') with { IsParameter = i < positional })];
+        Member[] next = [.. first.Where(member => member.Letter != 'X' || Chance(2))
+            .Select(member => derivesIds ? member : Change(member)),
+            .. Chance(3) ? (Member[])[Draw(parts, 'X') with { IsParameter = derivesIds || (marksIds && Chance(2)) }]
+            : []];
+        bool optsIn = name != "Base" && parent == "" && !IsLeftToJsonNet && first.All(member => member.Letter != 'N')
+            && Chance(6);
         foreach ((int release, Member[] drawn) in new[] { first, next }.Index())
         {
             Member[] members = [.. drawn.OrderBy(member => !member.IsParameter)];
@@ -106,10 +110,13 @@ internal sealed class ClassPair
                     : positional == 0 && hasInitials ? $"public {name}() {{ }}" : "",
             ];
             string parameters = string.Join(", ", members[..positional]
-                .Select(member => $"{(marksIds && !derivesIds ? $"[Id({member.Id})] " : "")}{member.Type} {member.Name}"));
+                .Select(member =>
+                    $"{(marksIds && !derivesIds ? $"[Id({member.Id})] " : "")}{member.Type} {member.Name}"));
             // [Immutable] only saves compiling a copier.
-            Sources[release] += $"[GenerateSerializer{(derivesIds ? "(GenerateFieldIds = GenerateFieldIds.PublicProperties)" : "")}, "
-                + $"{(optsIn ? "System.Runtime.Serialization.DataContract, " : "")}Immutable{(IsLeftToJsonNet ? ", JsonObject(ItemReferenceLoopHandling = 0)" : "")}] "
+            Sources[release] += "[Immutable, GenerateSerializer"
+                + (derivesIds ? "(GenerateFieldIds = GenerateFieldIds.PublicProperties)" : "")
+                + (optsIn ? ", System.Runtime.Serialization.DataContract" : "")
+                + (IsLeftToJsonNet ? ", JsonObject(ItemReferenceLoopHandling = 0)] " : "] ")
                 + $"public {kind} {name}{(positional > 0 ? $"({parameters})" : "")}{parent} {{\n"
                 + $"{string.Concat(lines.Where(line => line != "").Select(line => $"    {line}\n"))}}}\n";
         }
@@ -165,7 +172,8 @@ internal sealed class ClassPair
         1 => $"public List<int> ListOf{owner} => {Share("List<int>", release)};",
         2 => $"public List<int> ListOf{owner} => Code.IsDefault({member.Name}) ? new() : {Share("List<int>", release)};",
         3 => $"public int AverageOf{owner} => throw new InvalidOperationException();",
-        4 when !IsLeftToJsonNet && mayHaveSetter => $"public long TimeOf{owner} {{ get => Code.Clock(); set => Code.Disturb(this); }}",
+        4 when !IsLeftToJsonNet && mayHaveSetter =>
+            $"public long TimeOf{owner} {{ get => Code.Clock(); set => Code.Disturb(this); }}",
         _ => "",
     };
 

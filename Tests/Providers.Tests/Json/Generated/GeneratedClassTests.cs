@@ -103,7 +103,8 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         foreach ((string part, string right, string ours) in parts.Zip(expected, actual))
             if (right != (pair.IsLeftToJsonNet ? ours.Replace("'0.0'", "'0'") : ours))
                 return $"{part} should be\n{right}, but are\n{ours}";
-        if (from == to && stored.Zip(read).SelectMany(one => reader.Rehearse(one.First, one.Second)).FirstOrDefault() is { } finding)
+        if (from == to && stored.Zip(read).SelectMany(one => reader.Rehearse(one.First, one.Second))
+            .FirstOrDefault() is { } finding)
             return $"A rehearsal without a change reports {finding}";
         _agreed++;
         return null;
@@ -138,7 +139,8 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
             List<Finding> found = [];
             using var none = new SharedRows("");
             Assert.True(TreeComparison.TryCompare(
-                new BinaryData(stored), new BinaryData(WriteJson(read!)), typeof(T), new(release.Silo.Json.Codecs, none), found));
+                new BinaryData(stored), new BinaryData(WriteJson(read!)), typeof(T),
+                    new(release.Silo.Json.Codecs, none), found));
             return found;
         }
     }

@@ -30,7 +30,8 @@ internal sealed class Release : TypeResolver
             public static void Disturb(object target)
             {
                 foreach (var field in target.GetType().GetFields((System.Reflection.BindingFlags)54))
-                    if ("ABab".Contains(field.Name.TrimStart('<', '_')[0])) field.SetValue(target, Draw(field.FieldType, 7));
+                    if ("ABab".Contains(field.Name.TrimStart('<', '_')[0]))
+                        field.SetValue(target, Draw(field.FieldType, 7));
             }
             public static T Spoil<T>(T value)
             {
@@ -46,7 +47,8 @@ internal sealed class Release : TypeResolver
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Regex.IsMatch(Path.GetFileNameWithoutExtension(path),
-                @"^(System\.(Private\.(CoreLib|Uri)|Runtime(\.Serialization\.Primitives)?|Memory|Collections.*|Net\.Primitives)|Newtonsoft\.Json"
+                @"^(System\.(Private\.(CoreLib|Uri)|Runtime(\.Serialization\.Primitives)?|Memory"
+                + @"|Collections.*|Net\.Primitives)|Newtonsoft\.Json"
                 + @"|Orleans\.Serialization(\.Abstractions)?|Microsoft\.Extensions\.(Options|DependencyInjection\.Abstractions))$"))
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
