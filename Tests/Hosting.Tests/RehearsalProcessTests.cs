@@ -53,7 +53,8 @@ public sealed class RehearsalProcessTests : IDisposable
             "counter", GrainId.Create("counter", "a"), new GrainState<Untyped>(new()));
         // The next backup may have begun before the write.
         int count = CountBackups();
-        await Wait.UntilAsync(() => CountBackups() >= count + 2);
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        while (CountBackups() < count + 2) await Task.Delay(50, deadline.Token);
         await silo.StopAsync();
 
         int CountBackups() => Directory.GetFiles(Backups, "*.bak", SearchOption.AllDirectories).Length;
