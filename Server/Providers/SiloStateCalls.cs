@@ -49,7 +49,8 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         StateFacts facts = value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None;
         if (value is { } edited && options.GrainStorageSerializer is StateJson json && JsonText.IsJson(edited.Span)
             && options.FormerSerializerOf?.Invoke(edited) is null
-            && EditedDefaults.Fix(json.Codecs, edited, rules.Class) is { } agreeing)
+            && EditedDefaults.Fix(json.Codecs, edited, rules.Class,
+                await HandEdits.ReadAsync(states.Rows, address, token)) is { } agreeing)
             (value, facts) = (agreeing, FactsOf(agreeing, rules, options));
         var change = new StateChange(value, facts)
         {

@@ -59,8 +59,8 @@ function describeLoss(state, json) {
   const voided = state && edited ? voidedBy(state, edited).map((path) => path || "the state") : [];
   return voided.length === 0
     ? ""
-    : ` You have changed ${voided.join(", ")}, so what $exact keeps for it no longer applies: ` +
-        "exact types, a comparer, or that a list is shared.";
+    : ` You have changed ${voided.join(", ")}, for which $exact keeps more than the JSON shows. ` +
+        "The edit is refused if that cannot be kept.";
 }
 
 /** @param {Target} target @param {string} text @param {State | undefined} state */
