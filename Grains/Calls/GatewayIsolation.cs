@@ -80,7 +80,7 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
     private bool Judge()
     {
         if (nodes.FormedStore is not { } store) return router.IsAbandoned;
-        int all = store.Directory.Nodes.Count(), unheard = store.Directory.Nodes.Count(node => IsUnheard(store, node.Name));
+        int all = store.Directory.Nodes.Count, unheard = store.Directory.Nodes.Count(node => IsUnheard(store, node.Name));
         // One silo alone cannot serve instead of this one.
         return unheard > 1 && (unheard == all - 1 || (2 * unheard >= all && store.Replicas.All(replica => replica.Leader is null)));
     }

@@ -9,7 +9,7 @@ public sealed class CallWindowTests
     [Fact]
     public async Task Calls_get_their_turns_in_order_whatever_their_size()
     {
-        IDisposable first = _window.Enter(10);
+        CallWindow.Share first = _window.Enter(10);
         Task<IDisposable?> large = _window.WaitForTurnAsync(100, TimeSpan.MaxValue), small = _window.WaitForTurnAsync(1, TimeSpan.MaxValue);
         first.Dispose();
         IDisposable? turn = await large;
