@@ -35,8 +35,8 @@ internal static class ExactChecksums
         return sum;
     }
 
-    /// <summary>Finds an entry that an edit may have parted from its value. Without the class it cannot be carried over,
-    /// so the state's member that holds the value must be unchanged.</summary>
+    /// <summary>Finds an entry that an edit may have parted from its value. Without the class it cannot be carried
+    /// over, so the state's member that holds the value must be unchanged.</summary>
     /// <returns>The entry's path; null if there is none.</returns>
     public static string? FindAffected(ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> edited)
     {
