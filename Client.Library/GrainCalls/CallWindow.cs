@@ -34,7 +34,7 @@ internal sealed class CallWindow(long capacityBytes, long leastCallBytes)
         GiveTurns();
         // A timer cannot wait for longer than some weeks.
         await ((Task)turn.Task).WaitAsync(limit.TotalDays < 1 ? limit : Timeout.InfiniteTimeSpan)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         lock (_lock)
         {
             Interlocked.Decrement(ref _waitingCalls);

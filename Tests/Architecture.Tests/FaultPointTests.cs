@@ -23,6 +23,7 @@ public sealed partial class FaultPointTests
         "Orleans.Raft.Testing.Library",
         "Orleans.Raft.KeyValue.RocksDb", // It implements the engine's interfaces, and cannot name one either.
         "Orleans.Raft.Client", // It gives the shell its calls to silos, and cannot name one either.
+        "Orleans.Raft.Client.Library", // Its clients share one map of keys. It cannot name one either.
         "Orleans.Raft.Grains", // Its direct links visit the node's loop. It cannot name one either.
         "Orleans.Raft.Seeds", // It shares the throttle of log messages, and cannot name one either.
     ];
@@ -52,7 +53,7 @@ public sealed partial class FaultPointTests
         Assembly.Load("Orleans.Raft.Core").GetCustomAttributes<InternalsVisibleToAttribute>(),
         friend => friend.AssemblyName is "Orleans.Raft.Server" or "Orleans.Raft.Silo" or "Orleans.Raft.Embedded"
             or "Orleans.Raft.Embedded.Library" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Shell"
-            or "Orleans.Raft.Testing.Library");
+            or "Orleans.Raft.Testing.Library" or "Orleans.Raft.Client.Library");
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()
