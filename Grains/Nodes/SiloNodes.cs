@@ -24,6 +24,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     private readonly Departures _departures;
     private readonly SiloEnd _end;
     private readonly ILogger<SiloNode> _logger;
+    private long _leavingSince;
     private bool _disposed;
 
     internal SiloNodes(IOptions<OrleansRaftOptions> options, ILocalSiloDetails silo, IGrainFactory grains,
@@ -74,7 +75,10 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         ?? _serving.Task.Exception?.InnerException?.Message;
 
     /// <summary>Whether this silo hands over its leadership because it is about to stop.</summary>
-    public bool IsLeaving { get; private set; }
+    public bool IsLeaving => Volatile.Read(ref _leavingSince) != 0;
+
+    /// <summary>How much of <see cref="OrleansRaftOptions.StopWithin"/> the stop has used.</summary>
+    internal TimeSpan TimeLeaving => IsLeaving ? TimeProvider.System.GetElapsedTime(_leavingSince) : TimeSpan.Zero;
 
     /// <summary>Why no other silo should stop yet: this one is about to get replicas that are missing.</summary>
     internal string? WhyNotFilled => FormedStore?.WhyNotFilled ?? _surroundings.WhyNotSeated;
@@ -144,7 +148,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// silo leads no group.</returns>
     public async Task<int> HandOverAsync(TimeSpan limit)
     {
-        IsLeaving = true;
+        BeginLeaving();
         Task<int[]> handingOver = Task.WhenAll(Hosted.Select(node => node.HandOverAsync(limit, Leaves)));
         await _departures.AnnounceAsync(handingOver);
         return (await handingOver).Sum();
@@ -156,7 +160,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     /// </summary>
     internal async Task AgreeToStopAsync(CancellationToken cancellationToken)
     {
-        IsLeaving = true;
+        BeginLeaving();
         if (FormedStore is { } store
             && await store.AgreeToStopAsync(Options.AgreeWithin, cancellationToken) is { } left)
             SiloNodeLog.LeavesBehind(_logger, store.Name, left);
@@ -215,6 +219,8 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     internal void NoteServing() => _serving.TrySetResult();
 
     internal void NoteCannotServe(Exception failure) => _serving.TrySetException(failure);
+
+    private void BeginLeaving() => Interlocked.CompareExchange(ref _leavingSince, TimeProvider.System.GetTimestamp(), 0);
 
     private bool Leaves(NodeName node) => _nodes.ContainsKey(node) || _departures.IsLeaving(node);
 

@@ -31,6 +31,9 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
         return DeactivateAsync(reason);
     }
 
+    /// <summary>Deactivates the application's grains before a pause. They can still call others, because none is refused.</summary>
+    public Task DeactivateActiveAsync() => DeactivateAsync(WhyPaused);
+
     /// <summary>Deactivates the application's grains, and refuses new ones for a time. See <see cref="GrainPauses"/>.</summary>
     /// <returns>Completes when the grains are gone.</returns>
     public Task PauseAsync(SiloAddress stopping, TimeSpan duration)

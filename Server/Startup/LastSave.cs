@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -12,10 +13,37 @@ internal sealed partial class LastSave(SiloNodes nodes, SiloAddresses silos, Dep
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private const int MaxFailures = 2;
+    private const string TooSlow = "they were not deactivated in time";
+
+    /// <summary>A grain may call another while it is deactivated. Each round lets such a chain of calls be one grain longer.</summary>
+    private const int RoundsBeforePause = 2;
+
+    /// <summary>With this, the default <c>StopWithin</c> and the last shipping, a stop still ends within 30 s.</summary>
+    private static readonly TimeSpan MinTime = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan LongestRelease = TimeSpan.FromSeconds(1);
 
     private SiloAddress[] _paused = [];
+
+    /// <summary>The time for the survey and the saving. They share <c>StopWithin</c> with the moves and the hand-over.</summary>
+    public static TimeSpan TimeLeft(OrleansRaftOptions options, TimeSpan used) =>
+        // The rest of a pause is for closing the replicas.
+        new(Math.Min(options.AgreeWithin.Ticks, Math.Max((options.StopWithin - used).Ticks, MinTime.Ticks)));
+
+    /// <returns>Why the grains may not have saved; null if they are gone.</returns>
+    public static async Task<string?> AskUntilGoneAsync(Func<Task<bool>> askAsync, CancellationToken token)
+    {
+        Exception? failure = null;
+        for (int failures = 0; failures < MaxFailures && !token.IsCancellationRequested;)
+        {
+            Task<bool> asked = askAsync();
+            await ((Task)asked.WaitAsync(token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (asked is { IsCompletedSuccessfully: true, Result: true }) return null;
+            failure = asked.Exception?.InnerException;
+            failures = asked.IsCompletedSuccessfully ? 0 : failures + 1;
+        }
+        return failure?.Message.TrimEnd('.') ?? TooSlow;
+    }
 
     /// <summary>Stages stop from the highest down. The saving precedes the last shipping, and the release follows the store.</summary>
     public void Participate(ISiloLifecycle lifecycle)
@@ -27,33 +55,43 @@ internal sealed partial class LastSave(SiloNodes nodes, SiloAddresses silos, Dep
             "OrleansRaft.Release", ServiceLifecycleStage.RuntimeStorageServices - 1, _ => Task.CompletedTask, ReleaseAsync);
     }
 
+    /// <summary>The hand-over has announced this stop already, so of two silos that stop together, at least one counts the other.</summary>
     private async Task PauseOthersAsync(CancellationToken token)
     {
-        if (token.IsCancellationRequested || departures.AreAllLeaving || await survey.TakeAsync() is not { EndsMajority: true }) return;
+        if (token.IsCancellationRequested || departures.AreAllLeaving) return;
+        (long start, TimeSpan left) = (TimeProvider.System.GetTimestamp(), TimeLeft(nodes.Options, nodes.TimeLeaving));
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(left);
+        TimeSpan silenceTimeout = new[] { nodes.Options.StopWithin / 3, left * 0.75 }.Min();
+        if (await survey.TakeAsync(silenceTimeout, limit.Token) is not { EndsMajority: true } impact) return;
         KeyValuePair<string, SiloAddress>[] others = [.. silos.Active.Where(silo => !silo.Value.Equals(self.SiloAddress))];
         _paused = [.. others.Select(silo => silo.Value)];
         LogPausing(logger, others.Length);
-        // The rest of the pause is for closing the replicas.
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
-        limit.CancelAfter(nodes.Options.AgreeWithin);
+        await DeactivateAsync([.. others.Where(silo => !impact.IsDown(new NodeName(silo.Key))).Select(silo => silo.Value)],
+            (left - TimeProvider.System.GetElapsedTime(start)) / 2, limit.Token);
         Task own = activations.DeactivateAllAsync("this silo stops").WaitAsync(limit.Token);
         await Task.WhenAll(others.Select(silo => PauseAsync(silo.Key, silo.Value, limit.Token)));
         await own.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!own.IsCompletedSuccessfully) LogUnsaved(logger, nodes.SiloName, "they were not deactivated in time");
+        if (!own.IsCompletedSuccessfully) LogUnsaved(logger, nodes.SiloName, TooSlow);
+    }
+
+    /// <summary>A failure is ignored here, because the pause reports the grains that are left.</summary>
+    private async Task DeactivateAsync(SiloAddress[] others, TimeSpan timeout, CancellationToken token)
+    {
+        if (timeout <= TimeSpan.Zero) return;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
+        limit.CancelAfter(timeout);
+        for (int round = 0; round < RoundsBeforePause && !limit.IsCancellationRequested; round++)
+        {
+            await Task.WhenAll(others.Select(silo => peers.Of(silo).DeactivateGrains()).Append(activations.DeactivateActiveAsync()))
+                .WaitAsync(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     private async Task PauseAsync(string name, SiloAddress silo, CancellationToken token)
     {
-        Exception? failure = null;
-        for (int failures = 0; failures < MaxFailures && !token.IsCancellationRequested;)
-        {
-            Task<bool> asked = peers.Of(silo).PauseGrains(self.SiloAddress, nodes.Options.StopWithin);
-            await ((Task)asked.WaitAsync(token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (asked is { IsCompletedSuccessfully: true, Result: true }) return;
-            failure = asked.Exception?.InnerException;
-            failures = failure is null ? 0 : failures + 1;
-        }
-        LogUnsaved(logger, name, failure?.Message.TrimEnd('.') ?? "they were not deactivated in time");
+        if (await AskUntilGoneAsync(() => peers.Of(silo).PauseGrains(self.SiloAddress, nodes.Options.StopWithin), token) is { } reason)
+            LogUnsaved(logger, name, reason);
     }
 
     /// <summary>A silo that misses this ends its pause by itself.</summary>

@@ -76,8 +76,8 @@ public sealed class OrleansRaftHealth
             : await WhyNotCaughtUpAsync());
 
     /// <summary>
-    /// Waits, for less than a minute, while some group needs this silo because another one is down or stops. A platform that may
-    /// stop a second silo during an update should call this first, as from a <c>preStop</c> hook. It changes nothing.
+    /// Waits, for less than a minute, while some group needs this silo because another one is down, behind or stops. A platform
+    /// that may stop a second silo during an update should call this first, as from a <c>preStop</c> hook. It changes nothing.
     /// </summary>
     /// <returns>Null if waiting is needless or cannot help; otherwise why the silo is still needed.</returns>
     public Task<string?> WaitUntilMayStopAsync(CancellationToken cancellationToken = default) =>

@@ -10,6 +10,10 @@ namespace Orleans.Raft.Server;
 [Alias("Orleans.Raft.IServingPeer")]
 internal interface IServingPeer : IGrainService
 {
+    /// <inheritdoc cref="ClosedActivations.DeactivateActiveAsync"/>
+    [Alias("DeactivateGrains")]
+    Task DeactivateGrains();
+
     /// <summary>Deactivates this silo's grains, and refuses new ones for a time. Zero ends the caller's pause.</summary>
     /// <returns>Whether the grains are gone. If not, ask again.</returns>
     [Alias("PauseGrains"), ResponseTimeout("00:00:03")]
@@ -25,6 +29,8 @@ internal sealed class ServingPeer(GrainId id, Runtime.Silo silo, ILoggerFactory 
     : GrainService(id, silo, loggers), IServingPeer
 {
     private static readonly TimeSpan LongestAnswer = TimeSpan.FromMilliseconds(500);
+
+    public Task DeactivateGrains() => services.GetRequiredService<ClosedActivations>().DeactivateActiveAsync();
 
     public async Task<bool> PauseGrains(SiloAddress stopping, TimeSpan duration)
     {

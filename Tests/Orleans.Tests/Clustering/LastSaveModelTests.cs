@@ -20,6 +20,35 @@ public sealed class LastSaveModelTests
     public void The_model_finds_a_bug(Bug bug) =>
         Assert.Contains("has not saved", Assert.ThrowsAny<Exception>(() => Run(bug)).Message);
 
+    [Theory]
+    [InlineData(0, 1, false)]
+    [InlineData(5, 6, false)]
+    [InlineData(int.MaxValue, 10, true)]
+    public async Task A_silent_silo_counts_as_killed_only_after_the_timeout(int silentRounds, int rounds, bool endsMajority)
+    {
+        NodeName[] nodes = [new("a"), new("b"), new("c")];
+        var group = new GroupDescriptor(new GroupId(1), [], [], 1, 1, [.. nodes.Select(node => new ReplicaPlacement(default, node))]);
+        int round = 1;
+        StopImpact impact = await StopSurvey.TakeAsync(nodes[0], [group], node => Task.FromResult(node == nodes[1] || round > silentRounds),
+            isLeaving: _ => false, () => Task.FromResult(round < 10 && ++round > 0));
+        Assert.Equal((rounds, endsMajority), (round, impact.EndsMajority));
+    }
+
+    [Theory]
+    [InlineData(0, 12)]
+    [InlineData(8, 7)]
+    [InlineData(15, 4)]
+    public void The_last_save_gets_what_is_left_of_the_stop(int usedSeconds, int leftSeconds) =>
+        Assert.Equal(leftSeconds, LastSave.TimeLeft(new(), TimeSpan.FromSeconds(usedSeconds)).TotalSeconds);
+
+    [Fact]
+    public async Task A_cancelled_request_for_a_pause_counts_as_a_failure()
+    {
+        int calls = 0;
+        Assert.NotNull(await LastSave.AskUntilGoneAsync(
+            () => ++calls > 2 ? Task.FromResult(true) : Task.FromCanceled<bool>(new(canceled: true)), default));
+    }
+
     /// <returns>How many stops have ended a majority.</returns>
     private static int Run(Bug bug) => Enumerable.Range(0, 300).Sum(seed => new Cluster(seed, bug).Run());
 

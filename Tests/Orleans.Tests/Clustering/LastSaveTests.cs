@@ -33,6 +33,26 @@ public sealed class LastSaveTests : IAsyncLifetime
         Assert.All(await TypeAsync(hosts[2], ""), text => Assert.Equal("a", text));
     }
 
+    [Fact]
+    public async Task A_grain_can_call_another_during_the_last_save()
+    {
+        IHost[] hosts = await FormAsync(2);
+        await TypeAsync(hosts[1], "a");
+        IDraftGrain total = hosts[1].Get<IGrainFactory>().GetGrain<IDraftGrain>(Grains);
+        int saves = 0;
+        hosts[1].Get<DraftSaving>().Run = async write =>
+        {
+            // The stopping silo's own grains are gone by now, so this is the last save.
+            if (Interlocked.Increment(ref saves) == 1) await total.Type("b");
+            await write();
+        };
+        await _silos.StopAsync(hosts[0]);
+
+        await StartAsync(0);
+        Assert.Equal("b", await total.Type(""));
+        Assert.All(await TypeAsync(hosts[1], ""), text => Assert.Equal("a", text));
+    }
+
     [Theory, Trait(Tier.Name, Tier.Thorough)]
     [InlineData(2, 3)]
     [InlineData(3, 1)]
@@ -82,5 +102,9 @@ public sealed class LastSaveTests : IAsyncLifetime
     }
 
     private Task<IHost> StartAsync(int silo) => _silos.StartAsync($"silo-{silo}", options =>
-        (options.Name, options.SeedPort, options.Seeds, options.Replicas) = ($"silo-{silo}", _seeds[silo], ReservedPorts.AsSeeds(_seeds), _replicas));
+    {
+        (options.Name, options.SeedPort, options.Seeds, options.Replicas) = ($"silo-{silo}", _seeds[silo], ReservedPorts.AsSeeds(_seeds), _replicas);
+        // A slow silo must not pass for a killed one.
+        options.StopWithin = 600;
+    });
 }

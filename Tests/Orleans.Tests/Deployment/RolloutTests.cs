@@ -42,15 +42,19 @@ public sealed class RolloutTests : IAsyncLifetime
     public async Task A_second_silo_may_stop_only_when_the_first_is_back()
     {
         IHost[] hosts = await Task.WhenAll(Enumerable.Range(0, Names.Length).Select(StartAsync));
-        OrleansRaftHealth health = hosts[2].Get<OrleansRaftHealth>();
-        Assert.Null(await health.WaitUntilMayStopAsync());
-        await _silos.StopAsync(hosts[1]);
+        var survey = hosts[2].Get<Server.StopSurvey>();
+        await RaftTestCluster.WaitAsync("the silo may stop", async () => await survey.FindEndangeredAsync(survey.DescribeReplicas()) is null);
+        // Silos that answer, but lack committed entries, do not count.
+        Assert.NotNull(await survey.FindEndangeredAsync([.. survey.DescribeReplicas().Select(peer => peer with { Commit = ulong.MaxValue })]));
 
-        Task<string?> waiting = health.WaitUntilMayStopAsync();
-        Assert.NotNull((await hosts[2].Get<Server.StopSurvey>().TakeAsync())!.Endangered);
-        Assert.False(waiting.IsCompleted);
-        await StartAsync(1);
-        Assert.Null(await waiting);
+        await _silos.StopAsync(hosts[1]);
+        await hosts[2].Get<IKeyValueStore>().PutAsync("a", "1");
+        LogIndex missed = AppliedBy(hosts[2]);
+        Assert.NotNull(await survey.FindEndangeredAsync(survey.DescribeReplicas()));
+
+        hosts[1] = await StartAsync(1);
+        await RaftTestCluster.WaitAsync("the silo may stop", async () => await hosts[2].Get<OrleansRaftHealth>().WaitUntilMayStopAsync() is null);
+        Assert.True(AppliedBy(hosts[1]) >= missed);
     }
 
     private static LogIndex AppliedBy(IHost silo) =>
