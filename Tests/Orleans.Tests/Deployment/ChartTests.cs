@@ -122,6 +122,30 @@ public sealed partial class ChartTests
         }
     }
 
+    [ProgramFact("helm")]
+    public async Task Silos_are_removed_one_at_a_time()
+    {
+        // Without a cluster Helm looks nothing up, so a copy of the checks gets a StatefulSet of five pods instead.
+        const string Lookup = """lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name""";
+        const string Five = """fromYaml "spec: { replicas: 5, template: { spec: { containers: [{ env: [] }] } } }" """;
+        DirectoryInfo copy = Directory.CreateTempSubdirectory("chart-");
+        try
+        {
+            foreach (string file in new[] { "Chart.yaml", "values.yaml" }) File.Copy($"{Chart}/{file}", $"{copy}/{file}");
+            await File.WriteAllTextAsync($"{copy.CreateSubdirectory("templates")}/checks.yaml",
+                (await File.ReadAllTextAsync($"{Chart}/templates/checks.yaml")).Replace(Lookup, Five));
+            foreach (int silos in new[] { 0, 3, 4, 5, 7 })
+            {
+                (int code, _, string errors) = await HelmAsync("template", "shop", copy.FullName, "--set", $"silos={silos}");
+                Assert.True(silos == 3 ? errors.Contains("set silos=4", StringComparison.Ordinal) : code == 0, $"{silos}: {errors}");
+            }
+        }
+        finally
+        {
+            copy.Delete(recursive: true);
+        }
+    }
+
     /// <summary>The pod's settings, without those that name the files of its secrets.</summary>
     private static IConfiguration ConfigurationOf(V1PodTemplateSpec pod) => new ConfigurationBuilder().AddInMemoryCollection(
         from variable in pod.Spec.Containers[0].Env

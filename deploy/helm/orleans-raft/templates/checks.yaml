@@ -39,6 +39,10 @@
 {{- end }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- /* Kubernetes stops all surplus pods at once, and a group may have its majority on them. */}}
+{{- if and $v.silos (lt (add1 $v.silos) (int64 .spec.replicas)) }}
+{{- fail (printf "Remove one silo at a time: set silos=%d, and continue when `kv nodes` shows no replicas on the removed silo. 0 stops the cluster." (sub .spec.replicas 1)) }}
+{{- end }}
 {{- range (first .spec.template.spec.containers).env }}
 {{- if and (eq .name "OrleansRaft__Seeds") (ne (len (splitList "," .value)) (int $v.copies)) }}
 {{- fail "copies cannot be changed, because the cluster has formed with that many seeds." }}
