@@ -81,6 +81,9 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         return await TryWriteAsync(Describe(name), fillAsync, NewName.TryGive, token);
     }
 
+    public Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+        TryCreateAsync(name, write => write(content).AsTask(), token);
+
     public Task DeleteAsync(string name, CancellationToken token) => CallAsync(() =>
     {
         try

@@ -55,8 +55,7 @@ internal interface IBackupPlace : IDisposable
         TryCreateAsync(name, write => write(content).AsTask(), token);
 
     /// <summary>Like <see cref="TryCreateAsync"/>, with the one request that a small file would take.</summary>
-    Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
-        TryCreateAsync(name, write => write(content).AsTask(), token);
+    Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token);
 
     /// <exception cref="UnauthorizedAccessException">The place works, but refuses to remove this file.</exception>
     Task DeleteAsync(string name, CancellationToken token);

@@ -318,6 +318,9 @@ public sealed class ScheduledBackupTests : ShellTests
             string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
             inner.TryCreateAsync(name, fillAsync, token);
 
+        public Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+            inner.TryCreateAtOnceAsync(name, content, token);
+
         public Task DeleteAsync(string name, CancellationToken token) => Path.GetFileName(name) == locked
             ? throw new UnauthorizedAccessException("It is locked.")
             : inner.DeleteAsync(name, token);

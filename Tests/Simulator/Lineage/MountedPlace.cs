@@ -26,6 +26,9 @@ internal sealed class MountedPlace(Func<IBackupPlace> mounted, string root) : IB
     public Task<bool> TryCreateAsync(string name, Func<Func<ReadOnlyMemory<byte>, ValueTask>, Task> fillAsync, CancellationToken token) =>
         mounted().TryCreateAsync(root + name, fillAsync, token);
 
+    public Task<bool> TryCreateAtOnceAsync(string name, ArraySegment<byte> content, CancellationToken token) =>
+        mounted().TryCreateAtOnceAsync(root + name, content, token);
+
     public Task DeleteAsync(string name, CancellationToken token) => mounted().DeleteAsync(root + name, token);
 
     public void Dispose()
