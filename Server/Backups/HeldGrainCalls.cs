@@ -1,22 +1,21 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// A standby's web endpoints and hosted services already run. After the promotion, their calls to the application's grains
-/// wait here until the start has ended, and so do reminders.
+/// A standby's web endpoints, hosted services and grain services already run. After the promotion, their calls to the
+/// application's grains wait here until the start has ended, and so do reminders.
 /// </summary>
 /// <remarks>A call waits before it is sent. In its grain, it could block a startup task that calls the same grain.</remarks>
 internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrainCallFilter
 {
-    private const string PassKey = "OrleansRaft.Start";
-
     private ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
 
-    /// <summary>Any filter slows all calls, so only a silo with <c>Follow</c> gets this one.</summary>
+    /// <summary>Any filter slows all calls, and Orleans cannot remove one. So only a silo with <c>Follow</c> gets this one.</summary>
     public static void AddTo(IServiceCollection services)
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainReferenceRuntime))?.ImplementationType
@@ -32,14 +31,15 @@ internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrain
     }
 
     /// <summary>Lets the calls of the current asynchronous flow pass, and all that they cause on any silo.</summary>
-    public static void LetPass() => RequestContext.Set(PassKey, true);
+    public static void LetPass() => RequestContext.Set(StartPass.Key, true);
 
     public Task Invoke(IOutgoingGrainCallContext context) =>
         Driver.State.AwaitsApplication && IsHeld(context) ? HoldAsync(context) : context.Invoke();
 
     /// <summary>Grains and the agents of streams run only if the start has set them going.</summary>
-    private bool IsHeld(IOutgoingGrainCallContext call) => RequestContext.Get(PassKey) is null
+    private bool IsHeld(IOutgoingGrainCallContext call) => RequestContext.Get(StartPass.Key) is null
         && (call.SourceContext is null || call.SourceContext.GrainId.IsClient()
+            || (call.SourceContext is GrainService service && !LifecycleSteps.IsOfOrleans(service.GetType().Assembly))
             || call.InterfaceMethod.DeclaringType == typeof(IRemindable))
         && services.GetRequiredService<ClosedActivations>().IsOfApplication(call.TargetId);
 

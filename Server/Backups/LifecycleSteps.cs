@@ -5,8 +5,10 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells the application's steps in a silo's lifecycle from those of Orleans and the store.</summary>
 internal static class LifecycleSteps
 {
-    /// <summary>Earlier steps cannot call grains, and a silo may need them to enter its cluster.</summary>
-    private const int FirstStageWithGrains = ServiceLifecycleStage.AfterRuntimeGrainServices;
+    /// <summary>
+    /// Earlier steps can rely neither on grains nor on the store. They prepare the silo, and must end before it gets activations.
+    /// </summary>
+    private const int FirstStageWithGrains = ServiceLifecycleStage.Active;
 
     /// <summary>
     /// Parts of the private names of those steps of Orleans and the store that work for the application. Each has a service
@@ -33,6 +35,6 @@ internal static class LifecycleSteps
                 .Select(field => field.GetValue(step)).OfType<Delegate>()
                 .Select(Assembly? (callback) => callback.Method.Module.Assembly).DefaultIfEmpty();
 
-    private static bool IsOfOrleans(Assembly? assembly) =>
+    public static bool IsOfOrleans(Assembly? assembly) =>
         assembly?.GetCustomAttribute<AssemblyProductAttribute>()?.Product == "Microsoft Orleans";
 }

@@ -25,6 +25,9 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     private static readonly PipeOptions Inline = new(readerScheduler: PipeScheduler.Inline,
         minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
 
+    private static readonly TimeSpan ReleasePeriod = TimeSpan.FromMilliseconds(50);
+
+    private readonly HeldClientCalls _held = new(serializer, limits, TimeProvider.System);
     private readonly HashSet<Type> _dataCalls = [];
     private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
     private GrainId _client;
@@ -66,7 +69,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     {
         try
         {
-            while (await input.ReadAsync(ended) is { IsCanceled: false } read)
+            while (await (_held.IsEmpty ? input.ReadAsync(ended) : ReadAndReleaseAsync(input, output, ended)) is { IsCanceled: false } read)
             {
                 if (Serving is { State.HoldsClients: true }) await Serving.UntilAsync(state => !state.HoldsClients, ended);
                 Access access = caller.Access;
@@ -75,10 +78,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
                     log.RefusedCall(caller.ToString(), "further calls", "a client with a valid token");
                     break;
                 }
-                SequencePosition passed = Pass(read.Buffer, output, access, out bool isHeld);
-                input.AdvanceTo(passed, isHeld ? passed : read.Buffer.End);
+                input.AdvanceTo(Pass(read.Buffer, output, access), read.Buffer.End);
                 if ((await output.FlushAsync(ended)).IsCompleted || read.IsCompleted) break;
-                if (isHeld) await Serving!.UntilAsync(state => !state.HoldsGrainCalls, ended);
                 if (LargeCalls is { } large) await large.PaceAsync(ended);
             }
             await output.CompleteAsync();
@@ -92,11 +93,22 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         await input.CompleteAsync();
     }
 
-    /// <param name="isHeld">Whether the next message must wait for the application's start.</param>
-    /// <returns>Where the first incomplete or held message begins.</returns>
-    private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access, out bool isHeld)
+    private async ValueTask<ReadResult> ReadAndReleaseAsync(PipeReader input, PipeWriter output, CancellationToken ended)
     {
-        isHeld = false;
+        Task<ReadResult> reading = input.ReadAsync(ended).AsTask();
+        do
+        {
+            await Task.WhenAny(reading, Task.Delay(ReleasePeriod, ended));
+            _held.Release(Serving!.State, output);
+            await output.FlushAsync(ended);
+        }
+        while (!reading.IsCompleted && !_held.IsEmpty);
+        return await reading;
+    }
+
+    /// <returns>Where the first incomplete message begins.</returns>
+    private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
+    {
         if (!_hasPreamble)
         {
             if (FindPreamble(bytes) is not { } preamble) return bytes.Start;
@@ -116,9 +128,12 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
             if (refusal is null && Serving?.State is { WhyNoClients: { } why } state && !message.IsResponse
                 && IsForApplication(message))
             {
-                isHeld = state.HoldsGrainCalls;
-                if (isHeld) break;
-                refusal = new UnavailableException($"The grain is not called: {why.TrimEnd('.')}.");
+                if (state.HoldsGrainCalls && _held.TryAdd(message))
+                {
+                    bytes = bytes.Slice(message.Bytes.End);
+                    continue;
+                }
+                refusal = HeldClientCalls.Refusal(why);
             }
             if (refusal is null)
             {

@@ -55,6 +55,7 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         if (stream.FullKey.Length is 0 or > MostStreamIdBytes)
             throw new ArgumentException($"The stream's id has {stream.FullKey.Length} bytes; it must have 1 to "
                 + $"{MostStreamIdBytes}. Nothing was published.", nameof(stream));
+        if (context?.ContainsKey(StartPass.Key) == true) context = context.Where(entry => entry.Key != StartPass.Key).ToDictionary();
         return new EventRow(stream.ToName(), Runtime.Now,
             context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
             [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);

@@ -208,7 +208,7 @@ public sealed class StandbyTests : IAsyncLifetime
         IHost standby = await _silos.StartAsync("standby", options => options.Follow = Place, silo =>
         {
             ContinuousSilos.AddApplication(silo);
-            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(steps.In);
+            silo.AddGrainService<TypistService>().Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(steps.In);
         });
         await standby.CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
         IHost client = await ConnectAsync(standby, RaftTestCluster.Patient), tool = await ConnectAsync(standby, RaftTestCluster.Patient);
@@ -218,12 +218,15 @@ public sealed class StandbyTests : IAsyncLifetime
         await tool.RunAsync(["promote", "--yes"]);
         await RaftTestCluster.WaitAsync("the last step begins", () => steps.Begun.Contains("last"));
         Task<string> inside = standby.Draft().Type(""), outside = client.Draft().Type("");
-        await tool.Store().PutAsync("a", "1");
+        ITypistService typist = new Typists(standby.Services).Of(standby.Get<ILocalSiloDetails>().SiloAddress);
+        await typist.BeginRead();
+        // The client's held call does not block its connection.
+        await client.Store().PutAsync("a", "1");
         Assert.Equal("the promoted cluster starts", standby.Get<OrleansRaftHealth>().WhyNotReady);
         steps.MayEnd.SetResult();
 
-        Assert.Equal(("started", "started"), (await inside, await outside));
-        Assert.Equal(["before grains", "callback", "observer", "notice", "last"], steps.Begun);
+        Assert.Equal(("started", "started", "started"), (await inside, await outside, await typist.EndRead()));
+        Assert.Equal(["before grains", "notice", "callback", "observer", "last"], steps.Begun);
         await RaftTestCluster.WaitAsync("the silo is ready", () => standby.Get<OrleansRaftHealth>().WhyNotReady is null);
     }
 
@@ -244,6 +247,31 @@ public sealed class StandbyTests : IAsyncLifetime
         await standby[0].Store().PutAsync("a", "1");
         steps[1].MayEnd.SetResult();
         Assert.Equal("startedstarted", await early);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_promoted_silo_that_restarts_runs_its_early_steps_before_it_can_get_grains()
+    {
+        IHost standby = await _silos.StartStandbyAsync("standby", Place);
+        await standby.CatchUpWithAsync(await _silos.StartShippingAsync("first", Place));
+        await standby.RunAsync(["promote", "--yes"]);
+        await _silos.StopAsync(standby);
+
+        standby = await _silos.StartAsync("standby", options => options.Follow = Place, silo => silo.UseOrleansRaft().Services
+            .AddSingleton<EarlyStep>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => services.GetRequiredService<EarlyStep>()));
+        Assert.Equal(SiloStatus.Joining, standby.Get<EarlyStep>().Status);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task An_event_that_a_startup_task_causes_is_stored_without_the_pass_of_the_start()
+    {
+        IHost silo = await _silos.StartAsync("first", parts: silo => silo.UseOrleansRaft().AddOrleansRaftStreams("shop", options => options.Queues = 1));
+        var publisher = silo.Services.GetRequiredKeyedService<Raft.Streaming.Publisher>("shop");
+        Assert.Equal(ContextOf("tenant"), ContextOf("tenant", Extensions.StartPass.Key));
+        Assert.NotEmpty(ContextOf("tenant"));
+
+        byte[] ContextOf(params string[] keys) =>
+            [.. publisher.Serialize<int>(StreamId.Create("sales", "a"), [1], keys.ToDictionary(key => key, object (_) => true)).Context];
     }
 
     private Task<IHost> ConnectAsync(IHost silo, KvClientOptions calls) =>
@@ -272,6 +300,14 @@ public sealed class StandbyTests : IAsyncLifetime
         return count;
     }
 
+    private sealed class EarlyStep(ISiloStatusOracle silo) : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public SiloStatus Status { get; private set; }
+
+        public void Participate(ISiloLifecycle lifecycle) =>
+            lifecycle.Subscribe("cache", ServiceLifecycleStage.ApplicationServices, _ => Task.FromResult(Status = silo.CurrentStatus));
+    }
+
     /// <summary>Joins the lifecycle in every way but as a startup task.</summary>
     private sealed class ApplicationSteps : ILifecycleParticipant<ISiloLifecycle>, ILifecycleObserver
     {
@@ -289,9 +325,9 @@ public sealed class StandbyTests : IAsyncLifetime
 
         public void Participate(ISiloLifecycle lifecycle)
         {
-            lifecycle.Subscribe("keys", ServiceLifecycleStage.RuntimeServices, _ => BeginAsync("before grains"));
-            lifecycle.Subscribe("cache", ServiceLifecycleStage.ApplicationServices, _ => BeginAsync("callback"), OnStop);
-            lifecycle.Subscribe(ServiceLifecycleStage.ApplicationServices + 1, this);
+            lifecycle.Subscribe("keys", ServiceLifecycleStage.ApplicationServices, _ => BeginAsync("before grains"));
+            lifecycle.Subscribe("cache", ServiceLifecycleStage.Active + 1, _ => BeginAsync("callback"), OnStop);
+            lifecycle.Subscribe(ServiceLifecycleStage.Active + 2, this);
             _services.GetRequiredService<IServiceLifecycle>().Started.Register((_, _) => BeginAsync("notice"));
             lifecycle.Subscribe("rates", ServiceLifecycleStage.Last, async token =>
             {

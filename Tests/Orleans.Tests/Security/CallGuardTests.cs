@@ -2,8 +2,10 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.Serialization;
 using Orleans.Serialization.Buffers;
 using Orleans.Serialization.Session;
@@ -40,6 +42,29 @@ public sealed class CallGuardTests(SecuredCluster cluster)
         else await Assert.ThrowsAsync<InvalidDataException>(() => running);
         Assert.Equal(refusal is null ? sent : [], passed.ToArray());
         Assert.Equal(refusal is not null, log.With("Refused", refusal ?? "").Any());
+    }
+
+    [Fact]
+    public void A_held_call_is_refused_after_the_response_timeout_and_a_later_one_passes_when_the_start_ends()
+    {
+        (VirtualTime time, SiloMessagingOptions limits, ArrayBufferWriter<byte> output) = (new(), new(), new());
+        var held = new HeldClientCalls(_serializer, limits, time);
+        var starting = new ServingState(StoreSource.Follow, ServingPhase.Starting, "it starts") { WasStandby = true };
+        // A request without a body. The byte 1 encodes a length of 0, so its sender and target are empty.
+        byte[] request = [.. BitConverter.GetBytes(32L), .. BitConverter.GetBytes(1 << 16), .. Enumerable.Repeat((byte)1, 28)];
+        OrleansMessage call = OrleansMessage.Find(new(request), limits)!.Value;
+        Assert.True(held.TryAdd(call));
+        held.Release(starting, output);
+        Assert.Equal(0, output.WrittenCount);
+
+        time.Advance(limits.ResponseTimeout);
+        Assert.True(held.TryAdd(call));
+        held.Release(starting, output);
+        Assert.Equal(call.Fail(HeldClientCalls.Refusal("it starts"), _serializer), output.WrittenSpan.ToArray());
+
+        output.Clear();
+        held.Release(starting with { Phase = ServingPhase.Serving }, output);
+        Assert.Equal(request, output.WrittenSpan.ToArray());
     }
 
     /// <summary>Encodes an Orleans connection preamble, followed by a response message without a body.</summary>
