@@ -1,3 +1,5 @@
+using System.Reflection;
+using System.Reflection.Emit;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
@@ -72,6 +74,36 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await SaveOtherAsync(typeof(Numbered), (-1, "Amount"), (-1, "Balance"));
         Assert.Equal(100, (await ReadAsync<Numbered>("""{"Amount":100}""")).Balance);
         Assert.Matches("Numbered.Balance.*'Amount'.*position", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_parameter_that_is_renamed_together_with_the_upgrade_keeps_its_value_with_a_warning()
+    {
+        await SaveOtherAsync(typeof(Numbered), (-1, "Amount"), (-1, ClassRow.Zero));
+        Assert.Equal(100, (await ReadAsync<Numbered>("""{"Amount":100}""")).Balance);
+        Assert.Matches("Numbered.Balance.*'Amount'.*position", Assert.Single(_silo.Warnings));
+    }
+
+    [Fact]
+    public async Task A_position_does_not_count_if_a_parameter_is_removed_together_with_the_upgrade()
+    {
+        await SaveOtherAsync(typeof(Numbered), (-1, "Limit"), (-2, "Amount"));
+        Assert.Equal(0, (await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""")).Balance);
+        Assert.Equal(2, _silo.Warnings.Count);
+    }
+
+    [Fact]
+    public void A_class_whose_generated_ids_cannot_be_read_is_logged()
+    {
+        TypeBuilder type = AssemblyBuilder.DefineDynamicAssembly(new("Ungenerated"), AssemblyBuilderAccess.Run)
+            .DefineDynamicModule("Ungenerated").DefineType("Ungenerated", TypeAttributes.Public);
+        Type mark = typeof(GenerateSerializerAttribute);
+        type.SetCustomAttribute(new(mark.GetConstructor([])!, [],
+            [mark.GetProperty(nameof(GenerateFieldIds))!], [GenerateFieldIds.PublicProperties]));
+        type.DefineField("<Count>k__BackingField", typeof(int), FieldAttributes.Private);
+        _silo.Write(new Numbered(1));
+        _silo.Json.Codecs.Classes.Add(type.CreateType());
+        Assert.Contains("The ids of Ungenerated cannot be read", Assert.Single(_silo.Warnings));
     }
 
     [Fact]

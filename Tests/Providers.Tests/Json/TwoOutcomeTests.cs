@@ -96,6 +96,64 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void A_binary_copy_of_the_state_is_not_misread_after_a_member_has_changed_its_type()
+    {
+        const string Source = """
+            [Immutable, GenerateSerializer] public sealed class Order
+            {
+                [Id(0)] public object Tag { get; set; } = 3;
+                [Id(1)] public int Count { get; set; } = 5;
+            }
+            """;
+        string name = $"Shapes{Guid.NewGuid():N}";
+        (JsonSilo first, Type type) = Build(Source);
+        string stored = first.Write(Activator.CreateInstance(type));
+
+        Assert.Equal((object?[])[3, 5L, 0], Read(Source.Replace("int Count { get; set; } = 5;",
+            "long Total { get; set; } [Id(2)] public int Added { get; set; }")));
+        Assert.StartsWith("'Order.Count' cannot be read, because its type has changed",
+            Assert.Throws<InvalidDataException>(() => Read(Source.Replace("int Count", "decimal Count"))).Message);
+
+        (JsonSilo, Type) Build(string source)
+        {
+            var release = new Generated.Release(
+                name, [source], cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+            return (release.Silo, release.ResolveType("Order"));
+        }
+
+        object?[] Read(string source)
+        {
+            (JsonSilo silo, Type order) = Build(source);
+            object read = silo.Read<object>(stored);
+            return [.. order.GetProperties().Select(member => member.GetValue(read))];
+        }
+    }
+
+    [Theory, MemberData(nameof(Modes))]
+    public void A_member_that_a_callback_changes_is_not_lost(Mode mode)
+    {
+        Counted read = NewSilo(mode).Copy(new Counted { Loads = 4, Value = 3L });
+        Assert.Equal((5, (object?)3L), (read.Loads, read.Value));
+        AssertRefused(new Counted { Value = 3 }, "Counted.Value", mode);
+    }
+
+    [Theory, MemberData(nameof(Modes))]
+    public void A_getter_that_uses_the_clock_does_not_make_a_private_field_count(Mode mode) =>
+        Assert.Equal("a", NewSilo(mode).Copy(new Aging { Name = "a" }.Touch()).Name);
+
+    [Theory, InlineData(Mode.OwnSettings), InlineData(Mode.OwnResolver)]
+    public void A_collection_or_a_scalar_is_still_read_after_the_settings_have_changed(Mode mode)
+    {
+        AssertRead<List<object>>([1.5m, 2, new Cell(1, 2)]);
+        AssertRead(new Dictionary<string, object> { ["count"] = 3 });
+        AssertRead(new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "Ann" });
+        AssertRead<object>(1.5m);
+
+        void AssertRead<T>(T state) =>
+            Assert.Equal(Description.Of(state), Description.Of(NewSilo(mode).Read<T>(NewSilo().Write(state))));
+    }
+
+    [Fact]
     public void Settings_that_convert_values_are_obeyed()
     {
         var silo = new JsonSilo(cluster.Silo, settings =>
@@ -200,6 +258,31 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         [JsonProperty(Required = Required.Always)] public string Name { get; set; } = "a";
 
         public T? Value { get; set; }
+    }
+
+    public sealed class Counted
+    {
+        [JsonProperty(Required = Required.Always)] public int Loads { get; set; } = 1;
+
+        public object? Value { get; set; }
+
+        [OnDeserialized]
+        internal void Count(StreamingContext context) => Loads++;
+    }
+
+    public sealed class Aging
+    {
+        private long _touched;
+
+        [JsonProperty(Required = Required.Always)] public string Name { get; set; } = "";
+
+        public long Age => Clock.Now - Name.Length;
+
+        public Aging Touch()
+        {
+            _touched++;
+            return this;
+        }
     }
 
     public readonly struct Number(int number)

@@ -32,12 +32,15 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
 {
     /// <summary>The type of an enum, of which Orleans' binary format has only the number.</summary>
     public string? Enum { get; init; }
+
+    /// <summary>The <see cref="BinaryShape"/> of a copy of the whole state.</summary>
+    public byte[]? Shape { get; init; }
 }
 
 /// <summary>An <see cref="ExactValue"/> as it is stored.</summary>
 /// <param name="Data">Base64, or the path of the earlier list.</param>
 internal sealed record ExactEntry(
-    string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum);
+    string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum, string? Shape);
 
 /// <summary>
 /// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
@@ -54,7 +57,7 @@ internal static class ExactValues
             let data = value.Kind == ExactKind.Same ? paths[value.SameAs] : Convert.ToBase64String(value.Data)
             select new ExactEntry(
                 paths[value.Offset], ExactChecksums.Of(json.AsSpan(value.Offset)), value.Kind, data,
-                value.IsForRollback, value.Enum));
+                value.IsForRollback, value.Enum, value.Shape is null ? null : Convert.ToBase64String(value.Shape)));
         return [.. json.AsSpan(..^1), .. paths.Count > 1 ? ","u8 : [], .. "\"$exact\":"u8, .. entries, (byte)'}'];
     }
 
@@ -73,14 +76,19 @@ internal static class ExactValues
         if (EntriesOf(json) is not [_, ..] entries) return null;
         ILookup<string, int> offsets = PathsOf(json).ToLookup(place => place.Value, place => place.Key);
         Dictionary<int, ExactValue> found = [];
-        foreach ((string path, uint checksum, ExactKind kind, string data, bool isForRollback, string? type) in entries)
+        foreach (ExactEntry entry in entries)
         {
+            (string path, uint checksum, ExactKind kind, string data, bool isForRollback, _, string? shape) = entry;
             foreach (int offset in offsets[path])
             {
                 if (isForRollback || ExactChecksums.Of(json[offset..]) != checksum) continue;
                 found[offset] = kind == ExactKind.Same
                     ? new(kind, [], offset, offsets[data].FirstOrDefault(-1))
-                    : new(kind, Convert.FromBase64String(data), offset) { Enum = type };
+                    : new(kind, Convert.FromBase64String(data), offset)
+                    {
+                        Enum = entry.Enum,
+                        Shape = shape is null ? null : Convert.FromBase64String(shape),
+                    };
             }
         }
         return found;
@@ -130,6 +138,7 @@ internal static class ExactValues
     private static string Write(ExactEntry entry) =>
         $"[{JsonConvert.ToString(entry.Path)},{entry.Checksum},\"{entry.Kind}\",{JsonConvert.ToString(entry.Data)}"
         + (entry.Enum is not null ? $",\"Enum\",{JsonConvert.ToString(entry.Enum)}]"
+            : entry.Shape is not null ? $",\"Shape\",\"{entry.Shape}\"]"
             : entry.IsForRollback ? ",\"0.4.0\"]"
             : entry.Kind == ExactKind.Text ? ",\"0.6.0\"]"
             : "]");
@@ -140,10 +149,10 @@ internal static class ExactValues
         {
             (ExactKind kind, string data) = (Enum.Parse<ExactKind>(entry[2].GetString()!), entry[3].GetString()!);
             return entry[0].GetString() is { } path && data is not null
-                && (kind == ExactKind.Same || Base64.IsValid(data))
+                && (kind == ExactKind.Same || Base64.IsValid(data)) && Base64.IsValid(Extra("Shape"))
                 ? new(path, entry[1].GetUInt32(), kind, data,
                     IsForRollback: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
-                    Enum: entry.GetArrayLength() == 6 ? entry[5].GetString() : null)
+                    Extra("Enum"), Extra("Shape"))
                 : throw new FormatException();
         }
         catch (Exception failure) when (
@@ -152,5 +161,8 @@ internal static class ExactValues
             throw new InvalidDataException("The state's member '$exact' has an unknown form. A newer version wrote "
                 + "it, or it was changed by hand.", failure);
         }
+
+        string? Extra(string name) =>
+            entry.GetArrayLength() == 6 && entry[4].ValueEquals(name) ? entry[5].GetString() : null;
     }
 }

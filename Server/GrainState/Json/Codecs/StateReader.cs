@@ -47,13 +47,19 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         LargeStack.IfNeeded(() =>
             KeptCollections.ReadUnshared(() => new StateReader(codecs, stored, names).Read(declared)));
 
+    /// <summary>Reads a state as it is before its <c>[OnDeserialized]</c> methods run.</summary>
+    public static object? ReadWithoutCallbacks(StateCodecs codecs, ReadOnlyMemory<byte> stored, Type declared) =>
+        LargeStack.IfNeeded(() => StateContracts.WithoutCallbacks(() => KeptCollections.ReadUnshared(
+            () => new StateReader(codecs, stored, new(codecs, mayLoad: false)).Read(declared))));
+
     public object? Read(Type declared)
     {
         try
         {
-            bool mayHaveExact = codecs.IsCompiled || !declared.IsAssignableTo(typeof(System.Collections.IEnumerable));
+            bool usesCodecs = codecs.IsCompiled || HasRootOfCodecs();
+            bool mayHaveExact = usesCodecs || !declared.IsAssignableTo(typeof(System.Collections.IEnumerable));
             _exact = mayHaveExact ? ExactValues.Find(stored.Span) : null;
-            if (!codecs.IsCompiled)
+            if (!usesCodecs)
             {
                 return _exact?.Values.FirstOrDefault() is { Offset: 0, Kind: ExactKind.Value } whole
                     && ValueOf(whole, codecs.OfRoot(declared)) is { } value && declared.IsInstanceOfType(value)
@@ -161,12 +167,10 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         if (exact.Kind == ExactKind.Text) return new string(MemoryMarshal.Cast<byte, char>(exact.Data));
         if (exact.Kind == ExactKind.Same)
             return exact.SameAs > 0 && exact.SameAs < exact.Offset ? ReadAt(exact.SameAs, declared) : null;
+        object? value;
         try
         {
-            object? value = codecs.Binary.Read(exact.Data);
-            // An enum that has been renamed reads as its number, as with Orleans' binary format.
-            return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)
-                && codecs.Resolve(exact.Enum) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;
+            value = codecs.Binary.Read(exact.Data);
         }
         catch (InvalidDataException failure) when (
             exact.Kind == ExactKind.Value && stored.Span[exact.Offset..].StartsWith("{\"$"u8))
@@ -174,6 +178,10 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             codecs.Log.Loses($"{declared.Type}", failure.Message.TrimEnd('.'));
             return null;
         }
+        if (exact.Shape is not null && value is not null) BinaryShape.Require(codecs, value, exact.Data, exact.Shape);
+        // An enum that has been renamed reads as its number, as with Orleans' binary format.
+        return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)
+            && codecs.Resolve(exact.Enum) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;
     }
 
     public bool HasRead(object collection) => _collections.Contains(collection);
@@ -216,6 +224,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     private static bool IsAt(ref Utf8JsonReader json, ReadOnlySpan<byte> name) =>
         json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name);
+
+    /// <summary>Whether the state has a form that only the codecs write and read. It is from before the application
+    /// changed its settings.</summary>
+    private bool HasRootOfCodecs() => stored.Span.IndexOf("\"$exact\""u8) >= 0 && StoredValue.Parse(stored).Parts
+        is [{ Name: "$type", Text: "$binary" }, ..] or [.., { Name: "$values" }, { Name: "$exact" }];
 
     private ReadOnlyMemory<byte> TextFrom(int start, ref Utf8JsonReader json) =>
         stored[start..(_origin + (int)json.BytesConsumed)];

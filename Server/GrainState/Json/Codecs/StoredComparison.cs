@@ -126,9 +126,10 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
         return members.Where(member => !member.CanAssign || member.Field is null).Any(Differs)
             || one is ValueType || !members.Any(member => member.CanAssign || member.Maker.ParameterOf(member) >= 0);
 
+        // A getter that changes by itself, as with a clock, shows no loss.
         bool Differs(StateMember getter) => ApplicationCode.ResultOf(() => getter.Get(one)) is var shown && shown != one
-            && ApplicationCode.ResultOf(() => getter.Get(other)) is var copy
-            && (shown is null ? copy is not null : new StateComparison().FindLostMember(shown, copy) is not null);
+            && !AreAlike(shown, ApplicationCode.ResultOf(() => getter.Get(other)))
+            && AreAlike(shown, ApplicationCode.ResultOf(() => getter.Get(one)));
     }
 
     private sealed record Rule(Role Role, JsonProperty? Member, bool HasId);

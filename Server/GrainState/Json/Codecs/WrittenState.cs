@@ -28,17 +28,36 @@ internal readonly record struct WrittenState(
                 $"A {declared} could not be read back, so nothing was written. {failure.Message}");
         }
         var comparison = new StoredComparison(codecs);
-        if (comparison.FindLostMember(state, copy) is not { } lost) return stored;
+        MemberInfo? first = comparison.FindLostMember(state, copy);
+        MemberInfo? lost =
+            first is not null && comparison.MetCallback ? FindUnstored(codecs, state, stored, comparison.Lost) : first;
+        if (lost is null) return stored;
         bool hasRoom = codecs.IsCompiled || (Json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
             && codecs.Of(state.GetType()).IgnoresOtherMembers
             && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore);
         if (hasRoom && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
-            return Join(codecs, [.. Exact.Where(one => one.Offset > 0), new(ExactKind.Value, whole, Offset: 0)]);
-        string holder =
-            comparison.LostIn is FieldInfo outer && outer != lost ? $" in '{StateComparison.NameOf(outer)}'" : "";
+        {
+            var all = new ExactValue(ExactKind.Value, whole, Offset: 0) { Shape = BinaryShape.Of(codecs, whole) };
+            return Join(codecs, [.. Exact.Where(one => one.Offset > 0), all]);
+        }
+        string holder = lost == first && comparison.LostIn is FieldInfo outer && outer != lost
+            ? $" in '{StateComparison.NameOf(outer)}'"
+            : "";
         throw new ArgumentException($"'{StateComparison.NameOf(lost)}'{holder} could not be read back exactly, so "
             + "nothing was written. Give its class, and those of its values and comparers, [GenerateSerializer] and "
             + "an [Id] for each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
+    }
+
+    /// <summary>A member that an <c>[OnDeserialized]</c> method changes is not lost if it reads back without that
+    /// method.</summary>
+    /// <param name="changed">The members that differ after a read with such methods.</param>
+    private MemberInfo? FindUnstored(StateCodecs codecs, object state, byte[] stored, List<MemberInfo> changed)
+    {
+        (Type declared, var bare) = (Declared, new StoredComparison(codecs));
+        bare.FindLostMember(
+            state, ApplicationCode.ResultOf(() => StateReader.ReadWithoutCallbacks(codecs, stored, declared)));
+        return changed.Find(member => bare.Lost.Contains(member)
+            || !bare.Classes.Any(type => type.IsAssignableTo(member as Type ?? member.DeclaringType)));
     }
 
     /// <summary>An object or a list takes <c>$exact</c> as its last member. Any other state becomes the <c>$json</c> of

@@ -45,6 +45,22 @@ internal static class GeneratedIds
                 : null;
     }
 
+    /// <summary>Whether Orleans gives ids to properties without an attribute, but none can be read.</summary>
+    /// <param name="level">Has no type arguments.</param>
+    public static bool AreMissing(Type level)
+    {
+        if (!MemberIds.IsOwn(level)
+            || level.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not { } mark) return false;
+        ParameterInfo[] parameters = !mark.IncludePrimaryConstructorParameters ? []
+            : Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
+                && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? [];
+        return level.GetFields(StateContracts.Declared).Any(NeedsId) && Of(level) is [];
+
+        bool NeedsId(FieldInfo field) => MemberIds.NameOf(field) is var name && name != field.Name
+            && !MemberIds.IsIgnored(field) && !MemberIds.Of(level).Any(one => one.Name == name)
+            && (mark.GenerateFieldIds != GenerateFieldIds.None || parameters.Any(one => one.Name == name));
+    }
+
     private static ILookup<Type, MethodInfo> MethodsIn(Assembly assembly)
     {
         Type?[] types = [];

@@ -21,13 +21,15 @@ internal class StateComparison
     private readonly Stack<(object One, object Other, MemberInfo Place)> _open = [];
     private readonly HashSet<Pair> _seen = [];
     private readonly Dictionary<object, object> _copies = new(ReferenceEqualityComparer.Instance);
-    private MemberInfo? _lost;
 
     /// <summary>The comparison for which this one tries a pair of items.</summary>
     private StateComparison? _outer;
 
     /// <summary>The types of the objects that have been compared.</summary>
     public HashSet<Type> Classes { get; } = [];
+
+    /// <summary>All members that the copy has not kept, in the order in which they were found.</summary>
+    public List<MemberInfo> Lost { get; } = [];
 
     /// <summary>Fields that do not count.</summary>
     public HashSet<MemberInfo>? Ignored { get; init; }
@@ -47,6 +49,9 @@ internal class StateComparison
     public static string? NameOf(MemberInfo? member) =>
         member is FieldInfo field ? $"{field.DeclaringType}.{MemberIds.NameOf(field)}" : member?.ToString();
 
+    public static bool AreAlike(object? one, object? other) =>
+        one is null ? other is null : new StateComparison().FindLostMember(one, other) is null;
+
     /// <returns>The name of a member that the copy has not kept; null if it has kept all.</returns>
     public string? FindLoss(object state, object? copy) => NameOf(FindLostMember(state, copy));
 
@@ -57,10 +62,10 @@ internal class StateComparison
         // It goes on after a loss, so that a subclass sees all fields.
         while (_open.TryPop(out (object One, object Other, MemberInfo Place) next))
         {
-            if (!Compare(next.One, next.Other, next.Place)) _lost ??= next.Place;
-            if (_lost is not null) LostIn ??= next.Place;
+            if (!Compare(next.One, next.Other, next.Place)) Lose(next.Place);
+            if (Lost is not []) LostIn ??= next.Place;
         }
-        return _lost;
+        return Lost.FirstOrDefault();
     }
 
     protected virtual StateComparison NewAlike() => new() { Ignored = Ignored, IsExact = IsExact };
@@ -136,10 +141,15 @@ internal class StateComparison
     {
         if ((one is not null && IsExempt(one, other)) || ReferenceEquals(one, other)
             || Ignored?.Contains(place) == true) return;
-        if (one is null || other is null || (LayoutOf(one).IsPlain && !AreEqual(one, other))) _lost ??= place;
+        if (one is null || other is null || (LayoutOf(one).IsPlain && !AreEqual(one, other))) Lose(place);
         else if (!LayoutOf(one).IsPlain
             && (one is ValueType || (!IsAssumed(new(one, other)) && _seen.Add(new(one, other)))))
             _open.Push((one, other, place));
+    }
+
+    private void Lose(MemberInfo place)
+    {
+        if (!Lost.Contains(place)) Lost.Add(place);
     }
 
     private bool IsAssumed(Pair pair) => _outer is not null && (_outer._seen.Contains(pair) || _outer.IsAssumed(pair));

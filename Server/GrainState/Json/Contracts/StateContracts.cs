@@ -19,6 +19,10 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     public const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
+    /// <summary>Json.NET passes no context of ours to a callback.</summary>
+    [ThreadStatic]
+    private static bool t_skipsCallbacks;
+
     /// <summary>Null unless the resolver has a ResolveContract of its own, which may choose each contract anew.</summary>
     private readonly ConditionalWeakTable<JsonContract, JsonContract>? _copies =
         ((Func<Type, JsonContract>)resolver.ResolveContract).Method.Module == typeof(JsonContract).Module ? null : [];
@@ -40,6 +44,21 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
 
+    /// <param name="read">Reads on this thread, which runs none of the application's <c>[OnDeserialized]</c> methods.
+    /// </param>
+    public static object? WithoutCallbacks(Func<object?> read)
+    {
+        (bool outer, t_skipsCallbacks) = (t_skipsCallbacks, true);
+        try
+        {
+            return read();
+        }
+        finally
+        {
+            t_skipsCallbacks = outer;
+        }
+    }
+
     public override JsonContract ResolveContract(Type type) =>
         _copies?.GetValue(resolver.ResolveContract(type), chosen => Adapt(Copy(chosen))) ?? base.ResolveContract(type);
 
@@ -52,8 +71,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     private JsonContract Adapt(JsonContract contract)
     {
         NoteResolved?.Invoke(contract.UnderlyingType);
-        TolerateTwins(contract.OnDeserializingCallbacks);
-        TolerateTwins(contract.OnDeserializedCallbacks);
+        TolerateTwins(contract.OnDeserializingCallbacks, maySkip: false);
+        TolerateTwins(contract.OnDeserializedCallbacks, maySkip: MemberIds.IsOwn(contract.UnderlyingType));
         if (contract is JsonObjectContract members) Complete(members);
         if (contract is JsonArrayContract list) ReverseStack(list, contract.UnderlyingType);
         if (!reads && contract is JsonContainerContract container)
@@ -73,13 +92,14 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
 
     /// <summary>A callback that objects to a twin must not end the search for static collections. The next read reports a
     /// true error.</summary>
-    private void TolerateTwins(IList<SerializationCallback> callbacks)
+    private void TolerateTwins(IList<SerializationCallback> callbacks, bool maySkip)
     {
         if (warn is null) return;
         foreach ((int i, SerializationCallback callback) in callbacks.ToArray().Index())
         {
             callbacks[i] = (target, context) =>
             {
+                if (maySkip && t_skipsCallbacks) return;
                 if (KeptCollections.DiscardsFirstRead) ApplicationCode.FailureOf(() => callback(target, context));
                 else callback(target, context);
             };

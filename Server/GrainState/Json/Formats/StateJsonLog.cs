@@ -53,6 +53,13 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
 
     public void CannotSave(string reason) => LogCannotSave(logger, reason);
 
+    public void LacksIds(Type owner)
+    {
+        if (!IsFirst((owner, "$ids"))) return;
+        CannotSave($"The ids of {owner} cannot be read from the code that Orleans generates. Reference "
+            + "Microsoft.Orleans.Sdk in its project, or give each member an [Id] (on a parameter, [property: Id]).");
+    }
+
     private bool IsFirst((object, string) warning) => !IsOff && _logged.TryAdd(warning, true);
 
     [LoggerMessage(520, LogLevel.Warning, "The exact form of '{Member}' cannot be read, so its JSON counts: {Loss}.")]

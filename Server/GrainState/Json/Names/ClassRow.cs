@@ -23,6 +23,10 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// <summary>What the class may have been called before it got its alias. Not stored.</summary>
     public string[] OtherClasses { get; init; } = [];
 
+    /// <summary>The present names of the constructor's parameters, by the ids that 0.5.0 gave them. Not stored.
+    /// </summary>
+    public (int Id, string Name)[] Positions { get; init; } = [];
+
     /// <summary>A row for each of the application's classes in the hierarchy. The ids of an enum are its values.</summary>
     public static ClassRow[] Of(JsonContract contract) => [.. MemberIds.Levels(contract.CreatedType)
         .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
@@ -64,11 +68,17 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
         IEnumerable<MemberId> positions =
             byIsParameter[true].Where(one => primary.ElementAtOrDefault(one.Id)?.Name == one.Name)
             .Select(one => one with { Id = -1 - one.Id });
-        return [Of(level, NamesOf(byIsParameter[true], level, contract), Parameters),
-            Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract))];
+        IEnumerable<MemberId> all = primary.Where(one => byIsParameter[true].Any(member => member.Name == one.Name))
+            .Select(one => new MemberId(-1 - one.Position, one.Name!));
+        ClassRow own = Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract)) with
+        {
+            Positions = [.. NamesOf(all, level, contract)
+                .Where(one => one.Name is not (Zero or DefaultsMember.Nulls))],
+        };
+        return [Of(level, NamesOf(byIsParameter[true], level, contract), Parameters), own];
     }
 
-    private static IEnumerable<(int, string)> NamesOf(
+    private static IEnumerable<(int Id, string Name)> NamesOf(
         IEnumerable<MemberId> ids, Type level, JsonObjectContract contract)
     {
         foreach ((int id, string name, _) in ids)

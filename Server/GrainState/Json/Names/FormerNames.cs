@@ -22,6 +22,7 @@ internal sealed class FormerNames
     public FormerNames(JsonContract contract, MemberNames names)
     {
         _names = names;
+        names.WarnOfUnknownIds(contract.CreatedType);
         (Rows, _takesAnyName) = (ClassRow.Of(contract), contract is JsonObjectContract { ExtensionDataSetter: not null });
         foreach (ClassRow row in Rows)
         {
@@ -54,7 +55,11 @@ internal sealed class FormerNames
         ClassRow[] stored = _stored =
             await Together.AllAsync(Rows.Select(async own => (await _names.ReadAsync(own, token)).With(own)));
         foreach ((_, string name) in stored.SelectMany(row => row.Names))
-            _settled[name] = Find(name, stored) ?? Guess(name, stored);
+        {
+            _settled[name] = _names.TakesPositionsForIds
+                ? stored.Select(row => NameAtPositionOf(name, row)).FirstOrDefault(present => present is not null)
+                : Find(name, stored) ?? Guess(name, stored);
+        }
     }
 
     /// <summary>Whether the member could not be null when its type was first stored. Needs the loaded rows.</summary>
@@ -75,6 +80,21 @@ internal sealed class FormerNames
     private static bool HasParameterId(string name, ClassRow[] stored) => stored.Any(row =>
         row.Class.EndsWith(ClassRow.Parameters, StringComparison.Ordinal) && IdsOf(name, row).Any());
 
+    /// <summary>The parameter that now has the position which 0.5.0 has stored for a name.</summary>
+    private static string? NameAtPositionOf(string name, ClassRow row) =>
+        Array.Find(row.Positions, one => row.Names.Contains((one.Id, name))).Name;
+
+    /// <summary>Follows a parameter that is renamed by the first build after 0.5.0. Its position counts only if no
+    /// parameter was added, removed or moved.</summary>
+    private static string? FindReplacement(string name, ClassRow row)
+    {
+        (int Id, string Name)[] former = [.. row.Names.Where(one => one.Id is < 0 and not ClassRow.OwnName)];
+        bool hasSamePositions = former.Select(one => one.Id).ToHashSet().SetEquals(row.Positions.Select(one => one.Id))
+            && row.Positions.All(now => former.All(one => one.Name != now.Name || one.Id == now.Id));
+        return hasSamePositions && NameAtPositionOf(name, row) is { } present && !IsKind(name)
+            && !IdsOf(present, row).Any() ? present : null;
+    }
+
     /// <summary>The position of a parameter does not count once its id is known.</summary>
     private string? Find(string name, ClassRow[] stored) => stored
         .SelectMany(row => IdsOf(name, row).Where(id => id >= 0 || !HasParameterId(name, stored)).TakeLast(1)
@@ -90,7 +110,8 @@ internal sealed class FormerNames
                from other in row.Names
                where other.Id < 0 && row.Names.Contains((other.Id, name)) && IdsOf(other.Name, row).Count() == 1
                    && HasParameterId(other.Name, stored) && !IsKind(other.Name)
-               select Find(other.Name, stored)).LastOrDefault();
+               select Find(other.Name, stored)).LastOrDefault()
+            ?? stored.Select(row => FindReplacement(name, row)).FirstOrDefault(one => one is not null);
         if (present is not null) _guessed[name] = true;
         return present;
     }

@@ -19,6 +19,9 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     /// <summary>A backup's rows by their keys, which a rehearsal reads in place of the store.</summary>
     public IReadOnlyDictionary<string, byte[]>? Rehearsed { get; set; }
 
+    /// <summary>True only as a deliberate bug: a record's parameter gets the value that had its position.</summary>
+    public bool TakesPositionsForIds { get; set; }
+
     private IKeyValueStore Store => services.GetStore();
 
     public void Add(ClassRow row)
@@ -30,6 +33,12 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
             if (both.Names.Length == known?.Names.Length) return;
             (_all, _unsaved) = (_all.SetItem(row.Class, both), _unsaved.Add(both));
         }
+    }
+
+    public void WarnOfUnknownIds(Type type)
+    {
+        foreach (Type level in MemberIds.Levels(type).Select(MemberIds.DefinitionOf).Where(GeneratedIds.AreMissing))
+            log.LacksIds(level);
     }
 
     /// <summary>Stores the names of the classes that are new since the last call. Concurrent callers share the work.

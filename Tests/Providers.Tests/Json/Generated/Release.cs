@@ -56,7 +56,8 @@ internal sealed class Release : TypeResolver
     private readonly Assembly _assembly;
 
     /// <param name="name">Names the assembly and the service. All releases of an application have the same.</param>
-    public Release(string name, IEnumerable<string> sources, IServiceProvider silo)
+    public Release(string name, IEnumerable<string> sources, IServiceProvider silo,
+        Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null)
     {
         _assembly = Compile(name, Prelude + string.Concat(sources));
         ResolveType("Code").GetField("Draw")!
@@ -69,7 +70,11 @@ internal sealed class Release : TypeResolver
             .AddSingleton(Extensions.ProviderRuntime.System)
             .AddSingleton(silo.GetRequiredService<IKeyValueStore>()).BuildServiceProvider();
         Binary = services.GetRequiredService<Serializer>();
-        Silo = new(services, settings => settings.SerializationBinder = new Binder(this), name);
+        Silo = new(services, settings =>
+        {
+            settings.SerializationBinder = new Binder(this);
+            configure?.Invoke(settings);
+        }, name);
     }
 
     public Serializer Binary { get; }

@@ -1,0 +1,82 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Reflection;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>The types that the members had when a binary copy was made. Orleans' binary format does not store them, and
+/// would read the <c>int</c> 5 as the <c>decimal</c> 0.0000005960464.</summary>
+/// <remarks>A shape has two checksums for each member: one of its class and id, and one of its type. So members may be
+/// added, removed and renamed.</remarks>
+internal static class BinaryShape
+{
+    private const int MemberBytes = 8;
+
+    public static byte[] Of(StateCodecs codecs, byte[] copy)
+    {
+        Member[] members = MembersOf(codecs, codecs.Binary.Read(copy)!, copy);
+        byte[] shape = new byte[members.Length * MemberBytes];
+        foreach ((int i, Member member) in members.Index())
+        {
+            BinaryPrimitives.WriteUInt32LittleEndian(shape.AsSpan(i * MemberBytes), member.KeyOf(usesAlias: true));
+            BinaryPrimitives.WriteUInt32LittleEndian(
+                shape.AsSpan((i * MemberBytes) + 4), member.TypeOf(usesAlias: true));
+        }
+        return shape;
+    }
+
+    /// <param name="value">What this build has read from the copy.</param>
+    /// <exception cref="InvalidDataException">A member has another type now.</exception>
+    public static void Require(StateCodecs codecs, object value, byte[] copy, byte[] shape)
+    {
+        ILookup<uint, uint> types = shape.Chunk(MemberBytes).Where(pair => pair.Length == MemberBytes).ToLookup(
+            pair => BinaryPrimitives.ReadUInt32LittleEndian(pair),
+            pair => BinaryPrimitives.ReadUInt32LittleEndian(pair.AsSpan(4)));
+        foreach (Member member in MembersOf(codecs, value, copy))
+        {
+            // A class may have got its alias since.
+            uint[] stored = [.. types[member.KeyOf(usesAlias: true)], .. types[member.KeyOf(usesAlias: false)]];
+            if (stored is [] || stored.Contains(member.TypeOf(usesAlias: true))
+                || stored.Contains(member.TypeOf(usesAlias: false))) continue;
+            throw new InvalidDataException($"'{member.Level}.{member.Id.Name}' cannot be read, because its type has "
+                + "changed, and the state is kept in Orleans' binary format. The stored state is unchanged. Give the "
+                + "member its former type, or remove the state's '$exact' to keep only what its JSON shows.");
+        }
+    }
+
+    /// <summary>A comparison with a second read finds the classes of all objects.</summary>
+    private static Member[] MembersOf(StateCodecs codecs, object value, byte[] copy)
+    {
+        var comparison = new StoredComparison(codecs, isBinary: true);
+        comparison.FindLostMember(value, codecs.Binary.Read(copy));
+        return [.. from level in comparison.Classes.SelectMany(MemberIds.Levels).Where(MemberIds.IsOwn)
+                       .Select(MemberIds.DefinitionOf).Distinct()
+                   from id in MemberIds.Of(level)
+                   let type = level.GetField(id.Name, StateContracts.Declared)?.FieldType
+                       ?? level.GetProperty(id.Name, StateContracts.Declared)?.PropertyType
+                   where type is not null
+                   select new Member(level, id, type)];
+    }
+
+    /// <summary>Types have one name if Orleans reads each of them as the other, or fails.</summary>
+    private static string NameOf(Type type, bool usesAlias)
+    {
+        if (Nullable.GetUnderlyingType(type) is { } inner) return NameOf(inner, usesAlias);
+        if (type.IsArray) return $"{NameOf(type.GetElementType()!, usesAlias)}[{type.GetArrayRank()}]";
+        if (type.IsGenericParameter) return $"!{type.GenericParameterPosition}";
+        if (type == typeof(short) || type == typeof(int)) return NameOf(typeof(long), usesAlias);
+        string? alias =
+            usesAlias ? type.GetCustomAttributes<AliasAttribute>(inherit: false).FirstOrDefault()?.Alias : null;
+        return $"{alias ?? MemberIds.DefinitionOf(type).FullName}"
+            + $"<{string.Join(',', type.GenericTypeArguments.Select(argument => NameOf(argument, usesAlias)))}>";
+    }
+
+    private static uint SumOf(string text) => text.Aggregate(0u, (sum, next) => BitOperations.Crc32C(sum, next));
+
+    private sealed record Member(Type Level, MemberId Id, Type Type)
+    {
+        public uint KeyOf(bool usesAlias) => SumOf($"{NameOf(Level, usesAlias)} {Id.IsParameter} {(uint)Id.Id}");
+
+        public uint TypeOf(bool usesAlias) => SumOf(NameOf(Type, usesAlias));
+    }
+}
