@@ -9,6 +9,12 @@ namespace Orleans.Raft.Providers.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class EditedExactTests(SharedCluster cluster)
 {
+    private static readonly System.Text.Json.JsonSerializerOptions s_indented = new()
+    {
+        WriteIndented = true,
+        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+    };
+
     private readonly JsonSilo _silo = new(cluster.Silo);
 
     [Fact]
@@ -66,6 +72,53 @@ public sealed class EditedExactTests(SharedCluster cluster)
         Assert.Same(read.First, read.Second);
         Assert.Equal([2], read.First);
         AssertRefused(state, root => root["Second"]!["$values"]![0] = 2, "/Second");
+    }
+
+    [Fact]
+    public void An_edit_does_not_point_a_shared_list_at_another_one()
+    {
+        List<int> shared = [1];
+        List<List<int>> state = [shared, [2], shared], read = Edit(state, root =>
+        {
+            JsonNode items = root["$values"]!;
+            (items[0], items[1]) = (items[1]!.DeepClone(), items[0]!.DeepClone());
+        });
+        Assert.Equal([2, 1, 1], read.Select(list => list[0]));
+        Assert.Same(read[1], read[2]);
+        AssertRefused(state, root => root["$exact"]![0]![3] = "/$values/1", "/$values/2");
+    }
+
+    [Fact]
+    public void Without_the_class_an_edit_may_not_touch_the_first_occurrence_of_a_shared_list()
+    {
+        List<Cell> shared = [new(1, 2)];
+        List<int> one = [1];
+        BinaryData stored = new(_silo.Write(new Twins<List<Cell>>(shared, shared))),
+            numbers = new(_silo.Write(new Twins<List<int>>(one, one)));
+        Assert.Null(Extensions.ExactChecksums.FindAffected(default, stored));
+        JsonNode root = JsonNode.Parse(numbers)!;
+        root["First"]!["$values"]![0] = 2;
+        var edited = new BinaryData(root.ToJsonString(s_indented));
+        Assert.Equal("/Second", Extensions.ExactChecksums.FindAffected(numbers, edited));
+        Assert.Equal("/Second", Extensions.ExactChecksums.FindAffected(default, edited));
+    }
+
+    [Fact]
+    public void An_edited_property_gets_its_value_or_is_refused()
+    {
+        var state = new Price { Cents = 250 };
+        AssertRefused(state, root => root["Cents"] = 300, "Cents");
+        AssertRefused(state, root => (root["Euros"], root["Name"]) = (3, "tea"), "Euros");
+        Assert.Equal(300, Edit(state, root => (root["#_cents"], root["Cents"], root["Euros"]) = (300, 300, 3)).Cents);
+        Assert.Equal("b", Edit(new Titled { Title = "a" }, root => root["Title"] = "b").Title);
+    }
+
+    [Fact]
+    public void An_earlier_version_may_be_put_although_a_view_uses_the_clock()
+    {
+        BinaryData earlier = new(_silo.Write(new TwoOutcomeTests.Lease { Until = 1000 })),
+            stored = new(_silo.Write(new TwoOutcomeTests.Lease { Until = 2000 }));
+        Assert.Null(EditedDefaults.Fix(_silo.Json.Codecs, earlier, typeof(TwoOutcomeTests.Lease), stored));
     }
 
     [Fact]
@@ -145,9 +198,7 @@ public sealed class EditedExactTests(SharedCluster cluster)
         string stored = _silo.Write(state);
         JsonNode root = JsonNode.Parse(stored)!;
         change(root);
-        var edited = new BinaryData(root.ToJsonString(
-            new() { WriteIndented = true,
-                Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }));
+        var edited = new BinaryData(root.ToJsonString(s_indented));
         return _silo.Json.Deserialize<T>(
             EditedDefaults.Fix(_silo.Json.Codecs, edited, typeof(T), new BinaryData(stored)) is { } agreeing
                 ? new(agreeing) : edited)!;
@@ -158,4 +209,23 @@ public sealed class EditedExactTests(SharedCluster cluster)
 
     [GenerateSerializer]
     public sealed record Booking(ReadOnlyMemory<byte> Value, object Deposit) : IShape;
+
+    [GenerateSerializer]
+    public sealed class Price
+    {
+        [Id(0)] private int _cents;
+
+        [Id(1)] public string? Name { get; set; }
+
+        public int Cents { get => _cents; set => _cents = Math.Max(value, 0); }
+
+        public int Euros { get => _cents / 100; set => _cents = value * 100; }
+    }
+
+    public sealed class Titled
+    {
+        private string? _text;
+
+        public string? Title { get => _text; set => _text = value?.Trim(); }
+    }
 }

@@ -1,6 +1,7 @@
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using JsonConverter = Newtonsoft.Json.JsonConverter;
 using JsonTokenType = System.Text.Json.JsonTokenType;
 
 namespace Orleans.Raft.Server;
@@ -33,7 +34,7 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
         StoredValue stored, JsonObjectContract owner, bool isConstructed)
     {
         Dictionary<JsonProperty, StoredMember> members = Reader.Names.Match(stored, owner);
-        RequireNoEditedView(stored, members);
+        RequireNoEditedView(stored, owner, members);
         FixList(stored, members);
         return NestedParts(stored, owner, members);
     }
@@ -53,24 +54,39 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
         return edit;
     }
 
-    /// <summary>A read lets the stored members win over a view of them, so an edit of the view alone would have no
-    /// effect.</summary>
-    private void RequireNoEditedView(StoredValue edited, Dictionary<JsonProperty, StoredMember> members)
+    /// <summary>A read lets the stored members win over a property that shows them. So each edited property must have
+    /// its new value after a read.</summary>
+    private void RequireNoEditedView(
+        StoredValue edited, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
     {
-        string[] views =
-            [.. members.Where(one => one.Key is { Readable: true, ValueProvider: StateMember { IsView: true } })
-            .Select(one => one.Value.Name)];
+        (StateMember Member, StoredValue Value)[] views = [.. members
+            .Where(one => one is { Key: { Readable: true, ValueProvider: StateMember { IsFacade: true } } }
+                && one.Value.Value is not null)
+            .Select(one => ((StateMember)one.Key.ValueProvider!, one.Value.Value!))];
         if (views is [] || before.IsEmpty || edited["$id"]?.Text is not { } id
             || !(_offsetsBefore ??= StateReader.FindIds(before.Span)).TryGetValue(id, out int offset)) return;
         StoredValue old = StoredValue.Parse(before, offset);
-        string[] changed = [.. edited.Parts.Where(part => !part.Name!.StartsWith('$') && (old[part.Name] is not { } was
-            || ExactChecksums.Of(was.Bytes) != ExactChecksums.Of(part.Bytes))).Select(part => part.Name!)];
-        if (changed is [var first, ..] && changed.All(views.Contains) && edited.Parts.Count >= old.Parts.Count)
+        StoredValue[] changed = [.. edited.Parts.Where(part => !part.Name!.StartsWith('$')
+            && (old[part.Name] is not { } was || ExactChecksums.Of(was.Bytes) != ExactChecksums.Of(part.Bytes)))];
+        object? read = null;
+        foreach ((StateMember view, StoredValue value) in views.Where(one => changed.Contains(one.Value)))
         {
-            throw new KeyValueArgumentException("BadArgument",
-                $"'{first}' only shows other members, so nothing was written. Edit those instead.");
+            read ??= ReadAlone(edited, owner.CreatedType, converter: null);
+            object? shown = ApplicationCode.ResultOf(() => view.Get(read!));
+            if (StateComparison.AreAlike(shown, ReadAlone(value, view.Type, view.Property.Converter))) continue;
+            // A view that uses the clock differs in each version of a state, and an operator may put an earlier one.
+            if (changed.Except(views.Select(one => one.Value)).Any()
+                && !StateComparison.AreAlike(shown, ApplicationCode.ResultOf(() => view.Get(read!)))) continue;
+            throw new KeyValueArgumentException("BadArgument", $"'{value.Name}' would not have its edited value, so "
+                + "nothing was written. If it only shows other members, edit those, and leave it as it was or out.");
         }
     }
+
+    /// <returns>Null if the value cannot be read.</returns>
+    private object? ReadAlone(StoredValue value, Type type, JsonConverter? converter) =>
+        ApplicationCode.ResultOf(() => Codecs.IsCompiled
+            ? new StateReader(Codecs, Reader.Stored, Reader.Names).ReadAt(value.Start, Codecs.Of(type), null, converter)
+            : Codecs.Json.Read(value.Bytes, type, converter: converter));
 
     private void FixList(StoredValue stored, Dictionary<JsonProperty, StoredMember> members)
     {

@@ -73,6 +73,8 @@ internal sealed class EditedExact
                     throw Refuse(entry.Path, "does not fit its entry in '$exact'");
                 continue;
             }
+            if (_before == _edited && !_edited.Fits(entry))
+                throw Refuse(entry.Path, $"is the same list as '{entry.Data}' by '$exact', but has other items");
             StoredValue? now = _successors.GetValueOrDefault(old);
             if (now is not null && Carry(entry, old, now) is { } next) carried.Add(next);
             if (entry.IsForRollback) continue;
@@ -183,8 +185,14 @@ internal sealed class EditedExact
         public ILookup<string, StoredValue> ById { get; }
 
         /// <summary>Whether all entries fit, and the objects have the numbers that a write gives them.</summary>
-        public bool IsAsWritten => Entries.All(entry => Find(entry) is not null)
+        public bool IsAsWritten => Entries.All(Fits)
             && ById.Select((same, index) => same.Key == $"{index + 1}" && same.Count() == 1).All(fits => fits);
+
+        /// <summary>The checksum of a shared list does not cover its first occurrence, whose items a read takes.
+        /// </summary>
+        public bool Fits(ExactEntry entry) => Find(entry) is { } value && (entry.Kind != ExactKind.Same
+            || (ByPath[entry.Data].FirstOrDefault() is { } first
+                && ExactChecksums.Repeats(value.Bytes.ToArray(), first.Bytes.ToArray())));
 
         public StoredValue? Find(ExactEntry entry) =>
             ByPath[entry.Path].FirstOrDefault(value => SumOf(value) == entry.Checksum);

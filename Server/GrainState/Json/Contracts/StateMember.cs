@@ -88,9 +88,6 @@ internal sealed class StateMember : IValueProvider
     public bool IsFacade =>
         _setterHasCode && !IsSerialized && (Maker.HasIds || (Property.Readable && _ownField is null));
 
-    /// <summary>Whether it is a facade, and no field is named like it.</summary>
-    public bool IsView => IsFacade && _ownField is null;
-
     /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
     public bool MayFill { get; }
 
