@@ -23,7 +23,11 @@ internal sealed class EventRows(IServiceProvider services, string provider, Stat
 
     public async ValueTask CheckAsync(string key, ReadOnlyMemory<byte> value)
     {
-        if (key[_prefix.Length..].Split('/') is not [_, var type, var grain, var part, .. var rest]) return;
+        if (key[_prefix.Length..].Split('/') is not [_, var type, var grain, var part, .. var rest])
+        {
+            trials.Findings.CountUnknownKey();
+            return;
+        }
         (string id, byte[] row) = ($"{type}/{grain}", ProviderKeys.Encode(key));
         if (part == "head" && trials.Shared.ValueOf(key, value) is { } head)
             (_log, _hasFirstEvent, _replaceable) = ((id, LogHead.Decode(row, head)), false, null);

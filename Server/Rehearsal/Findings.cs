@@ -84,7 +84,10 @@ internal sealed class Findings(RehearsalSettings settings)
     public void Count(string unit, string remark) =>
         _counts[(remark, unit)] = _counts.GetValueOrDefault((remark, unit)) + 1;
 
+    public void CountUnknownKey() => Count("row", "with an unknown form of key, not checked");
+
     /// <returns>Whether the build has passed.</returns>
+    /// <exception cref="InvalidOperationException">Nothing was checked, and nothing was found.</exception>
     public bool Print(TextWriter report)
     {
         report.WriteLine($"Checked {string.Join(", ", _checked.Select(one => Amount(one.Value, one.Key)))}.");
@@ -106,6 +109,8 @@ internal sealed class Findings(RehearsalSettings settings)
         }
         foreach (string unused in settings.Accepted.Where(one => !_lines.Keys.Any(key => Means(one, key.Name))))
             report.WriteLine($"Note: '{unused}' is accepted, but no finding has that name.");
+        if (open == 0 && _checked.Values.Sum() == 0)
+            throw new InvalidOperationException("the backup has no state, event or snapshot that this build can check");
         report.WriteLine(open == 0 ? "Passed." : $"Failed with {Amount(open, "finding")}. Accept intended ones with "
             + $"--OrleansRaft:{RehearsalSettings.AcceptKey}=NAME,NAME"
             + (settings.ShowsValues ? "."

@@ -30,6 +30,9 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
             : key.Split('/') is [_, _, var service, var provider, _, var type, var grain, var name]
             ? new(new(service, provider, type, name), grain)
             : null;
+        // A kind of states also has a row for its class, and guards.
+        if (address is null && key.Split('/') is not [_, "grains", _, _, _, _, _])
+            trials.Findings.CountUnknownKey();
         if (address is null || (address.OldHash is not null && trials.Shared.HasMovedKeys)
             || trials.Shared.ValueOf(key, value) is not { } stored) return;
         var subject = new Subject(Unit, address.Kind.Type, address.Key);
@@ -55,7 +58,7 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
         {
             return type is { IsGenericType: true }
                 && type.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
-                ? trials.Of(type.GenericTypeArguments[0], options)
+                ? trials.Of(type.GenericTypeArguments[0], options, hasRules: false)
                 : null;
         }
         // Orleans keeps a stream's subscriptions in the storage that is named like its provider.

@@ -25,6 +25,15 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
         return _classes[type] = new(type, Finding.NameOf($"{type}"), contract, shared.NamesWithIds(type), shown);
     }
 
+    /// <summary>Whether a stored object is known to have had members. The names in any other may be keys.</summary>
+    /// <param name="now">The class that reads it.</param>
+    public bool HadMembers(TreeNode stored, ClassFacts now) => stored.Type is { } type
+        ? Of(type, null).Contract is JsonObjectContract { ExtensionDataSetter: null }
+            || (Of(type, null).Type == typeof(object) && !type.Contains("Dictionary", StringComparison.Ordinal))
+        // With these settings a dictionary would name its class.
+        : codecs.Json.Settings.TypeNameHandling.HasFlag(Newtonsoft.Json.TypeNameHandling.Objects)
+            || stored.Parts.Exists(part => now.Knows(part.Name));
+
     /// <summary>Whether a property has no value of its own. It may then show another one at each write, as with a
     /// clock.</summary>
     private static bool IsOnlyShown(JsonProperty member, JsonObjectContract owner)
@@ -36,6 +45,9 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
             || (StateContracts.UsesParameters(owner)
                 && owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null))
             return false;
+        // A getter may be all that stores the object in a private field of another name.
+        if (member.ValueProvider is StateMember { MayKeep: true } getter && getter.Maker.PrivateFields.Any(field =>
+            !owner.Properties.Any(other => MemberIds.IsBehind(field, other.UnderlyingName)))) return false;
         FieldInfo[] fields = Array.FindAll(MemberIds.FieldsOf(owner.CreatedType), field => !MemberIds.IsIgnored(field));
         // A setter may keep its value in a field of another name.
         return !fields.Any(field => MemberIds.IsBehind(field, property.Name)) && (property.SetMethod is null
@@ -52,4 +64,8 @@ internal sealed record ClassFacts(
     public bool IsUnordered { get; } = Type.Name.Contains("Set", StringComparison.Ordinal)
         || Type.Name.Contains("Dictionary", StringComparison.Ordinal)
         || Type.Name is "ConcurrentBag`1" or "PriorityQueue`2";
+
+    /// <summary>Whether this build or an earlier one has a member of that name.</summary>
+    public bool Knows(string name) =>
+        HadIds.Contains(name) || (Contract is JsonObjectContract owner && owner.Properties.Contains(name));
 }

@@ -8,10 +8,9 @@ namespace Orleans.Raft.Server;
 internal sealed class SharedRows(string serviceId) : IDisposable
 {
     private readonly string _classes = ProviderKeys.Prefix("classes", serviceId);
-    private readonly Dictionary<string, (long Offset, int Length)> _chunks = [];
     private readonly Dictionary<string, string> _notes = [];
     private readonly SortedSet<string> _services = new(StringComparer.Ordinal);
-    private FileStream? _file;
+    private ChunkFile? _chunks;
 
     /// <summary>As a part of a key.</summary>
     public string Service { get; } = ProviderKeys.Part(serviceId);
@@ -24,11 +23,7 @@ internal sealed class SharedRows(string serviceId) : IDisposable
 
     public void Take(string key, ReadOnlyMemory<byte> value)
     {
-        if (key.StartsWith(ChunkSet.ChunkPrefix, StringComparison.Ordinal))
-        {
-            _chunks[key] = ((_file ??= ScratchFile.Create()).Position, value.Length);
-            _file.Write(value.Span);
-        }
+        if (key.StartsWith(ChunkSet.ChunkPrefix, StringComparison.Ordinal)) (_chunks ??= new()).Add(key, value.Span);
         else if (key.StartsWith(_classes, StringComparison.Ordinal)) Classes[key] = value.ToArray();
         else if (key == StateLayout.Root + Service) HasMovedKeys = value.Span is [(byte)LayoutStage.Moved];
         else if (key.Split('/', 4) is [_, "grains" or "state" or "transactional" or "events", var service, var rest])
@@ -74,15 +69,11 @@ internal sealed class SharedRows(string serviceId) : IDisposable
         byte[] value = new byte[chunks.ValueBytes];
         for (int i = 0; i < chunks.Count; i++)
         {
-            Span<byte> part = value.AsSpan(chunks.RangeOf(i));
-            if (!_chunks.TryGetValue(ProviderKeys.Describe(chunks.KeyOf(i)), out (long Offset, int Length) chunk)
-                || chunk.Length != part.Length)
+            if (_chunks?.TryRead(ProviderKeys.Describe(chunks.KeyOf(i)), value.AsSpan(chunks.RangeOf(i))) != true)
                 throw new InvalidDataException($"The backup lacks a part of the value of '{key}'.");
-            _file!.Position = chunk.Offset;
-            _file.ReadExactly(part);
         }
         return value;
     }
 
-    public void Dispose() => _file?.Dispose();
+    public void Dispose() => _chunks?.Dispose();
 }

@@ -27,7 +27,7 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
 
     public Findings Findings => findings;
 
-    /// <param name="hasRules">False for events and snapshots, which have no indexes.</param>
+    /// <param name="hasRules">False for events, snapshots and transactional states, which have no indexes.</param>
     public StateTrial Of(Type type, OrleansRaftStateOptions options, bool hasRules = true) =>
         (StateTrial)Activator.CreateInstance(typeof(StateTrial<>).MakeGenericType(type),
             json, _members, options, hasRules ? _rules.GetValueOrDefault(type) : null)!;
@@ -63,11 +63,16 @@ internal sealed class StateTrials(IServiceProvider services, StateJson json, Sha
         return _next.Objects.Count < BatchObjects && _next.Bytes < BatchBytes ? default : new(AdvanceAsync());
     }
 
-    /// <summary>Notes a row that no provider takes, if that holds the application's objects.</summary>
+    /// <summary>Reports a row that no provider takes, if that holds the application's objects.</summary>
     public ValueTask Skip(string key)
     {
-        if (key.StartsWith(_events, StringComparison.Ordinal))
-            findings.Count("row", "of an event store, which this build lacks, not checked");
+        if (!key.StartsWith(_events, StringComparison.Ordinal)) return default;
+        if (key[_events.Length..].Split('/') is [var provider, _, var type, var grain, ..])
+        {
+            findings.Note(new("row", type, grain),
+                new(FindingKind.Orphaned, $"events/{Subject.TextOf(provider)}", "it has no such event store"));
+        }
+        else findings.CountUnknownKey();
         return default;
     }
 

@@ -74,6 +74,9 @@ internal sealed class TreeComparison(MemberFacts classes)
             + (parts is [_, var power] ? double.Parse(power, CultureInfo.InvariantCulture) : 0));
     }
 
+    private static bool MayBeMember(string name) => name.TrimStart('#') is [var first, ..] plain
+        && !char.IsDigit(first) && plain.All(next => char.IsLetterOrDigit(next) || next == '_');
+
     /// <summary>The members by their names, also those that are only listed as defaults.</summary>
     private static Dictionary<string, TreeNode> MembersOf(TreeNode owner)
     {
@@ -125,7 +128,7 @@ internal sealed class TreeComparison(MemberFacts classes)
         }
         if (old.Kind == NodeKind.List) CompareItems(old, now, facts, place);
         else if (facts.Contract is JsonObjectContract owner)
-            CompareMembers(MembersOf(old), MembersOf(now), facts, owner);
+            CompareMembers(MembersOf(old), MembersOf(now), facts, owner, classes.HadMembers(old, facts));
         else CompareEntries(old, now, facts.Contract as JsonDictionaryContract, place);
     }
 
@@ -173,7 +176,11 @@ internal sealed class TreeComparison(MemberFacts classes)
                 && added.FindIndex(other =>
                     TryMatch(value, other.Value, contract.DictionaryValueType, place)) is >= 0 and int renamed)
             {
-                _found.Add(new(FindingKind.Renamed, $"{Finding.NameOf($"{kind}")}.{key}", added[renamed].Name));
+                // The keys may have been strings, which are stored values.
+                _found.Add(classes.Of(null, kind).Knows(key) && Enum.IsDefined(kind, added[renamed].Name)
+                    ? new(FindingKind.Renamed, $"{Finding.NameOf($"{kind}")}.{key}", added[renamed].Name)
+                    : new(FindingKind.Renamed, $"{place}", "a dictionary with other keys",
+                        $"\"{key}\" becomes \"{added[renamed].Name}\""));
                 added.RemoveAt(renamed);
             }
             else _found.Add(new(FindingKind.Lost, $"{place}", Values: $"the key \"{key}\" is gone"));
@@ -183,12 +190,13 @@ internal sealed class TreeComparison(MemberFacts classes)
     }
 
     private void CompareMembers(Dictionary<string, TreeNode> olds, Dictionary<string, TreeNode> nows, ClassFacts facts,
-        JsonObjectContract owner)
+        JsonObjectContract owner, bool hadMembers)
     {
         List<string> added = [.. nows.Keys.Where(name => !olds.ContainsKey(name) && !facts.OnlyShown.Contains(name))];
         foreach ((string name, TreeNode old) in olds)
         {
-            var place = new Place(facts.Name, name);
+            bool isMember = facts.Knows(name) || (hadMembers && MayBeMember(name));
+            var place = new Place(facts.Name, isMember ? name : null);
             bool isShown = facts.OnlyShown.Contains(name);
             if (isShown && !facts.HadIds.Contains(name)) continue;
             if (!isShown && nows.TryGetValue(name, out TreeNode? same)) Compare(old, same, TypeOf(name), place);
@@ -197,7 +205,7 @@ internal sealed class TreeComparison(MemberFacts classes)
             {
                 added.Remove(successor);
                 // Any zero looks like any other.
-                if (!IsDefault(old)) _found.Add(new(FindingKind.Renamed, $"{place}", successor.TrimStart('#')));
+                if (!IsDefault(old)) _found.Add(new(FindingKind.Renamed, $"{place}", NameOf(successor)));
             }
             // A private field may have become the property that showed it, or the other way round.
             else if (nows.Keys.Any(other => other != name && Plain(other) == Plain(name)
@@ -207,13 +215,17 @@ internal sealed class TreeComparison(MemberFacts classes)
             else if (!IsDefault(old)
                 || owner.Properties.GetProperty(name, StringComparison.Ordinal) is not { Ignored: false })
             {
-                _found.Add(new(FindingKind.Lost, $"{place}", Values: $"{old} is gone",
-                    Detail: facts.HadIds.Count > 0 && !facts.HadIds.Contains(name)
+                _found.Add(new(FindingKind.Lost, $"{place}",
+                    Values: isMember ? $"{old} is gone" : $"the key \"{name}\" is gone",
+                    Detail: isMember && facts.HadIds.Count > 0 && !facts.HadIds.Contains(name)
                         ? "it had no [Id], so it may have been a computed getter" : null));
             }
         }
 
         Type? TypeOf(string name) => owner.Properties.GetProperty(name, StringComparison.Ordinal)?.PropertyType;
+
+        // Extension data has any names.
+        string NameOf(string name) => facts.Knows(name) ? name.TrimStart('#') : "a key";
 
         static string Plain(string name) => name.TrimStart('#', '_').ToUpperInvariant();
     }

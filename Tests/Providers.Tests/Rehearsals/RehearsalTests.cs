@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -58,17 +59,77 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         Assert.Contains("'Account.Other' is accepted, but no finding", report);
     }
 
-    /// <summary>With these ids the reader does what it did when it took positions for ids: it gives Balance the limit.
-    /// </summary>
-    [Fact]
-    public async Task A_mistake_of_the_reader_is_found()
+    /// <summary>The record has lost its first parameter, and the deliberate bug gives Balance that value.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_reader_that_takes_positions_for_ids_is_found(bool hasBug)
     {
-        PutIds(typeof(Misread), (1, "Limit"), (1, "Balance"));
+        using var own = new Build();
+        var json = (StateJson)own.Services
+            .GetRequiredKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey);
+        json.Codecs.Names.TakesPositionsForIds = hasBug;
+        PutIds(typeof(Misread), (0, "Limit"), (1, "Balance"));
+        _rows[ProviderKeys.Prefix("classes", Service) + ProviderKeys.Part(typeof(Misread).FullName!)] =
+            new ClassRow("", [(-1, "Limit"), (-2, "Balance")]).Encode();
         _rows[new StateAddress(Accounts with { Name = "misread" }, "a").Path] =
             RecordHead.Inline("""{"Limit":5000,"Balance":100}"""u8, 0);
+
+        string report =
+            await RehearseAsync(passes: !hasBug, new("") { ShowsValues = true, Accepted = ["Misread.Limit"] }, own);
+
+        if (!hasBug) return;
         Assert.Matches(
             $"FINDING  {Name}.Misread.Balance: changes its value in 1 state, such as rehearsed/a\n.*100 becomes 5000",
-            await RehearseAsync(passes: false, new("") { ShowsValues = true }));
+            report);
+    }
+
+    [Fact]
+    public async Task A_rehearsal_that_checks_nothing_does_not_pass()
+    {
+        Assert.Contains("no state, event or snapshot",
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => RehearseAsync(passes: false))).Message);
+        _rows[new StateAddress(Accounts, "cleared").Path] = RecordHead.Cleared(0);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => RehearseAsync(passes: false));
+    }
+
+    [Fact]
+    public async Task Rows_that_are_not_checked_are_reported()
+    {
+        PutState("a", """{"Balance":2}""");
+        _rows[ProviderKeys.Describe(Accounts.GuardKey(1))] = _rows[$"{Accounts.Prefix}zzz/a"] = [];
+        Assert.Contains("Note: 1 row with an unknown form of key", await RehearseAsync(passes: true));
+
+        string log = ProviderKeys.Describe(new GrainKeys("events", Service, "Gone").Of(GrainId.Create("sum", "1")));
+        _rows[$"{log}head"] = RecordHead.Inline(new LogHead(1, 2, []).Encode(), 0);
+        Assert.Matches("FINDING  events/Gone: .*no such event store.* sum/1", await RehearseAsync(passes: false));
+        await RehearseAsync(passes: true, new("") { Accepted = ["events/Gone"] });
+    }
+
+    [Fact]
+    public async Task Transactional_states_have_no_unique_index()
+    {
+        byte[] row = RecordHead.Inline(build.Services.GetRequiredService<Serializer>().SerializeToArray(
+            TransactionalRecord.Empty with { Pending = [new(1, "", default, default, """{"Value":1}"""u8.ToArray())] }),
+            0);
+        var keys = new GrainKeys("transactional", Service, "Default");
+        foreach (string grain in (string[])["a", "b"])
+            _rows[ProviderKeys.Describe(keys.Of(GrainId.Create("rehearsed", grain), "sum"))] = row;
+        Assert.Contains("Checked 2 states", await RehearseAsync(passes: true));
+    }
+
+    [Fact]
+    public void Chunks_are_found_although_their_keys_are_not_in_memory()
+    {
+        using var shared = new SharedRows(Service);
+        byte[] value = [.. Enumerable.Range(0, 300).Select(i => (byte)i)];
+        ChunkSet[] sets = [.. Enumerable.Range(1, 40).Select(size => new ChunkSet(Guid.NewGuid(), value.Length, size))];
+        WeakReference[] keys = TakeChunks(shared, sets, value);
+
+        GC.Collect();
+
+        Assert.InRange(keys.Count(key => key.IsAlive), 0, 1);
+        Assert.All(sets, set => Assert.Equal(value, shared.ValueOf("key", RecordHead.Chunked(set, 0))?.ToArray()));
+        Assert.Throws<InvalidDataException>(() =>
+            shared.ValueOf("key", RecordHead.Chunked(sets[0] with { Id = Guid.NewGuid() }, 0)));
     }
 
     [Fact]
@@ -165,6 +226,18 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         Assert.Contains(reason, $"{errors}");
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference[] TakeChunks(SharedRows shared, ChunkSet[] sets, byte[] value)
+    {
+        (string Key, byte[] Part)[] chunks =
+            [.. from set in sets
+                from i in Enumerable.Range(0, set.Count)
+                select (ProviderKeys.Describe(set.KeyOf(i)), value[set.RangeOf(i)])];
+        foreach ((string key, byte[] part) in chunks.OrderBy(one => one.Key, StringComparer.Ordinal))
+            shared.Take(key, part);
+        return [.. chunks.Select(one => new WeakReference(one.Key))];
+    }
+
     private void PutState(string key, string json) =>
         _rows[new StateAddress(Accounts, key).Path] = RecordHead.Inline(Encoding.UTF8.GetBytes(json), 0);
 
@@ -172,12 +245,12 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         _rows[ProviderKeys.Prefix("classes", Service) + ProviderKeys.Part(type.FullName + ClassRow.Parameters)] =
             new ClassRow("", names).Encode();
 
-    private async Task<string> RehearseAsync(bool passes, RehearsalSettings? settings = null)
+    private async Task<string> RehearseAsync(bool passes, RehearsalSettings? settings = null, Build? own = null)
     {
         ArraySegment<BackupRow>[] pages =
             [.. _rows.Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0)).Chunk(100)];
         using var report = new StringWriter { NewLine = "\n" };
-        bool hasPassed = await new Rehearsal(build.Services, ProviderRuntime.System)
+        bool hasPassed = await new Rehearsal((own ?? build).Services, ProviderRuntime.System)
             .RunAsync(pages.ToAsyncEnumerable, settings ?? new(""), report, TextWriter.Null);
         Assert.True(hasPassed == passes, $"{report}");
         return $"{report}";
@@ -194,6 +267,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
             builder.UseOrleans(silo =>
                 silo.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ServiceId = Service)
                 .AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault()
+                .AddStateIndex<Sum>("value", sum => sum.Value, unique: true)
                 .AddStateIndex<Account>("email", account => account.Email, unique: true));
             _host = builder.Build();
         }

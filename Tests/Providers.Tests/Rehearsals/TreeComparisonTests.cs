@@ -46,6 +46,26 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void A_getter_that_stores_a_private_list_is_compared()
+    {
+        Assert.True(TryCompare(
+            """{"Lines":[1,2],"Count":2}""", """{"Lines":[],"Count":0}""", typeof(Keeper), out List<Finding> found));
+        Assert.EndsWith("Keeper.Lines", Assert.Single(found).Name);
+    }
+
+    [Theory]
+    [InlineData("{'secret':1}", "{'Red':1}", typeof(Dictionary<Color, int>))]
+    [InlineData("{'secret@example.org':1}", "{}", typeof(Sample))]
+    [InlineData("{'$type':'System.Collections.Hashtable','secret':1}", "{}", typeof(Sample))]
+    [InlineData("{'$type':'System.Collections.Hashtable','secret':1}", "{'Count':1}", typeof(Sample))]
+    public void A_key_is_not_printed_unasked(string stored, string written, Type declared)
+    {
+        Assert.True(
+            TryCompare(stored.Replace('\'', '"'), written.Replace('\'', '"'), declared, out List<Finding> found));
+        Assert.DoesNotContain("secret", $"{Assert.Single(found) with { Values = null }}");
+    }
+
+    [Fact]
     public void A_set_of_objects_may_change_its_order_together_with_its_class()
     {
         string[] items = [.. Enumerable.Range(0, 40).Select(i => $$"""{"Count":{{i}}}""")];
@@ -98,6 +118,15 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
         return TreeComparison.TryCompare(
             Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(written), declared, new(_silo.Json.Codecs, none),
                 found = []);
+    }
+
+    public sealed class Keeper
+    {
+        private readonly List<int> _numbers = [];
+
+        public List<int> Lines => _numbers;
+
+        public int Count => _numbers.Count;
     }
 
     public sealed class Sample
