@@ -34,10 +34,16 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
 
     private GatewayFailover OneByOne => field ??= services.GetRequiredService<GatewayFailover>();
 
-    public Task InvokeAsync(GrainReference grain, IInvokable call) => TryStart(call) ?? RunAsync<object>(grain, call);
+    public Task InvokeAsync(GrainReference grain, IInvokable call)
+    {
+        using (NoContext.Enter()) return TryStart(call) ?? RunAsync<object>(grain, call);
+    }
 
-    public Task<T?> InvokeAsync<T>(GrainReference grain, IInvokable call) =>
-        typeof(T) != typeof(object) && TryStart(call) is { } running ? (Task<T?>)running : RunAsync<T>(grain, call);
+    public Task<T?> InvokeAsync<T>(GrainReference grain, IInvokable call)
+    {
+        using (NoContext.Enter())
+            return typeof(T) != typeof(object) && TryStart(call) is { } running ? (Task<T?>)running : RunAsync<T>(grain, call);
+    }
 
     /// <summary>Lets transactions that have returned unlock their keys.</summary>
     public Task FinishTransactionsAsync() => Task.WhenAll(_ownClients.Select(client => client.FinishTransactionsAsync()));
@@ -56,17 +62,17 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
     private async Task<T?> RunAsync<T>(GrainReference grain, IInvokable call)
     {
         (call as RequestWithoutNull)?.RefuseNull();
-        GatewayTerms.Terms known = terms.Current ?? await AskFirstAsync().ConfigureAwait(false);
+        GatewayTerms.Terms known = terms.Current ?? await AskFirstAsync();
         if (known.BatchedCallTimeout is not { } ofSilos)
         {
             CallSizes.Check(call, known.MaxValueBytes);
-            return await OneByOne.InvokeAsync<T>(grain, call).ConfigureAwait(false);
+            return await OneByOne.InvokeAsync<T>(grain, call);
         }
         TimeSpan timeout = TimeoutOf(call, ofSilos);
         (Task Running, Func<Task, object?> ResultOf) started;
-        using (_window.HasRoom || TakesLong(call) ? null : await WaitForTurnAsync(call, timeout).ConfigureAwait(false))
+        using (_window.HasRoom || TakesLong(call) ? null : await WaitForTurnAsync(call, timeout))
             started = KvGrainDispatch.Start(call, CallsOf(timeout));
-        await started.Running.ConfigureAwait(false);
+        await started.Running;
         return (T?)started.ResultOf(started.Running);
     }
 
@@ -130,5 +136,18 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
             });
         }
         return new KvCalls(client, new OpenWatches(client, CancellationToken.None), _window.Enter);
+    }
+
+    /// <summary>A caller may block its UI thread on a grain call, so no step of the call may wait for that thread.</summary>
+    private readonly struct NoContext(SynchronizationContext? ofCaller) : IDisposable
+    {
+        public static NoContext Enter()
+        {
+            var scope = new NoContext(SynchronizationContext.Current);
+            SynchronizationContext.SetSynchronizationContext(null);
+            return scope;
+        }
+
+        public void Dispose() => SynchronizationContext.SetSynchronizationContext(ofCaller);
     }
 }

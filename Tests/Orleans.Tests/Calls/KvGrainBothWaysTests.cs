@@ -53,6 +53,19 @@ public sealed class KvGrainBothWaysTests(RaftTestCluster cluster)
     }
 
     [Fact]
+    public async Task A_call_needs_nothing_of_its_callers_synchronization_context()
+    {
+        (SynchronizationContext? before, WatchedContext context) = (SynchronizationContext.Current, new());
+        SynchronizationContext.SetSynchronizationContext(context);
+        Task calls = Task.WhenAll(InClient.Get(A), InClient.Delete("!never"u8.ToArray()));
+        SynchronizationContext? after = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(before);
+        await calls;
+        Assert.Same(context, after);
+        Assert.False(context.WasUsed);
+    }
+
+    [Fact]
     public async Task A_batched_call_is_measured_under_its_name_in_its_callers_trace()
     {
         using Activity caller = new Activity("caller").Start();
@@ -115,4 +128,15 @@ public sealed class KvGrainBothWaysTests(RaftTestCluster cluster)
     /// <summary>Versions differ between two runs, so only their presence counts.</summary>
     private static string Describe(object? result) => Regex.Replace(
         JsonSerializer.Serialize(result), @"(""Versions?"":\[?)[1-9]\d*", "$1n");
+
+    private sealed class WatchedContext : SynchronizationContext
+    {
+        public bool WasUsed { get; private set; }
+
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            WasUsed = true;
+            base.Post(d, state);
+        }
+    }
 }
