@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
+using Orleans.Runtime.Placement;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -81,8 +82,12 @@ public sealed class LastSaveTests : IAsyncLifetime
 
     private static int CountActive(IHost silo) => silo.Get<ClosedActivations>().Count;
 
-    private static Task<string[]> TypeAsync(IHost silo, string text) => Task.WhenAll(
-        Enumerable.Range(0, Grains).Select(id => silo.Get<IGrainFactory>().GetGrain<IDraftGrain>(id).Type(text)));
+    /// <summary>The first grain is placed on the calling silo. Orleans places by load, and may put all others elsewhere.</summary>
+    private static Task<string[]> TypeAsync(IHost silo, string text) => Task.WhenAll(Enumerable.Range(0, Grains).Select(async id =>
+    {
+        if (id == 0) RequestContext.Set(IPlacementDirector.PlacementHintKey, silo.Get<ILocalSiloDetails>().SiloAddress);
+        return await silo.Get<IGrainFactory>().GetGrain<IDraftGrain>(id).Type(text);
+    }));
 
     private async Task StopWithoutPauseAsync(IHost stopping, IHost staying)
     {
