@@ -59,7 +59,7 @@ public static class OrleansRaftMigrationExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         IServiceCollection services = ProviderServices.RequireStore(builder);
         if (services.Has<MoveStages>(name))
-            throw new InvalidOperationException($"The grain storage '{name}' has a move already. Keep one of the two.");
+            throw new InvalidOperationException($"The grain storage '{name}' has a migration already. Keep one of the two.");
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));

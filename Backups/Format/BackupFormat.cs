@@ -81,7 +81,7 @@ internal sealed record BackupHead(Guid Id, DateTimeOffset Moment, long HighestVe
     {
         BackupHead head = JsonSerializer.Deserialize(bytes, BackupJson.Default.BackupHead)
             ?? throw new JsonException("it has no header");
-        if (head.Log is { IsSound: false }) throw new JsonException("its position in the log is malformed");
+        if (head.Log is { IsSound: false }) throw new JsonException("its position in the archive is malformed");
         if (head.Sections is not { } sections) return head;
         bool areSound = sections is [{ Start.IsEmpty: true }, ..]
             && sections.All(section => section is { PassedMilliseconds: null or (>= 0 and < 1L << 50) })

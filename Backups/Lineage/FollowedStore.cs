@@ -33,7 +33,7 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
         _lookedAt = client.Time.GetTimestamp();
         // The log itself says which standby was promoted.
         return _rival = other is null || record.Successor is { IsPromotion: true } ? null
-            : $"{other} holds another history of the store, from a restore or a copy; to follow that, begin with empty data "
+            : $"{other} holds another timeline of the store, from a restore or a copy; to follow that, begin with empty data "
                 + "directories. To keep this one, move the other out of the destination, or run `promote --this-history`";
     }
 

@@ -101,7 +101,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
                         : record.Origin,
                 };
         }
-        return rivals is [] ? null : $"the destination holds several histories of this store: this cluster's in "
+        return rivals is [] ? null : $"the destination holds several timelines of this store: this cluster's in "
             + $"{StoreFamily.Describe(own.Place, [self])}, and another in {StoreFamily.Describe(own.Place, rivals)}; "
             + "stop the cluster that you do not want, and move its folder out of the destination. If no other cluster exists, "
             + "a recovery or older disks have set this one back; the other folder may then hold writes that it has lost";

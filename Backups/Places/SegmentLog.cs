@@ -130,7 +130,7 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         string advice = Index.FindRestorable().FindAll(earlier => earlier < position) is [.., var last]
             ? $"name '{place.Describe(Index.EndingAt(last)[0].File.Name)}' to restore the last moment before that"
             : "restore a later time";
-        throw new BackupException("FileNotFound", $"'{this}' lacks a file on the way to its position {position}; put it back, or {advice}");
+        throw new BackupException("FileNotFound", $"'{this}' lacks a file in the chain of its position {position}; put it back, or {advice}");
 
         async Task<BackupFile?> TryOpenAsync(LogFile file)
         {

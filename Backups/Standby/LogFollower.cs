@@ -13,7 +13,7 @@ internal sealed class LogFollower(
     KvClient client, IBackupPlace place, Func<BackupKey?> readKey, StartRestore restore, ILogEvents events, FaultPoints faults = default)
     : IAsyncDisposable
 {
-    private const string LacksLastWrites = "the first cluster is demoted, but a file on the way to its last writes is missing or damaged; "
+    private const string LacksLastWrites = "the first cluster is demoted, but a file in the chain of its last writes is missing or damaged; "
         + "wait until it has taken a full backup and `status` says complete, or promote again to lose those writes";
 
     /// <summary>A first cluster that is busy takes a position every second.</summary>
@@ -171,7 +171,7 @@ internal sealed class LogFollower(
             try
             {
                 _otherStore = await FindLatestAsync(token) is { } latest && (latest.Folder != _record.Folder || latest.Backup.Head.Log is null)
-                    ? $"'{latest.Backup.Path}' is newer than the log that this standby follows; to follow it, begin with empty data directories"
+                    ? $"'{latest.Backup.Path}' is newer than the archive that this standby follows; to follow it, begin with empty data directories"
                     : null;
             }
             catch (BackupException unreadable) when (unreadable.Code == "FileFailed")
@@ -267,7 +267,7 @@ internal sealed class LogFollower(
             if (last.Log!.Successor is not null) await EndAsync(last, token);
             if (_record.IsPromoted) return;
             if (claims == MostClaims)
-                throw new BackupException("Refused", "the first cluster keeps extending the log; demote it or stop it, and try again");
+                throw new BackupException("Refused", "the first cluster keeps extending the archive; demote it or stop it, and try again");
             if (last.Log.IsSealed && !_record.IsComplete && _record.Refusal != LacksLastWrites)
                 throw new BackupException("Refused", LacksLastWrites);
             BackupHead claim = SegmentShipper.NextHead(client, last, last.Log.Position + 1, last.Moment, TimeSpan.Zero);

@@ -50,7 +50,7 @@ internal sealed class HandEdits(IKeyValueStore store, IStateEditor? silos)
                 KeepsRow = true,
                 Also = new WritePlan().RequireAbsent(address.Kind.Move.Mirrors, Reason.Move),
             }, token);
-            return write.Refusal is null ? write : throw Refuse("is moving out");
+            return write.Refusal is null ? write : throw Refuse("is migrating out");
         }
         catch (InvalidOperationException)
         {

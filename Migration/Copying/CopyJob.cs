@@ -42,7 +42,7 @@ internal sealed class CopyJob(
         if (HasEnded) return;
         if (!_hasAsked) await stages.NoteCopyDueAsync(isDue: true, token);
         _hasAsked = true;
-        if (await stages.IsPreparedAsync(token)) throw new JobWaitsException("The move has not begun.");
+        if (await stages.IsPreparedAsync(token)) throw new JobWaitsException("The migration has not begun.");
         Pause = 5 * ShortPause;
         // This silo stays ready after a complete copy, because the silo that makes the next one may stop for good.
         if (!await stages.IsCopyDueAsync(token)) return;

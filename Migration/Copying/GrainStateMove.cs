@@ -47,7 +47,7 @@ public sealed class GrainStateMove
         ArgumentNullException.ThrowIfNull(source);
         options ??= new CopyOptions();
         if (!options.IsDryRun && await _stages.ReadAsync(cancellationToken) == MoveStage.Finished)
-            throw new InvalidOperationException($"The move of '{_name}' has finished, so nothing more is copied.");
+            throw new InvalidOperationException($"The migration of '{_name}' has finished, so nothing more is copied.");
         if (options.IsDryRun || _stages.Direction != MoveDirection.In)
             return await CopyAsync(source, MoveDirection.In, options, cancellationToken);
         // An earlier comparison no longer counts, even if this copy never ends.
@@ -79,7 +79,7 @@ public sealed class GrainStateMove
         await MoveWatch.NoteOutsidersAsync(_services, _name, cancellationToken);
         if (await _stages.Rows.TryFinishAsync(cancellationToken)) return;
         throw new InvalidOperationException(await _stages.Rows.DescribeOutsidersAsync(cancellationToken)
-            ?? $"The move of '{_name}' needs a complete CopyInAsync first.");
+            ?? $"The migration of '{_name}' needs a complete CopyInAsync first.");
     }
 
     /// <summary>Lists the rows that the store keeps under the source's keys.</summary>
@@ -97,7 +97,7 @@ public sealed class GrainStateMove
             ? await _stages.Rows.Kept.DiscardAsync(
                 row => discards(new KeptState(row.Description, row.IsSpare)), cancellationToken)
             : throw new InvalidOperationException(
-                $"The move of '{_name}' has not finished. Finish it before you discard rows.");
+                $"The migration of '{_name}' has not finished. Finish it before you discard rows.");
     }
 
     /// <summary>
@@ -142,7 +142,8 @@ public sealed class GrainStateMove
         if (!options.IsDryRun && !await HasBegunAsync(token))
         {
             throw new InvalidOperationException(
-                $"The move of '{_name}' has not begun, because not all silos take part yet. The log names them.");
+                $"The migration of '{_name}' has not begun, because not all silos take part yet. "
+                + "A log message names them.");
         }
         // The other provider has never been out of use, and the store has nothing of its own.
         if (direction == MoveDirection.Out && await _stages.IsPreparedAsync(token)) return new() { IsComplete = true };
@@ -151,8 +152,8 @@ public sealed class GrainStateMove
         {
             MovingGrainStorage storage => await CopyStatesAsync(storage, other, options, token),
             not (null or RaftGrainStorage) when other != StateSource.Empty => Failure(
-                $"The grain storage '{_name}' was added after the move, so its states do not move. Add it before the move. "
-                + "To move only the reminders, copy with StateSource.Empty."),
+                $"The grain storage '{_name}' was added after the migration, so its states do not migrate. "
+                + "Add it before the migration. To migrate only the reminders, copy with StateSource.Empty."),
             _ => new CopyReport(),
         };
         if (_name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME

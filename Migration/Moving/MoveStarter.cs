@@ -16,7 +16,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
     public override void Check()
     {
         if (_stages.MovesStates || _stages.MovesReminders) return;
-        throw new InvalidOperationException($"There is no other grain storage '{name}' to move from or to. Add it before "
+        throw new InvalidOperationException($"There is no other grain storage '{name}' to migrate from or to. Add it before "
             + "you call MoveIntoOrleansRaft or MoveOutOfOrleansRaft.");
     }
 
@@ -41,7 +41,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
         }
         if (missing.Count > 0)
         {
-            throw new JobWaitsException($"The move of the grain storage '{name}' has not begun. These silos do not take "
+            throw new JobWaitsException($"The migration of the grain storage '{name}' has not begun. These silos do not take "
                 + $"part: {string.Join(", ", missing.Order())}.");
         }
         await _stages.BeginAsync(token);
@@ -50,6 +50,6 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
     private byte[] KeyOf(SiloAddress silo) =>
         _stages.Keys.Of($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");
 
-    [LoggerMessage(421, LogLevel.Information, "The move of the grain storage '{Name}' has begun.")]
+    [LoggerMessage(421, LogLevel.Information, "The migration of the grain storage '{Name}' has begun.")]
     private static partial void LogBegun(ILogger logger, string name);
 }

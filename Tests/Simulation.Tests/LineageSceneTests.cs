@@ -47,7 +47,7 @@ public sealed class LineageSceneTests
 
         Restart(staging, Usual);
 
-        Assert.Contains("several histories", Problem(staging));
+        Assert.Contains("several timelines", Problem(staging));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class LineageSceneTests
 
         Restart(production, Usual);
 
-        Assert.Contains("several histories", Problem(production));
+        Assert.Contains("several timelines", Problem(production));
         production.Crash();
         Assert.Contains("name the folder of one", Refusal(Usual));
     }

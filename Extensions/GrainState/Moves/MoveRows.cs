@@ -115,18 +115,18 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     /// <returns>Null if all silos have taken part since the last copy began.</returns>
     public async Task<string?> DescribeOutsidersAsync(CancellationToken token) =>
         await store.GetAsync(keys.Outsiders, default, token) is { } names
-            ? $"These silos have run without the move, or are older than 0.4.0: {Encoding.UTF8.GetString(names.Span)}. "
-                + "They may have written to the old provider. Deploy the move there or stop them, and then copy again. "
-                + "Once one silo has moved the reminders or the states, all must."
+            ? $"These silos have run without the migration, or are older than 0.4.0: {Encoding.UTF8.GetString(names.Span)}. "
+                + "They may have written to the old provider. Deploy the migration there or stop them, and then copy again. "
+                + "Once one silo has migrated the reminders or the states, all must."
             : null;
 
     /// <summary>Says why <see cref="TryFinishAsync"/> has refused.</summary>
     /// <returns>Null if the last copy's report has the reason.</returns>
     public async Task<string?> ExplainRefusalAsync(CancellationToken token) => await DescribeStageAsync(token) switch
     {
-        "waiting" => "The move has not begun, because not all silos take part yet. The log names them.",
+        "waiting" => "The migration has not begun, because not all silos take part yet. A log message names them.",
         _ => await DescribeOutsidersAsync(token) ?? (await ReadAccountAsync(token) is null
-            ? "The move needs a complete copy, and none has begun. Name a source in the settings "
+            ? "The migration needs a complete copy, and none has begun. Name a source in the settings "
                 + $"OrleansRaft:Copy:{ProviderKeys.TextOf(keys.Provider)}, or call CopyInAsync."
             : null),
     };

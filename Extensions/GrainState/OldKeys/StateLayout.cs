@@ -78,7 +78,7 @@ internal sealed class StateLayout(
         if (await AdvanceAsync(token) == LayoutStage.Moved) return;
         throw _known == LayoutStage.Old
             ? new UpgradeNeededException("This needs all silos to run version 0.3.0 or later, without KeepFormats.")
-            : new UnavailableException("The states of version 0.2.0 are still moving to their new keys. Try again.");
+            : new UnavailableException("The keys of the states of version 0.2.0 are still being converted. Try again.");
     }
 
     /// <summary>The condition that keeps a new state from getting a row in each layout; null if none is needed.</summary>

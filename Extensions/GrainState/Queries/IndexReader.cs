@@ -93,7 +93,8 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
     private async Task<QueryPage<FoundState<T>>> CountAsync(StoredIndex index, CancellationToken token)
     {
         if (Math.Max(values.First.Length, values.Before.Length) > StoredIndex.MostKeyedBytes)
-            throw new ArgumentException($"A count takes values of fewer than {StoredIndex.MostKeyedBytes} bytes. Query this one instead.");
+            throw new ArgumentException($"A count takes values of fewer than {StoredIndex.MostKeyedBytes} bytes. "
+                + "For a longer value, count the results of FindAllAsync or RangeAsync.");
         var counter = new MatchCounter(rows, RequireClient("A count"), index, new IndexEntries(rows, index, values));
         return new([], Next: null) { Count = await counter.CountAsync(token) };
     }

@@ -40,7 +40,7 @@ public sealed class LineageTests : IAsyncLifetime
         foreach (IHost host in new[] { first, copy })
         {
             await RaftTestCluster.WaitAsync("the health names the other history",
-                () => host.Get<OrleansRaftHealth>().WhyNotBackedUp?.Contains("several histories", StringComparison.Ordinal) == true);
+                () => host.Get<OrleansRaftHealth>().WhyNotBackedUp?.Contains("several timelines", StringComparison.Ordinal) == true);
         }
         Assert.Contains("lineage problem=", await first.RunAsync(["backups"]));
         Assert.Contains("name the folder of one", await RefusalAsync("third"));

@@ -178,7 +178,7 @@ public sealed class AccountTests
             other.AddRemindersTo(silo);
             other.AddTo(silo.MoveIntoOrleansRaft(), "Default");
         });
-        await AssertRefusedAsync(cluster, other.Source, "was added after the move");
+        await AssertRefusedAsync(cluster, other.Source, "was added after the migration");
     }
 
     [ProgramFact("redis-server")]

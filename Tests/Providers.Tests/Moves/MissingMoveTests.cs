@@ -140,7 +140,7 @@ public sealed class MissingMoveTests
         await OtherProviders.NewGuard(cluster.Silo).RecordMoveAsync(ElsewhereRow.Reminders, default);
         Assert.False((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Move.FinishAsync());
-        Assert.Contains("Once one silo has moved the reminders or the states, all must.", refusal.Message);
+        Assert.Contains("Once one silo has migrated the reminders or the states, all must.", refusal.Message);
 
         await cluster.DeployAsync(states + other.AddRemindersTo + move);
         Assert.True((await cluster.Move.CopyInAsync(StateSource.Empty)).IsComplete);

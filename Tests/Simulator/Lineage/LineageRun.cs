@@ -154,7 +154,7 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
         HashSet<string> keys = region.ReadKeys();
         return !keys.IsSupersetOf(region.Keys) ? $"{region} lacks {string.Join(' ', region.Keys.Except(keys))}"
             : ReadBackup(store)?.SetEquals(keys) != true ? $"the backup of {region} differs from its store"
-            : _current.Count > 1 && problems.Any(problem => problem?.Contains("histories", StringComparison.Ordinal) != true)
+            : _current.Count > 1 && problems.Any(problem => problem?.Contains("timelines", StringComparison.Ordinal) != true)
                 ? $"{region} does not report the other history"
             : _current.Count == 1 && problems.Max() is { } problem ? $"{region} reports in vain that {problem}"
             : null;
