@@ -101,7 +101,7 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
             : throw new BackupException("BadBackup", $"'{opened.Path}' is not the file that its name says; restore an earlier time");
     }
 
-    /// <summary>Opens the files of a way, and links each to the one before it.</summary>
+    /// <summary>Opens the files of a chain, and links each to the one before it.</summary>
     /// <exception cref="BackupException">A file does not build on the one before it.</exception>
     public async Task<List<BackupFile>> OpenAsync(List<LogFile> way, CancellationToken token) =>
         Link(await Requests.SendAsync(way, file => OpenAsync(file, token)));
@@ -116,8 +116,8 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         return files;
     }
 
-    /// <summary>Opens a cut with its chain. It excludes the files that cannot be opened, and looks for a way around them.</summary>
-    /// <exception cref="BackupException">A file on the way is missing or damaged.</exception>
+    /// <summary>Opens a cut with its chain. If a file cannot be opened, it excludes it and tries another chain.</summary>
+    /// <exception cref="BackupException">A file of the chain is missing or damaged.</exception>
     public async Task<BackupFile> OpenCutAsync(long position, CancellationToken token)
     {
         Exception? damage = null;
@@ -170,7 +170,8 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
         return isNew ? (LogFile.Of(new PlacedFile(name, length))!, count) : null;
     }
 
-    /// <summary>Writes a merged file or a full backup, and reads it back. A file that exists holds the same.</summary>
+    /// <summary>Writes a merged file or a full backup, and reads it back.</summary>
+    /// <remarks>If the file exists, it has the same content and is only verified.</remarks>
     public async Task AddVerifiedAsync(LogFileKind kind, long from, BackupHead head, IAsyncEnumerable<BackupRow> rows,
         Func<long, ValueTask>? onWritten, CancellationToken token)
     {

@@ -25,7 +25,7 @@ internal interface IOutbox
 /// <summary>The events of one write.</summary>
 internal interface IStagedEvents
 {
-    /// <summary>Tells the events what the commit stores, and drops those whose change the grain had to undo.</summary>
+    /// <summary>Checks the staged events against this commit, and drops those of a refused unique value.</summary>
     /// <returns>False if the write must not go ahead, because the change of an event may have been undone.</returns>
     bool Accept(CommitContent commit);
 

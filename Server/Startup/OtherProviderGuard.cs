@@ -51,7 +51,8 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     public override async Task RunAsync(CancellationToken token)
     {
         if (Serving.State.AwaitsStore) throw new JobWaitsException("The store has not formed yet.");
-        // The start may have got no answer. No move can begin later, because this silo does not take part.
+        // The check at the start may have timed out, so it is repeated here.
+        // No migration can begin later, because this silo does not take part.
         if (_isChecked || await CheckAsync(token)) await RecordAsync(token);
         else await services.GetRequiredService<ServingHost>().StopRequest;
         HasEnded = true;

@@ -33,7 +33,7 @@ internal sealed class QueueReader : IDisposable
     private ReaderRecord? _record;
     private long _checkpointed;
 
-    // How many more times the queue is polled before the bell takes over again.
+    // How many more times the queue is polled before the reader waits for its watch again.
     private int _polls;
     private bool _hasBacklog;
     private (long Sequence, DateTimeOffset? Published) _oldest;

@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>The result of visiting many states. One that cannot be read does not keep the others from their visit.
+/// <summary>The result of visiting many states. An unreadable state does not stop the others from being visited.
 /// </summary>
 /// <param name="Left">The states that were left for later, or have failed.</param>
 /// <param name="Failure">The first failure.</param>

@@ -134,7 +134,7 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     /// <returns>False if the last copy has not found everything in the store.</returns>
     public async Task<bool> TryFinishAsync(CancellationToken token)
     {
-        // Version 0.3.0 has written no account, and its comparison missed rows.
+        // A comparison by 0.3.0 does not count, because it missed rows. It left no report.
         if (await ReadAccountAsync(token) is not { Phase: "complete" }) return await ReadStageAsync(token) == MoveStage.Finished;
         byte[] moving = [(byte)MoveStage.Moving], finished = [(byte)MoveStage.Finished];
         if (await new WritePlan().RequireValue(ComparedKey, Present, Reason.Move).RequireAbsent(keys.Outsiders, Reason.Move)

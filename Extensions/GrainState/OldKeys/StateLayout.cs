@@ -117,7 +117,7 @@ internal sealed class StateLayout(
         .Select(row => (Address: StateAddress.Parse(row.Key.Span)!, Row: row)).Where(found => found.Address is not null)
         .Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
 
-    /// <summary>Moves a state's row ahead of the others, if the move is under way.</summary>
+    /// <summary>Converts this state's key now, if the conversion of keys is running.</summary>
     public async Task MoveEarlyAsync(StateAddress address, CancellationToken token)
     {
         if (await ReadAsync(token) == LayoutStage.Moving) await MoveAsync(address, token);
