@@ -88,7 +88,7 @@ internal sealed class PatchRun
 
     private void Upgrade()
     {
-        _knownLevel = FeatureLevel.Patches;
+        _knownLevel = FeatureLevel.Highest.Number;
         foreach (NodeName node in _cluster.Names)
         {
             TakeOver(_activations[0]);

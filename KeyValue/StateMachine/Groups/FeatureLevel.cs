@@ -43,6 +43,12 @@ internal sealed record FeatureLevel(int Number, string Program)
     public const int Patches = 4;
 
     /// <summary>
+    /// The level of 0.6.0: increments, kept and renewed deadlines, and conditions on ranges. No call or setting of an
+    /// earlier release may switch it on, because that would end a rollback to 0.5.0.
+    /// </summary>
+    public const int Release060 = 5;
+
+    /// <summary>
     /// The highest level that an upgraded cluster switches on as soon as all nodes support it. A higher one waits, so
     /// that the upgrade can be rolled back.
     /// </summary>
@@ -52,10 +58,12 @@ internal sealed record FeatureLevel(int Number, string Program)
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
     /// <summary>The highest level that this program supports.</summary>
-    public static readonly FeatureLevel Highest = new(Patches, "0.5.0");
+    public static readonly FeatureLevel Highest = new(Release060, "0.6.0");
 
     private static readonly FeatureLevel[] s_known =
-        [First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(Release040, "0.4.0"), Highest];
+    [
+        First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(Release040, "0.4.0"), new(Patches, "0.5.0"), Highest,
+    ];
 
     /// <summary>
     /// If this program does not support the level, an error text that the caller prefixes with a subject; otherwise

@@ -166,7 +166,10 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             9 => new SwitchBalanceRequest(random.OneIn(2)),
             10 => new MergeGroupsRequest(group, new GroupId((uint)random.Number())),
             11 => new UpgradeStatusRequest(),
-            12 => new FinishUpgradeRequest { Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches) },
+            12 => new FinishUpgradeRequest
+            {
+                Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches, FeatureLevel.Release060),
+            },
             _ => new BalanceStatusRequest(),
         };
         return AdministrationCodec.Encode(request with { IsRepeat = random.OneIn(2) });
