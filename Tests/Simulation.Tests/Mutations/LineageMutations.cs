@@ -44,7 +44,7 @@ public sealed class LineageMutations
 
     [Fact]
     public void Detects_a_lost_cluster_that_cannot_restore_itself() => Mutation.IsFound(
-        FaultPoint.SuccessionNotRecorded, "reports in vain that the destination holds several histories", 1);
+        FaultPoint.SuccessionNotRecorded, "reports in vain that the destination holds several timelines", 1);
 
     [Fact]
     public void Detects_backups_into_an_empty_mount_point() => Mutation.IsFound(
