@@ -188,6 +188,13 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         Assert.Contains("\"Average\"", NewSilo(mode).Write(read[1]));
     }
 
+    [Theory, MemberData(nameof(Modes))]
+    public void A_constructor_does_not_change_a_value_that_only_a_getter_stores(Mode mode)
+    {
+        Assert.Equal(6, NewSilo(mode).Copy(new Doubled(3)).Number);
+        AssertRefused(new Padded([1]), "Padded._items", mode);
+    }
+
     [Fact]
     public void A_getter_that_makes_objects_without_end_is_left_out() =>
         Assert.Equal(3, NewSilo().Copy(new Endless(3)).Number);
@@ -401,6 +408,22 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         public Endless Next => new(Number + 1);
 
         public Endless Previous => new(Number - 1);
+    }
+
+    [GenerateSerializer]
+    public sealed class Doubled(int number)
+    {
+        [Id(0), JsonIgnore] private readonly int _number = 2 * number;
+
+        public int Number => _number;
+    }
+
+    [GenerateSerializer]
+    public sealed class Padded(IEnumerable<int> items)
+    {
+        [NonSerialized] private readonly List<int> _items = [.. items, 0];
+
+        public IEnumerable<int> Items => _items;
     }
 
     [GenerateSerializer]

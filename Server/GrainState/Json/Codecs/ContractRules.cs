@@ -35,22 +35,16 @@ internal static class ContractRules
         return needed.Distinct().Count() == needed.Length && needed.All(name =>
             contract.Properties.FirstOrDefault(member => member.UnderlyingName == name) is { } member
             && (member.Ignored || (member.Readable
-                && (isSet((StateMember)member.ValueProvider!) || ParameterOf(contract, member) >= 0))));
+                && (isSet((StateMember)member.ValueProvider!) || StateContracts.ParameterOf(contract, member) >= 0))));
     }
-
-    /// <summary>The position of the constructor's parameter with the member's name in JSON, or -1.</summary>
-    private static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
-        StateContracts.UsesParameters(contract)
-            && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
-            ? contract.CreatorParameters.IndexOf(match)
-            : -1;
 
     /// <summary>Whether each parameter of the constructor can take the value of one member.</summary>
     /// <param name="mayLackMember">Whether a parameter may also match no member.</param>
     public static bool FillsParameters(JsonObjectContract contract, bool mayLackMember) =>
         !StateContracts.UsesParameters(contract) || contract.CreatorParameters.Index().All(parameter =>
             (IsPlain(parameter.Item) || (mayLackMember && parameter.Item is { DefaultValue: { }, DefaultValueHandling: null }))
-            && contract.Properties.Where(member => ParameterOf(contract, member) == parameter.Index).ToArray() switch
+            && contract.Properties.Where(member => StateContracts.ParameterOf(contract, member) == parameter.Index)
+                .ToArray() switch
             {
                 [] or [{ Ignored: true }] => mayLackMember && parameter.Item.Converter is null,
                 [var member] => member.PropertyType!.IsAssignableTo(parameter.Item.PropertyType)

@@ -94,6 +94,8 @@ internal sealed class MemberCodec<T> : MemberCodec
                 : throw new ArgumentException(
                     $"The getter of '{this}' throws, so nothing was written. {failure.Message}", failure);
         }
+        // Only the constructor sets such a field, and it may change the value.
+        writer.IsInDoubt |= Parameter >= 0 && Access.HasUnassignedField && !writer.IsComputed;
         bool isDefault = IsDefault(value);
         if (isDefault && _omitsDefault)
         {

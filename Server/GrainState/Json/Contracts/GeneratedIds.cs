@@ -12,9 +12,6 @@ internal static class GeneratedIds
 {
     private static readonly ConditionalWeakTable<Assembly, ILookup<Type, MethodInfo>> s_methods = [];
 
-    private static readonly Dictionary<short, OpCode> s_codes =
-        typeof(OpCodes).GetFields().Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
-
     /// <param name="level">Has no type arguments.</param>
     public static List<MemberId> Of(Type level)
     {
@@ -23,18 +20,16 @@ internal static class GeneratedIds
             .Where(other => other.IsDefined(typeof(TypeManifestProviderAttribute))).Prepend(level.Assembly)
             .SelectMany(assembly => s_methods.GetValue(assembly, MethodsIn)[level]).FirstOrDefault();
         (List<MemberId> found, int id, int constant, string? name) = ([], 0, 0, null);
-        foreach ((OpCode code, int operand) in InstructionsOf(method?.GetMethodBody()?.GetILAsByteArray() ?? []))
+        foreach ((OpCode code, int operand, MemberInfo? used) in MethodCode.Of(method))
         {
             if (code.Name!.StartsWith("ldc.i4", StringComparison.Ordinal)) (constant, name) = (operand, null);
             // With [OmitDefaultMemberValues], the constant is the id, and the code subtracts the one before.
             if (code == OpCodes.Sub) id = 0;
-            if (code.OperandType is not (OperandType.InlineField or OperandType.InlineMethod)) continue;
-            MemberInfo used = method!.Module.ResolveMember(
-                operand, method.DeclaringType!.GetGenericArguments(), method.GetGenericArguments())!;
+            if (used is null) continue;
             if (used is MethodInfo { Name: "WriteEndBase" })
                 (found, id) = (found.ConvertAll(one => one with { IsParameter = true }), 0);
             else if (used is MethodInfo { Name: "WriteField" }) found.Add(new(id += constant, name ?? ""));
-            else if (used.DeclaringType != method.DeclaringType) name = NameOf(used);
+            else if (used.DeclaringType != method!.DeclaringType) name = NameOf(used);
             else name = used.GetCustomAttribute<UnsafeAccessorAttribute>()?.Name;
         }
         // Older generators read a private field through a delegate. Such a field has its id in an attribute.
@@ -73,27 +68,5 @@ internal static class GeneratedIds
                 where value is not null
                 select (Class: MemberIds.DefinitionOf(value.GetElementType() ?? value), Method: method))
             .ToLookup(one => one.Class, one => one.Method);
-    }
-
-    /// <summary>The operand is a token or an integer constant, if the instruction has one.</summary>
-    private static IEnumerable<(OpCode, int)> InstructionsOf(byte[] il)
-    {
-        for (int at = 0, size; at < il.Length; at += size)
-        {
-            OpCode code = s_codes[il[at] == 0xFE ? (short)(0xFE00 | il[at + 1]) : il[at]];
-            at += code.Size;
-            size = code.OperandType switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(il, at)),
-                _ => 4,
-            };
-            yield return (code,
-                size == 4 ? BitConverter.ToInt32(il, at) : size == 1 ? (sbyte)il[at]
-                    : code.Value - OpCodes.Ldc_I4_0.Value);
-        }
     }
 }

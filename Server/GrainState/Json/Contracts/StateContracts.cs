@@ -44,6 +44,12 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     public static bool UsesParameters(JsonObjectContract contract) => contract.OverrideCreator is not null
         || (contract.CreatorParameters.Count > 0 && contract.DefaultCreator is null);
 
+    /// <summary>The position of the constructor's parameter with the member's name in JSON, or -1.</summary>
+    public static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
+        UsesParameters(contract) && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
+            ? contract.CreatorParameters.IndexOf(match)
+            : -1;
+
     /// <param name="read">Reads on this thread, which runs none of the application's <c>[OnDeserialized]</c> methods.
     /// </param>
     public static object? WithoutCallbacks(Func<object?> read)
@@ -145,7 +151,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             StoreUnlessHidden(member, contract);
         StateMember[] members = [.. contract.Properties
             .Where(one => one is { Ignored: false, PropertyType: { }, DeclaringType: { }, ValueProvider: { } })
-            .Select(property => new StateMember(property, IsConverted(property), isTrial: reads && warn is null))];
+            .Select(property => new StateMember(property, contract, IsConverted(property), reads && warn is null))];
         // An object is written in full where it first occurs. That must not be in a computed member, which is skipped
         // when the state is read.
         foreach (StateMember member in members.OrderBy(one => !one.WasAlwaysAssigned))

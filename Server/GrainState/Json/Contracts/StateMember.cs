@@ -21,7 +21,7 @@ internal sealed class StateMember : IValueProvider
 
     /// <param name="isConverted">Whether a converter reads the member's value.</param>
     /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
-    public StateMember(JsonProperty property, bool isConverted, bool isTrial)
+    public StateMember(JsonProperty property, JsonObjectContract contract, bool isConverted, bool isTrial)
     {
         (Property, Type, _inner, IsWanted) =
             (property, property.PropertyType!, property.ValueProvider!, property.ShouldSerialize);
@@ -35,6 +35,7 @@ internal sealed class StateMember : IValueProvider
             one => one.Name == name && one.GetIndexParameters() is []);
         IsHidden = IsSerialized && (declared?.GetMethod?.IsPublic ?? Field?.IsPublic) == false;
         MethodInfo? setter = declared?.SetMethod;
+        if (Field is null && declared is { CanWrite: false } && !isTrial) Field = FieldStoredBy(declared, contract);
         bool usesField = Field is not null && (setter is null || (IsSerialized && !isTrial && OrleansBypasses(setter)));
         bool canCreate = isConverted || StateContracts.CanCreate(Type);
         // An abstract property without a setter usually holds a constant, such as a comparer.
@@ -49,6 +50,8 @@ internal sealed class StateMember : IValueProvider
         _setterHasCode = _assign is not null && !usesField && setter?.IsDefined(typeof(CompilerGeneratedAttribute)) != true;
         MayFill = property.Readable && !Type.IsValueType && Type != typeof(string) && (!property.Writable || !canCreate);
         _ownField = Field ?? Array.Find(MemberIds.FieldsOf(owner), field => MemberIds.IsBehind(field, name));
+        HasUnassignedField = _assign is null && _ownField is not null
+            && !contract.Properties.Any(other => !other.Ignored && other.UnderlyingName == _ownField.Name);
         _showsUnstored = MayFill && _ownField is not null
             && !MemberIds.Of(_ownField.DeclaringType!).Any(one => one.Name == _ownField.Name);
         IsPlainCollection = !isConverted
@@ -70,7 +73,7 @@ internal sealed class StateMember : IValueProvider
 
     public ObjectMaker Maker { get; set; } = null!;
 
-    /// <summary>The member itself, or the field that the compiler has made for it.</summary>
+    /// <summary>The member itself, or the field that only it stores.</summary>
     public FieldInfo? Field { get; }
 
     /// <summary>Whether Orleans' serializer stores the member.</summary>
@@ -83,6 +86,9 @@ internal sealed class StateMember : IValueProvider
     public bool WasAlwaysAssigned { get; }
 
     public bool CanAssign => _assign is not null;
+
+    /// <summary>Whether the member is a getter over a field that a read does not assign.</summary>
+    public bool HasUnassignedField { get; }
 
     /// <summary>Whether the member has a setter that Orleans never calls, and that may change other members.</summary>
     public bool IsFacade =>
@@ -205,6 +211,15 @@ internal sealed class StateMember : IValueProvider
         if (IsHidden && value is not (null or ValueType or string)) s_hidden.TryAdd(value, null);
         Set(target, value);
     }
+
+    /// <summary>A getter that a constructor's parameter takes may be all that stores its field. The constructor may
+    /// change the value, so a read assigns the field too.</summary>
+    private FieldInfo? FieldStoredBy(PropertyInfo getter, JsonObjectContract contract) =>
+        MemberIds.IsMarked(getter.DeclaringType!) && StateContracts.ParameterOf(contract, Property) >= 0
+        && MethodCode.FieldReturnedBy(getter.GetMethod) is { } field && field.FieldType == Type
+        && !contract.Properties.Any(other => !other.Ignored && other.UnderlyingName == MemberIds.NameOf(field))
+            ? field
+            : null;
 
     /// <remarks>An initial object needs no new twin: it was compared with one when its holder was made.</remarks>
     private bool TryKeep(object target, object copy, object stored, object?[]? arguments) =>
