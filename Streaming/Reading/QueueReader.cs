@@ -8,6 +8,17 @@ namespace Orleans.Raft.Streaming;
 /// The loop of one queue. In turn it moves the outbox, reads new rows, stores its progress and applies the retention.
 /// It never waits for a subscriber.
 /// </summary>
+/// <remarks>
+/// The terms of this project:
+/// <list type="bullet">
+/// <item>Agent: Orleans' pulling agent, one for each queue. It makes the calls.</item>
+/// <item>Lookup: one read of a stream's subscriptions. The stream's new events are held until it has ended.</item>
+/// <item>Era: a time in which the silos stay the same, and all write a row before they change a subscription.</item>
+/// <item>Notice: what the agent is told instead of events, namely that a stream's cursors have work.</item>
+/// <item>Offer: what a cursor gives the agent for one call. An empty one asks the subscriber for its position.</item>
+/// <item>Queue segment: the rows between two checkpoints. They are indexed together, and removed together.</item>
+/// </list>
+/// </remarks>
 internal sealed class QueueReader : IDisposable
 {
     private const int PageRows = 512;
