@@ -2,7 +2,18 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Streaming;
 
-/// <summary>The private names of Orleans that streams depend on. CONTRIBUTING.md says what each is for.</summary>
+/// <summary>The private names of Orleans that streams depend on.</summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>The agent's pubSub, AddSubscriber_Impl and RemoveSubscriber_Impl: the reader gives it its subscribers.</item>
+/// <item>The agent's logger and its warning: the warning about each repeated call is left out.</item>
+/// <item>PubSub, GetRendezvousGrain, DiagGetConsumers: the reader gets subscriptions without being a producer.</item>
+/// <item>The pub-sub grain's other methods: a call filter announces changed subscriptions in the queue.</item>
+/// <item>DeliverBatch and GetSequenceToken: call filters fill each delivery and see its outcome.</item>
+/// <item>LogDebugResumeToken: this message shows that a subscriber rewinds.</item>
+/// <item>The pub-sub grain's classes: a silo names its providers on that grain type, and kv shows its state.</item>
+/// </list>
+/// </remarks>
 internal static class StreamTies
 {
     private const string Agent = "Orleans.Streams.PersistentStreamPullingAgent, Orleans.Streaming";
