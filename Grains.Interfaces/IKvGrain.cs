@@ -73,7 +73,7 @@ public interface IKvGrain : IGrainWithIntegerKey
 
     /// <summary>
     /// Reads several keys, each possibly at a different point in time. To read them atomically, use
-    /// <see cref="KvGrainExtensions.Transact"/>.
+    /// <c>Transact</c> of <see cref="KvGrainExtensions"/>.
     /// </summary>
     /// <param name="keys">At most 10,000 keys. Their values must not exceed 16 MiB in total.</param>
     /// <returns>One item for each key, in the same order; null for a missing key.</returns>

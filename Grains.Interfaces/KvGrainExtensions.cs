@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>Convenience methods built on <see cref="IKvGrain"/>. They throw the same exceptions as the grain.</summary>
-public static class KvGrainExtensions
+public static partial class KvGrainExtensions
 {
     private const int MaxAttempts = 100;
 
@@ -31,12 +31,24 @@ public static class KvGrainExtensions
     /// the work runs again.
     /// </summary>
     /// <param name="keys">The keys to read, in the default column family.</param>
-    /// <param name="work">Gets their values, null for a missing key, and adds its writes to the transaction. It should
-    /// have no other effects.</param>
+    /// <param name="work">Gets their values, null for a missing key, and adds its writes to the transaction. It does not
+    /// commit, and should have no other effects.</param>
     /// <returns>The result has a conflict only if one of the work's own conditions failed.</returns>
     /// <exception cref="KvGrainException">Code <c>Conflict</c>: the keys changed in each of 100 attempts.</exception>
-    public static async Task<KvTransactionResult> Transact(
+    public static Task<KvTransactionResult> Transact(
         this IKvGrain grain, byte[][] keys, Action<byte[]?[], KvTransaction> work)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        return grain.Transact(keys, (values, transaction) =>
+        {
+            work(values, transaction);
+            return Task.CompletedTask;
+        });
+    }
+
+    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction})"/>
+    public static async Task<KvTransactionResult> Transact(
+        this IKvGrain grain, byte[][] keys, Func<byte[]?[], KvTransaction, Task> work)
     {
         ArgumentNullException.ThrowIfNull(grain);
         ArgumentNullException.ThrowIfNull(keys);
@@ -48,7 +60,7 @@ public static class KvGrainExtensions
             await Task.Delay(Random.Shared.Next(attempt));
         }
         throw new KvGrainException("Conflict",
-            $"All {MaxAttempts} attempts conflicted with other writes to the same keys; nothing was written.");
+            $"All {MaxAttempts} attempts conflicted with other writes to the same keys; none of the transaction's writes was applied.");
     }
 
     /// <summary>
@@ -80,13 +92,14 @@ public static class KvGrainExtensions
 
     /// <returns>Null if one of the keys has changed since it was read.</returns>
     private static async Task<KvTransactionResult?> TryTransactAsync(
-        IKvGrain grain, byte[][] keys, Action<byte[]?[], KvTransaction> work)
+        IKvGrain grain, byte[][] keys, Func<byte[]?[], KvTransaction, Task> work)
     {
         KvVersionedValue?[] rows = await grain.ReadMany(keys);
         KvTransaction transaction = RequireUnchanged();
+        transaction.IsOfCallback = true;
         try
         {
-            work(Array.ConvertAll(rows, row => row?.Value), transaction);
+            await work(Array.ConvertAll(rows, row => row?.Value), transaction);
         }
         // The keys were read at different moments, so the callback may have thrown because it saw inconsistent values.
         // Rethrow only if no key has changed; otherwise retry.
@@ -96,7 +109,7 @@ public static class KvGrainExtensions
             return null;
         }
         if (transaction.Conditions.Count + transaction.Writes.Count == 0) return new KvTransactionResult(null, []);
-        KvTransactionResult result = await grain.Commit(transaction);
+        KvTransactionResult result = await grain.Commit(transaction.Copy());
         return result.Conflict?.Condition < keys.Length ? null : result;
 
         KvTransaction RequireUnchanged()

@@ -25,6 +25,7 @@ public abstract class RequestForUpgradedSilo<TResult> : TaskRequest<TResult>, IO
     async Task IOutgoingGrainCallFilter.Invoke(IOutgoingGrainCallContext context)
     {
         if (GetInterfaceType() == typeof(IKvGrain)) CallSizes.Check(this);
+        if (GetArgumentCount() == 1) (GetArgument(0) as KvTransaction)?.RefuseIfOfCallback();
         try
         {
             await context.Invoke();

@@ -33,7 +33,12 @@ public abstract class RequestWithoutNull : TaskRequest, IOutgoingGrainCallFilter
     internal void RefuseNull()
     {
         if (FindNull() is not { } index) return;
-        throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{GetMethod().GetParameters()[index].Name}'; "
-            + "nothing was sent. Pass an empty array for an empty value; Delete removes a key.");
+        string? name = GetMethod().GetParameters()[index].Name;
+        throw new KvGrainException("BadArgument", $"{GetMethodName()} was called with null as its '{name}'; nothing was sent. " + name switch
+        {
+            "key" => "A key has at least 1 byte.",
+            "writes" => "A batch has at least one write.",
+            _ => "Pass an empty array for an empty value; Delete removes a key.",
+        });
     }
 }

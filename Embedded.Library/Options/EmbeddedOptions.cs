@@ -9,6 +9,8 @@ namespace Orleans.Raft.Embedded;
 /// <summary>How to run a whole cluster in one process.</summary>
 public sealed record EmbeddedOptions
 {
+    private OptionalSetting<int> _nodes;
+
     /// <summary>The directory that holds one folder per node, named after the node. Default <c>data</c>.</summary>
     public string DataDirectory { get; init; } = "data";
 
@@ -17,12 +19,12 @@ public sealed record EmbeddedOptions
     /// the store has fewer nodes, new ones join it. A node that was removed does not come back.</summary>
     public int Nodes
     {
-        get => AskedNodes ?? DefaultNodes;
-        init => AskedNodes = value;
+        get => _nodes.Get(this, DefaultNodes);
+        init => _nodes.Set(this, value, DefaultNodes);
     }
 
     /// <summary>The value that <see cref="Nodes"/> was set to; null if it was not set.</summary>
-    internal int? AskedNodes { get; init; }
+    internal int? AskedNodes { get => _nodes.Given; init => _nodes.Given = value; }
 
     /// <summary>
     /// The number of groups in a new cluster. Default null, which means 4. For an existing store, this must be null or

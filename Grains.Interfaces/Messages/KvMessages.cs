@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>The column families.</summary>
@@ -52,7 +54,16 @@ public sealed record KvScan(
 
 /// <summary>A key and its value.</summary>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvRow")]
-public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[] Value);
+public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[] Value)
+{
+    /// <summary>The key as UTF-8 text.</summary>
+    public string KeyText => Encoding.UTF8.GetString(Key);
+
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value);
+
+    public override string ToString() => $"{KeyText} = {Text}";
+}
 
 /// <summary>A page of a scan, in the order of the scan.</summary>
 /// <param name="Next">The scan for the next page; null if the range has no more rows.</param>

@@ -7,4 +7,7 @@ public sealed record KvRange([property: Id(0)] byte[] Start, [property: Id(1)] b
 {
     /// <summary>The keys that begin with the given bytes.</summary>
     public static KvRange Prefix(byte[] prefix) => new(prefix, KvWatch.Prefix(prefix).End);
+
+    /// <summary>The keys that begin with a text.</summary>
+    public static KvRange Prefix(KvBytes prefix) => Prefix(prefix.Required);
 }

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
@@ -13,6 +15,10 @@ public sealed class KvTransaction
 
     [Id(1)]
     private readonly List<KvTransactionWrite> _writes = [];
+
+    /// <summary>Whether <c>Transact</c> will commit a copy of this transaction, so that nobody else may commit it.</summary>
+    [field: NonSerialized]
+    internal bool IsOfCallback { get; set; }
 
     /// <summary>The conditions, in the order in which they were added.</summary>
     public IReadOnlyList<KvCondition> Conditions => _conditions;
@@ -44,6 +50,20 @@ public sealed class KvTransaction
     /// <summary>Removes a key. A missing key is not an error.</summary>
     public KvTransaction Delete(byte[] key, KvFamily family = KvFamily.Default) =>
         Add(_writes, new KvTransactionWrite(key, null, null, family));
+
+    internal KvTransaction Copy()
+    {
+        var copy = new KvTransaction();
+        copy._conditions.AddRange(_conditions);
+        copy._writes.AddRange(_writes);
+        return copy;
+    }
+
+    internal void RefuseIfOfCallback()
+    {
+        if (IsOfCallback)
+            throw new KvGrainException("BadArgument", "Transact commits when its callback ends. Remove this Commit; nothing was sent.");
+    }
 
     private static byte[] RefuseNull(byte[]? value) => value ?? throw new KvGrainException("BadArgument",
         "The value is null; nothing was sent. Pass an empty array for an empty value. For a missing key, use Delete "
@@ -101,4 +121,10 @@ public sealed record KvWriteResult([property: Id(0)] bool Applied, [property: Id
 /// <param name="TimeLeft">How much longer the key lives unless it is written again; null if it never expires.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvVersionedValue")]
 public sealed record KvVersionedValue(
-    [property: Id(0)] byte[] Value, [property: Id(1)] long Version, [property: Id(2)] TimeSpan? TimeLeft = null);
+    [property: Id(0)] byte[] Value, [property: Id(1)] long Version, [property: Id(2)] TimeSpan? TimeLeft = null)
+{
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value);
+
+    public override string ToString() => Text;
+}

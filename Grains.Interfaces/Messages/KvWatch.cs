@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Text;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
@@ -27,6 +28,9 @@ public sealed record KvWatch(
         if (end.Length > 0) end[^1]++;
         return new KvWatch(prefix, end);
     }
+
+    /// <summary>Watches the keys that begin with a text.</summary>
+    public static KvWatch Prefix(KvBytes prefix) => Prefix(prefix.Required);
 }
 
 /// <summary>The kinds of <see cref="KvChange"/>.</summary>
@@ -53,7 +57,16 @@ public enum KvChangeKind : byte
 /// <param name="Token">Continues a watch of the same range after this change, also in another process.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvChange")]
 public sealed record KvChange([property: Id(0)] KvChangeKind Kind, [property: Id(1)] byte[] Key,
-    [property: Id(2)] byte[] Value, [property: Id(3)] long Version, [property: Id(4)] string Token);
+    [property: Id(2)] byte[] Value, [property: Id(3)] long Version, [property: Id(4)] string Token)
+{
+    /// <summary>The key as UTF-8 text.</summary>
+    public string KeyText => Encoding.UTF8.GetString(Key);
+
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value);
+
+    public override string ToString() => Kind == KvChangeKind.Put ? $"Put {KeyText} = {Text}" : $"{Kind} {KeyText}".TrimEnd();
+}
 
 /// <summary>The next changes of a watch.</summary>
 /// <param name="Changes">Empty if nothing changed for some seconds.</param>

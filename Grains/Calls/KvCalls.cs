@@ -55,6 +55,7 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
     public Task<KvTransactionResult> Commit(KvTransaction transaction) => GuardAsync(async () =>
     {
         if (transaction is null) throw BadArgument("The transaction is null; nothing was changed.");
+        transaction.RefuseIfOfCallback();
         using ICallShare? share = reserve?.Invoke(transaction.Conditions.Sum(one => SizeOf(one.Key, one.Value))
             + transaction.Writes.Sum(one => SizeOf(one.Key, one.Value)));
         TransactionResult result = await Translate(transaction).CommitAsync();

@@ -1,9 +1,12 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
-/// <content>The calls with arrays, which may be null; see <see cref="IKeyValueStore"/>.</content>
+/// <content>The calls with plain numbers, and with arrays, which may be null; see <see cref="IKeyValueStore"/>.</content>
 public sealed partial class KvClient
 {
-    /// <inheritdoc cref="IKeyValueStore.PutAsync{TByte}"/>
+    /// <summary>Sets a key's value. A null array is refused.</summary>
     public Task PutAsync<TByte>(ReadOnlyMemory<byte> key, TByte[]? value, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
         NullArrays.Optional(value) is { } given
@@ -36,4 +39,40 @@ public sealed partial class KvClient
         TByte[]? replacement, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
         CompareAndSetAsync(key, expected, NullArrays.Optional(replacement), family, cancellationToken);
+
+    /// <summary>Sets a key's value if the key still has the given version; 0 means that it must be missing.</summary>
+    [OverloadResolutionPriority(1)]
+    public Task<WriteResult> PutAsync<TNumber>(StoreBytes key, StoreBytes value, TNumber ifVersion,
+        CancellationToken cancellationToken = default) where TNumber : IBinaryInteger<TNumber> =>
+        BareNumbers.WriteIfAsync(this, key, value.Required, long.CreateChecked(ifVersion), cancellationToken);
+
+    /// <summary>Removes a key if it still has the given version.</summary>
+    [OverloadResolutionPriority(1)]
+    public Task<WriteResult> DeleteAsync<TNumber>(StoreBytes key, TNumber ifVersion,
+        CancellationToken cancellationToken = default) where TNumber : IBinaryInteger<TNumber> =>
+        BareNumbers.WriteIfAsync(this, key, value: null, long.CreateChecked(ifVersion), cancellationToken);
+
+    [Obsolete(BareNumbers.InWrite, DiagnosticId = BareNumbers.Warning), OverloadResolutionPriority(2)]
+    public Task<WriteResult> PutAsync<TInt>(StoreBytes key, StoreBytes value, TInt number,
+        CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(number))] string? source = null)
+        where TInt : IBinaryInteger<TInt>, IEquatable<int> =>
+        BareNumbers.WriteAsync(this, key, value.Required, long.CreateChecked(number), source, cancellationToken);
+
+    [Obsolete(BareNumbers.InWrite, DiagnosticId = BareNumbers.Warning), OverloadResolutionPriority(2)]
+    public Task<WriteResult> DeleteAsync<TInt>(StoreBytes key, TInt number,
+        CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(number))] string? source = null)
+        where TInt : IBinaryInteger<TInt>, IEquatable<int> =>
+        BareNumbers.WriteAsync(this, key, value: null, long.CreateChecked(number), source, cancellationToken);
+
+    /// <summary>Adds a row at the end of a queue. A null array is refused.</summary>
+    [OverloadResolutionPriority(2)]
+    public Task<long> EnqueueAsync<TByte>(StoreBytes prefix, TByte[]? value,
+        CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
+        EnqueueAsync(prefix.Required, NullArrays.Require(value), cancellationToken);
+
+    /// <summary>Adds a row at the end of a queue. A null array is refused.</summary>
+    [OverloadResolutionPriority(1)]
+    public Task<long> EnqueueAsync<TByte>(TByte[]? prefix, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
+        EnqueueAsync(NullArrays.RequirePrefix(prefix), value, cancellationToken);
 }

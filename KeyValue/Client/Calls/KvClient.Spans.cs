@@ -39,8 +39,8 @@ public sealed partial class KvClient
         StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return EndWith(StartInTrace("Commit"), CommitAsync(
-            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve));
+        return transaction.FindAppliedCommit() ?? transaction.Track(EndWith(StartInTrace("Commit"), CommitAsync(
+            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve)));
     }
 
     /// <inheritdoc/>

@@ -51,12 +51,7 @@ public sealed partial class KvClient
         for (int conflicts = 0; ; conflicts++)
         {
             if (await StoreTransaction.TryWorkAsync(this, work, cancellationToken) is (true, var result)) return result;
-            if (Now >= deadline)
-            {
-                throw new ConflictException(
-                    $"All {conflicts + 1} attempts conflicted with other writes to the same keys, "
-                    + "and the deadline has passed; nothing was written.");
-            }
+            if (Now >= deadline) throw StoreTransaction.AllConflicted(conflicts + 1);
             // Retry the first conflict at once, since lasting contention is rare.
             if (conflicts > 0) await BackOffAsync(conflicts, deadline);
         }

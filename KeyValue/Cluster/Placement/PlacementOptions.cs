@@ -12,8 +12,10 @@ public sealed record PlacementOptions
     /// <summary>Fewer groups make fewer and larger checkpoints. Larger ones would pause too long to split.</summary>
     private const long SplitBytesOnDisk = 256 << 20;
 
-    private readonly long? _splitBytes, _mergeBytes;
-    private readonly double? _splitOperationsPerSecond;
+    private const double DefaultSplitOperationsPerSecond = 100_000;
+
+    private OptionalSetting<long> _splitBytes, _mergeBytes;
+    private OptionalSetting<double> _splitOperationsPerSecond;
 
     /// <summary>
     /// Replicas that each group should have, 1 to 9; fewer while there are not enough nodes. Default 3.
@@ -53,8 +55,8 @@ public sealed record PlacementOptions
     /// </summary>
     public long SplitBytes
     {
-        get => _splitBytes ?? SplitBytesInMemory;
-        init => _splitBytes = value;
+        get => _splitBytes.Get(this, SplitBytesInMemory);
+        init => _splitBytes.Set(this, value, SplitBytesInMemory);
     }
 
     /// <summary>
@@ -64,8 +66,8 @@ public sealed record PlacementOptions
     /// </summary>
     public double SplitOperationsPerSecond
     {
-        get => _splitOperationsPerSecond ?? 100_000;
-        init => _splitOperationsPerSecond = value;
+        get => _splitOperationsPerSecond.Get(this, DefaultSplitOperationsPerSecond);
+        init => _splitOperationsPerSecond.Set(this, value, DefaultSplitOperationsPerSecond);
     }
 
     /// <summary>
@@ -75,8 +77,8 @@ public sealed record PlacementOptions
     /// </summary>
     public long MergeBytes
     {
-        get => _mergeBytes ?? 0;
-        init => _mergeBytes = value;
+        get => _mergeBytes.Get(this, 0);
+        init => _mergeBytes.Set(this, value, 0);
     }
 
     /// <summary>
@@ -88,9 +90,9 @@ public sealed record PlacementOptions
     /// <summary>A difference between nodes of up to this many bytes never causes a move. Default 1 MiB.</summary>
     public long ImbalanceBytesTolerated { get; init; } = 1 << 20;
 
-    internal bool SplitsToShareLoad => _splitOperationsPerSecond is null;
+    internal bool SplitsToShareLoad => _splitOperationsPerSecond.Given is null;
 
-    internal bool ForbidsMerges => _mergeBytes == 0;
+    internal bool ForbidsMerges => _mergeBytes.Given == 0;
 
     /// <summary>How long groups that were split for load must be quiet before they merge. Tests shorten it.</summary>
     internal TimeSpan MergeQuietAfter { get; init; } = TimeSpan.FromMinutes(10);
@@ -122,5 +124,5 @@ public sealed record PlacementOptions
     }
 
     /// <summary>These options for a cluster whose nodes all keep their rows on disk.</summary>
-    internal PlacementOptions OnDisk() => this with { SplitBytes = _splitBytes ?? SplitBytesOnDisk };
+    internal PlacementOptions OnDisk() => this with { SplitBytes = _splitBytes.Given ?? SplitBytesOnDisk };
 }

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The kind of event that a watch reports.</summary>
@@ -24,7 +26,17 @@ public enum ChangeKind : byte
 /// <param name="Version">The version assigned to the change; 0 for <see cref="ChangeKind.Start"/>.</param>
 /// <param name="Token">Continues the watch after this change.</param>
 public sealed record Change(
-    ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, WatchToken Token);
+    ChangeKind Kind, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version, WatchToken Token)
+{
+    /// <summary>The key as UTF-8 text.</summary>
+    public string KeyText => Encoding.UTF8.GetString(Key.Span);
+
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value.Span);
+
+    /// <summary>The kind, key and value as text, such as <c>Put a = 1</c>.</summary>
+    public override string ToString() => Kind == ChangeKind.Put ? $"Put {KeyText} = {Text}" : $"{Kind} {KeyText}".TrimEnd();
+}
 
 /// <summary>A position in a watch. Store its text to resume the watch later, even in another process.</summary>
 public sealed class WatchToken

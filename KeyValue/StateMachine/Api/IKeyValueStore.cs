@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Text;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -14,7 +17,7 @@ namespace Orleans.Raft.KeyValue;
 /// that a method group, as in <c>var put = store.PutAsync;</c>, still means the non-generic method.
 /// </para>
 /// </remarks>
-public interface IKeyValueStore
+public partial interface IKeyValueStore
 {
     /// <summary>Sets a key's value.</summary>
     /// <param name="key">1 byte to 4 KiB.</param>
@@ -177,13 +180,13 @@ public interface IKeyValueStore
     /// commit, nothing is written, and the delegate runs again on a new transaction.
     /// </summary>
     /// <param name="work">
-    /// Reads and writes through the given transaction, without committing it. It may run several times, so it should
-    /// have no other effects. Its reads are checked only at the commit, so a run that is later discarded may see values
+    /// Reads and writes through the given transaction, and need not commit it. It may run several times. Its calls on
+    /// the store itself are not part of the transaction, and take effect in every run. Its reads are checked only at the commit, so a run that is later discarded may see values
     /// from different moments.
     /// </param>
     /// <returns>The result of the run whose writes were applied.</returns>
     /// <exception cref="ConflictException">
-    /// Every attempt conflicted with another writer; nothing was written.
+    /// Every attempt conflicted with another writer; none of the transaction's writes was applied.
     /// </exception>
     async Task<T> TransactAsync<T>(Func<StoreTransaction, Task<T>> work, CancellationToken cancellationToken = default)
     {
@@ -193,8 +196,7 @@ public interface IKeyValueStore
         {
             if (await StoreTransaction.TryWorkAsync(this, work, cancellationToken) is (true, var result)) return result;
         }
-        throw new ConflictException(
-            $"All {MostAttempts} attempts conflicted with other writes to the same keys; nothing was written.");
+        throw StoreTransaction.AllConflicted(MostAttempts);
     }
 
     /// <summary>
@@ -257,6 +259,18 @@ public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMe
     /// 0 unless the scan has asked for versions and values, and the cluster uses the formats of 0.3.0.
     /// </summary>
     public long Version { get; init; }
+
+    /// <summary>The key as UTF-8 text.</summary>
+    public string KeyText => Encoding.UTF8.GetString(Key.Span);
+
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value.Span);
+
+    /// <summary>Pass it as <c>after</c> to continue the scan behind this row. It is safe in a URL, and reveals the key.</summary>
+    public string Cursor => Base64Url.EncodeToString(Key.Span);
+
+    /// <summary>The key and value as text, such as <c>a = 1</c>.</summary>
+    public override string ToString() => $"{KeyText} = {Text}";
 }
 
 /// <summary>

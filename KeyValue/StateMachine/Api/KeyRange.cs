@@ -19,6 +19,10 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
         return new KeyRange(start, end);
     }
 
+    /// <summary>The keys that begin with the given bytes. A null array is refused, because it would mean all keys.</summary>
+    public static KeyRange Prefix<TByte>(TByte[]? prefix) where TByte : struct, IEquatable<byte> =>
+        Prefix(NullArrays.RequirePrefix(prefix));
+
     /// <summary>The keys that begin with a text in UTF-8.</summary>
     public static KeyRange Prefix(string prefix) => Prefix(Text.Encode(prefix));
 

@@ -1,3 +1,6 @@
+using System.Buffers.Text;
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Convenience calls on top of <see cref="IKeyValueStore"/>. They throw the same exceptions.</summary>
@@ -80,7 +83,40 @@ public static class KeyValueStoreExtensions
         return store.ScanAsync(range.Start, range.End, options, cancellationToken);
     }
 
-    /// <param name="transaction">Has one condition and one write.</param>
+    // The low priorities keep `default`, `null` and `[]` as arguments from becoming ambiguous.
+
+    /// <inheritdoc cref="GetManyAsync(IKeyValueStore, IEnumerable{ReadOnlyMemory{byte}}, ReadOptions, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public static Task<IReadOnlyList<ReadOnlyMemory<byte>?>> GetManyAsync(this IKeyValueStore store,
+        IEnumerable<string> keys, ReadOptions options = default, CancellationToken cancellationToken = default) =>
+        store.GetManyAsync([.. keys.Select(key => (ReadOnlyMemory<byte>)Text.Encode(key))], options, cancellationToken);
+
+    /// <summary>Continues a scan behind a row, in the direction that the options name.</summary>
+    /// <param name="after">The row's <see cref="KeyValueEntry.Cursor"/>; null or empty to start at the beginning.</param>
+    [OverloadResolutionPriority(-1)]
+    public static IAsyncEnumerable<KeyValueEntry> ScanAsync(this IKeyValueStore store, KeyRange range, string? after,
+        ScanOptions options = default, CancellationToken cancellationToken = default)
+    {
+        if (string.IsNullOrEmpty(after)) return store.ScanAsync(range, options, cancellationToken);
+        if (!Base64Url.IsValid(after) || Base64Url.DecodeFromChars(after) is not [_, ..] key || !range.Contains(key))
+            throw new KeyValueArgumentException("BadArgument", $"'{after}' is not the Cursor of a row in this range.");
+        if (options.Reverse) return store.ScanAsync(range with { End = key }, options, cancellationToken);
+        // The key after this one may be too long for a bound, so the scan begins at the row, and skips it.
+        return SkipAsync(cancellationToken);
+
+        async IAsyncEnumerable<KeyValueEntry> SkipAsync([EnumeratorCancellation] CancellationToken token)
+        {
+            int left = options.Limit, limit = left is > 0 and < int.MaxValue ? left + 1 : left;
+            await foreach (KeyValueEntry row in store.ScanAsync(range with { Start = key }, options with { Limit = limit }, token))
+            {
+                if (row.Key.Span.SequenceEqual(key)) continue;
+                yield return row;
+                if (left > 0 && --left == 0) break;
+            }
+        }
+    }
+
+    /// <param name="transaction">Has one write.</param>
     internal static async Task<WriteResult> WriteAsync(
         StoreTransaction transaction, CancellationToken cancellationToken)
     {

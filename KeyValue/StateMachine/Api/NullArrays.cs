@@ -17,6 +17,10 @@ internal static class NullArrays
     /// <exception cref="KeyValueArgumentException">The array is null.</exception>
     public static ReadOnlyMemory<byte> Require<TByte>(TByte[]? bytes) => Optional(bytes) ?? throw IsNull();
 
+    /// <inheritdoc cref="Require"/>
+    public static ReadOnlyMemory<byte> RequirePrefix<TByte>(TByte[]? bytes) => Optional(bytes)
+        ?? throw new KeyValueArgumentException("BadArgument", "The prefix is null; nothing was sent. For all keys, use KeyRange.All.");
+
     private static KeyValueArgumentException IsNull() => new("BadArgument",
         "The value is null; nothing was sent. Give an empty array to store no bytes; "
         + "to remove a key, use DeleteAsync.");

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
 
@@ -5,7 +6,14 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>A row of a <see cref="StoreQueue"/>.</summary>
 /// <param name="Sequence">Higher than that of every earlier row of the queue.</param>
-public readonly record struct QueueItem(long Sequence, ReadOnlyMemory<byte> Value);
+public readonly record struct QueueItem(long Sequence, ReadOnlyMemory<byte> Value)
+{
+    /// <summary>The value as UTF-8 text.</summary>
+    public string Text => Encoding.UTF8.GetString(Value.Span);
+
+    /// <inheritdoc cref="Text"/>
+    public override string ToString() => Text;
+}
 
 /// <summary>
 /// An ordered log under one prefix, for any number of writers and readers. A reader that has seen a row has seen all
@@ -29,6 +37,10 @@ public sealed class StoreQueue(IKeyValueStore store, string prefix)
     /// <summary>Adds a row at the end, at most once, and returns its sequence number.</summary>
     public Task<long> EnqueueAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
         store.EnqueueAsync(_prefix, value, cancellationToken);
+
+    /// <summary>Adds a row at the end, at most once, and returns its sequence number. A null array is refused.</summary>
+    public Task<long> EnqueueAsync<TByte>(TByte[]? value, CancellationToken cancellationToken = default)
+        where TByte : struct, IEquatable<byte> => EnqueueAsync(NullArrays.Require(value), cancellationToken);
 
     /// <summary>Reads the rows that exist now, in order.</summary>
     /// <param name="after">The sequence number of the last row that is not wanted; 0 to read from the first
@@ -74,6 +86,10 @@ public sealed class StoreQueue(IKeyValueStore store, string prefix)
     /// <summary>Removes the rows up to and including a sequence number, and returns how many there were.</summary>
     public Task<long> TrimAsync(long through, CancellationToken cancellationToken = default) =>
         store.DeleteRangeAsync(Range with { End = RangeAfter(through).Start }, ColumnFamily.Default, cancellationToken);
+
+    [Obsolete("This is a sequence number, not a number of rows. Write 'through: item.Sequence'.", DiagnosticId = BareNumbers.Warning)]
+    public Task<long> TrimAsync<TInt>(TInt number, CancellationToken cancellationToken = default)
+        where TInt : IBinaryInteger<TInt>, IEquatable<int> => TrimAsync(long.CreateChecked(number), cancellationToken);
 
     private KeyRange RangeAfter(long sequence)
     {

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// All conditions are checked first, and then the writes are applied in order. Do not modify the buffers of keys and
 /// values until <see cref="CommitAsync"/> has returned its task.
 /// </remarks>
-public sealed class StoreTransaction(IKeyValueStore store)
+public sealed partial class StoreTransaction(IKeyValueStore store)
 {
     private readonly Lock _lock = new();
     private readonly List<TransactionCondition> _conditions = [];
@@ -143,42 +143,18 @@ public sealed class StoreTransaction(IKeyValueStore store)
     /// written, and the result names the first condition that failed.
     /// </summary>
     public Task<TransactionResult> CommitAsync(CancellationToken cancellationToken = default) =>
-        store.CommitAsync(this, cancellationToken);
+        FindAppliedCommit() ?? Track(store.CommitAsync(this, cancellationToken));
 
     /// <summary>Adds a write of any kind.</summary>
     internal StoreTransaction Add(in WriteOperation write)
     {
         lock (_lock)
         {
+            RequireUncommitted();
             _writes.Add(write);
             if (_known is not null) Note(write);
         }
         return this;
-    }
-
-    /// <summary>Runs work on a new transaction and commits it.</summary>
-    /// <returns>IsDone is false if something that the work read has changed, so that it must run again.</returns>
-    internal static async Task<(bool IsDone, T Result)> TryWorkAsync<T>(
-        IKeyValueStore store, Func<StoreTransaction, Task<T>> work, CancellationToken token)
-    {
-        token.ThrowIfCancellationRequested();
-        var transaction = new StoreTransaction(store);
-        T result;
-        try
-        {
-            result = await work(transaction);
-        }
-        catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
-        {
-            // The delegate may have thrown only because it read inconsistent values from different moments. Validate
-            // its reads: rethrow if they are still current, and otherwise ask for a retry.
-            var reads = new StoreTransaction(store);
-            lock (transaction._lock) reads._conditions.AddRange(transaction._conditions);
-            if (reads._conditions.Count < 2 || (await reads.CommitAsync(token)).Committed) throw;
-            return (false, default!);
-        }
-        bool isEmpty = transaction.Conditions.Count + transaction.Writes.Count == 0;
-        return (isEmpty || (await transaction.CommitAsync(token)).Committed, result);
     }
 
     private void Note(in WriteOperation write) => _known![(write.Family, write.Key)] =

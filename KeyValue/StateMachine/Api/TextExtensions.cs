@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Calls of <see cref="IKeyValueStore"/> that take strings, stored as UTF-8, or objects, stored as JSON.
 /// </summary>
-public static class TextExtensions
+public static partial class TextExtensions
 {
     /// <summary>Sets a key's value.</summary>
     /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
@@ -68,7 +68,7 @@ public static class TextExtensions
     /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public static Task PutJsonAsync<T>(this IKeyValueStore store, string key, T value, TimeSpan? timeToLive = null,
         JsonSerializerOptions? json = null, CancellationToken cancellationToken = default) =>
-        store.PutAsync(key, JsonSerializer.SerializeToUtf8Bytes(value, json).AsMemory(), timeToLive, cancellationToken);
+        store.PutAsync(key, JsonValues.Write(value, json).AsMemory(), timeToLive, cancellationToken);
 
     /// <summary>The object that a key holds as JSON; the default value if the key is missing.</summary>
     /// <exception cref="JsonException">The value is not valid JSON for this type.</exception>
@@ -77,7 +77,7 @@ public static class TextExtensions
     {
         ArgumentNullException.ThrowIfNull(store);
         ReadOnlyMemory<byte>? value = await store.GetAsync(Text.Encode(key), options, cancellationToken);
-        return value is { } found ? JsonSerializer.Deserialize<T>(found.Span, json) : default;
+        return value is { } found ? JsonValues.Read<T>(found.Span, json) : default;
     }
 
     /// <summary>Sets a key's value to an object as JSON.</summary>
@@ -87,7 +87,7 @@ public static class TextExtensions
     {
         ArgumentNullException.ThrowIfNull(transaction);
         return transaction.Put(
-            Text.Encode(key), JsonSerializer.SerializeToUtf8Bytes(value, json).AsMemory(), timeToLive);
+            Text.Encode(key), JsonValues.Write(value, json).AsMemory(), timeToLive);
     }
 
     /// <summary>The value as an object that was stored as JSON.</summary>
@@ -95,6 +95,6 @@ public static class TextExtensions
     public static T? AsJson<T>(this VersionedValue value, JsonSerializerOptions? json = null)
     {
         ArgumentNullException.ThrowIfNull(value);
-        return JsonSerializer.Deserialize<T>(value.Value.Span, json);
+        return JsonValues.Read<T>(value.Value.Span, json);
     }
 }

@@ -12,4 +12,7 @@ public sealed record VersionedValue(ReadOnlyMemory<byte> Value, long Version, Ti
 {
     /// <summary>The value as UTF-8 text.</summary>
     public string Text => Encoding.UTF8.GetString(Value.Span);
+
+    /// <inheritdoc cref="Text"/>
+    public override string ToString() => Text;
 }

@@ -13,6 +13,20 @@ public sealed class ExampleTests
     {
         string[] examples = [.. new Page(page).Examples("csharp")];
         Assert.NotEmpty(examples);
+        Assert.Empty(Compile(examples));
+    }
+
+    [Theory]
+    [InlineData("store.PutAsync(\"k\", \"v\", 60)")]
+    [InlineData("store.PutAsync(new byte[1], new byte[1], 0)")]
+    [InlineData("((KvClient)store).PutAsync(new byte[1], new byte[1].AsMemory(), 0, default)")]
+    [InlineData("store.DeleteAsync(new byte[1], 0)")]
+    [InlineData("new StoreQueue(store, \"q/\").TrimAsync(100)")]
+    public void The_compiler_warns_of_a_number_that_can_be_misread(string call) =>
+        Assert.Equal("RAFT001", Assert.Single(Compile([$"await {call};"])).Id);
+
+    private static IEnumerable<Diagnostic> Compile(string[] examples)
+    {
         IEnumerable<SyntaxTree> trees = examples.Select((example, number) => CSharpSyntaxTree.ParseText($$"""
             using System.Text;
             using Orleans.Raft.KeyValue;
@@ -29,7 +43,7 @@ public sealed class ExampleTests
             [.. ProductCode.Compilation.References, .. ProductCode.Assemblies("Orleans.Raft.")],
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary,
                 nullableContextOptions: NullableContextOptions.Enable));
-        Assert.Empty(compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning));
+        return compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning);
     }
 
     [Fact]

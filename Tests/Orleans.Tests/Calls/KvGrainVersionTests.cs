@@ -34,6 +34,36 @@ public class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Every_call_takes_text_and_JSON()
+    {
+        await Kv.Put("k", "1");
+        await Kv.Append("k", "2");
+        Assert.True((await Kv.CompareAndSet("k", "12", "[3]")).Applied);
+        Assert.Equal(3, (await Kv.GetJson<int[]>("k"))![0]);
+        Assert.False((await Kv.PutJson("k", 4, ifVersion: 0)).Applied);
+        KvWriteResult put = await Kv.PutIfVersion("k", "4", (await Kv.Read("k"))!.Version);
+        Assert.True((await Kv.Commit(new KvTransaction().RequireVersion("k", put.Version).RequireValue("k", "4")
+            .RequireAbsent("l").Put("l", Low).PutJson("l", 5).Delete("m"))).Committed);
+        Assert.Equal(["4", "5", null], (await Kv.ReadMany(["k", "l", "m"])).Select(row => row?.ToString()));
+        KvRow row = Assert.Single((await Kv.Scan(KvRange.Prefix("l"))).Rows);
+        Assert.Equal(("l = 5", 5), ($"{row}", row.AsJson<int>()));
+        Assert.True((await Kv.DeleteIfVersion("k", put.Version)).Applied);
+        await Kv.Delete("l");
+        Assert.Null(await Kv.GetText("k") ?? await Kv.GetText("l"));
+        Assert.Equal(KvErrorCodes.BadArgument, (await Assert.ThrowsAsync<KvGrainException>(() => Kv.Put("k", (string?)null))).Code);
+    }
+
+    [Fact]
+    public async Task Transact_awaits_its_callback_and_refuses_a_commit_inside_it()
+    {
+        await Kv.Transact([Low], async (_, transaction) => transaction.Put(Low, await Kv.GetText(High) ?? "1"));
+        KvGrainException refused = await Assert.ThrowsAsync<KvGrainException>(
+            () => Kv.Transact([Low], (_, transaction) => Kv.Commit(transaction.Put(Low, "2"))));
+        Assert.Contains("Remove this Commit", refused.Message, StringComparison.Ordinal);
+        Assert.Equal("1", await Kv.GetText(Low));
+    }
+
+    [Fact]
     public async Task A_transaction_over_two_groups_applies_all_writes_or_names_the_condition_that_failed()
     {
         KvTransaction transaction = new KvTransaction().RequireAbsent(Low).RequireValue(High, [1])

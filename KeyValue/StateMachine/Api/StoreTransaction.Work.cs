@@ -1,0 +1,88 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <content>One attempt of <see cref="IKeyValueStore.TransactAsync"/>.</content>
+public sealed partial class StoreTransaction
+{
+    private bool _isOfCallback;
+
+    /// <summary>The commits with writes that a callback has begun itself; null if there are none.</summary>
+    private List<Task<TransactionResult>>? _commits;
+
+    /// <summary>Runs work on a new transaction, and commits it unless the work has done so.</summary>
+    /// <returns>IsDone is false if something that the work read has changed, so that it must run again.</returns>
+    internal static async Task<(bool IsDone, T Result)> TryWorkAsync<T>(
+        IKeyValueStore store, Func<StoreTransaction, Task<T>> work, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        var transaction = new StoreTransaction(store) { _isOfCallback = true };
+        T result;
+        try
+        {
+            result = await work(transaction);
+        }
+        catch (Exception failure) when (failure is not (OutcomeUnknownException or OperationCanceledException))
+        {
+            bool isCommitted = await transaction.IsCommittedAsync();
+            // The store's other exceptions promise that nothing was written.
+            if (isCommitted && failure is KeyValueException)
+                throw new OutcomeUnknownException($"The callback has committed its transaction, and then failed: {failure.Message}", failure);
+            // The work may have thrown only because it read values from different moments.
+            if (isCommitted || failure is KeyValueException || await transaction.AreReadsCurrentAsync(token)) throw;
+            return (false, default!);
+        }
+        bool isEmpty = transaction._conditions.Count + transaction._writes.Count == 0;
+        if (isEmpty || await transaction.IsCommittedAsync()) return (true, result);
+        transaction._isOfCallback = false;
+        return ((await transaction.CommitAsync(token)).Committed, result);
+    }
+
+    internal static ConflictException AllConflicted(int attempts) => new(
+        $"All {attempts} attempts conflicted with other writes to the same keys; none of the transaction's writes was "
+        + "applied. The callback's calls on the store itself are not part of the transaction.");
+
+    /// <summary>Remembers a commit that a callback has begun, so that its writes are not applied again.</summary>
+    internal Task<TransactionResult> Track(Task<TransactionResult> commit)
+    {
+        if (_isOfCallback && _writes.Count > 0)
+            lock (_lock) (_commits ??= []).Add(commit);
+        return commit;
+    }
+
+    /// <summary>The callback's own commit, if that has succeeded.</summary>
+    internal Task<TransactionResult>? FindAppliedCommit()
+    {
+        if (_commits is null) return null;
+        lock (_lock) return _commits.Find(static commit => commit is { IsCompletedSuccessfully: true, Result.Committed: true });
+    }
+
+    private void RequireUncommitted()
+    {
+        if (_commits?.Exists(static commit => !commit.IsCompleted) == true || FindAppliedCommit() is not null)
+        {
+            throw new InvalidOperationException("The callback has committed this transaction already, so it cannot add "
+                + "this write. Remove the call of CommitAsync: TransactAsync commits when the callback ends.");
+        }
+    }
+
+    /// <exception cref="OutcomeUnknownException">The callback's own commit may have been applied.</exception>
+    private async Task<bool> IsCommittedAsync()
+    {
+        if (_commits is null) return false;
+        Task<TransactionResult>[] commits;
+        lock (_lock) commits = [.. _commits];
+        await ((Task)Task.WhenAll(commits)).ConfigureAwait(
+            ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        if (FindAppliedCommit() is not null) return true;
+        // A commit that was certainly not applied is repeated, and reports its failure then.
+        foreach (Task<TransactionResult> commit in commits)
+            if (commit.Exception?.InnerException is not KeyValueException or OutcomeUnknownException) await commit;
+        return false;
+    }
+
+    private async Task<bool> AreReadsCurrentAsync(CancellationToken token)
+    {
+        var reads = new StoreTransaction(store);
+        lock (_lock) reads._conditions.AddRange(_conditions);
+        return reads._conditions.Count < 2 || (await reads.CommitAsync(token)).Committed;
+    }
+}
