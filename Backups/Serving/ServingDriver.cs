@@ -20,7 +20,7 @@ internal sealed partial class ServingDriver(
     private readonly CancellationTokenSource _stopping = new(), _ending = new();
     private readonly Exception?[] _failures = new Exception?[Enum.GetValues<ServingWork>().Length];
     private readonly long _began = client.Time.GetTimestamp();
-    private readonly LogThrottle _notices = new(client.Time, TimeSpan.FromSeconds(10));
+    private LogThrottle? _notices;
     private volatile ServingState _state = ServingRules.Begin(settings.Source);
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task[] _loops = [];
@@ -64,7 +64,10 @@ internal sealed partial class ServingDriver(
             if (before.Retirement is null && after.Retirement is { IsReplaced: false } demoted)
                 host.Inform($"The demotion was requested by {demoted.Caller ?? "an unknown caller"}");
             if (after.LineageProblem is { } problem && problem != before.LineageProblem) LogLineage(logger, problem);
-            if (seen is Waiting && after.WhyHeldBack is not null && _notices.TryPass()) LogWaiting(logger, after.Why);
+            if (seen is not Waiting || after.WhyHeldBack is null) return;
+            // Silos that start together wait briefly for each other, so the period begins with the wait, not with the start.
+            if (_notices is null || after.HasTried != before.HasTried) _notices = new(client.Time, TimeSpan.FromSeconds(10));
+            if (_notices.TryPass()) LogWaiting(logger, after.Why);
         }
     }
 
