@@ -37,6 +37,10 @@ internal readonly record struct Subject(string Unit, string Type, string Key)
 /// <param name="Values">Is printed only on request.</param>
 internal sealed partial record Finding(FindingKind Kind, string Name, string? Detail = null, string? Values = null)
 {
+    /// <summary>The stored name within the class, if it may have been a dictionary's key. It is then a value too.
+    /// </summary>
+    public string? Key { get; init; }
+
     /// <summary>A type's name without type arguments, so that it can be typed.</summary>
     public static string NameOf(string type) => TypeArguments().Replace(type, "").Replace('+', '.');
 
@@ -52,6 +56,8 @@ internal sealed class Findings(RehearsalSettings settings)
     /// <summary>Stored names may be without number, for example after a dictionary has become a class.</summary>
     private const int MaxLines = 1000;
 
+    private const string HiddenKey = ".?";
+
     private readonly Dictionary<(FindingKind Kind, string Name, string? Detail, string Unit), Line> _lines = [];
     private readonly SortedDictionary<(string Remark, string Unit), long> _counts = [];
     private readonly Dictionary<string, long> _checked = new() { ["state"] = 0, ["event"] = 0, ["snapshot"] = 0 };
@@ -63,7 +69,8 @@ internal sealed class Findings(RehearsalSettings settings)
     {
         _checked[subject.Unit]++;
         if (found is []) return;
-        foreach (Finding finding in found.DistinctBy(one => (one.Kind, one.Name, one.Detail))) Note(subject, finding);
+        foreach (Finding finding in found.Select(WithKey).DistinctBy(one => (one.Kind, one.Name, one.Detail)))
+            Note(subject, finding);
     }
 
     public void Note(Subject subject, Finding finding)
@@ -107,6 +114,16 @@ internal sealed class Findings(RehearsalSettings settings)
                 report.WriteLine(
                     $"         {grain}: {values![..Math.Min(values!.Length, MaxValueLength)].ReplaceLineEndings(" ")}");
         }
+        if (_lines.Keys.Any(key => key.Name.EndsWith(HiddenKey, StringComparison.Ordinal)))
+        {
+            report.WriteLine($"Note: '{HiddenKey}' stands for stored names that may be keys of a dictionary. They are "
+                + "shown with the values, or if you accept them.");
+        }
+        if (_lines.Keys.Any(key => key.Kind == FindingKind.Renamed))
+        {
+            report.WriteLine("Note: a new member that reuses an [Id] takes the stored value too, and so is listed as "
+                + "renamed. Give such a member a new [Id].");
+        }
         foreach (string unused in settings.Accepted.Where(one => !_lines.Keys.Any(key => Means(one, key.Name))))
             report.WriteLine($"Note: '{unused}' is accepted, but no finding has that name.");
         if (open == 0 && _checked.Values.Sum() == 0)
@@ -138,6 +155,11 @@ internal sealed class Findings(RehearsalSettings settings)
         || (accepted.AsSpan().ContainsAny(".:") && name.EndsWith($".{accepted}", StringComparison.Ordinal));
 
     private bool IsAccepted(string name) => Array.Exists(settings.Accepted, one => Means(one, name));
+
+    private Finding WithKey(Finding finding) => finding.Key is null ? finding
+        : $"{finding.Name}.{finding.Key}" is var name && (settings.ShowsValues || IsAccepted(name))
+            ? finding with { Name = name }
+            : finding with { Name = finding.Name + HiddenKey };
 
     private sealed class Line
     {

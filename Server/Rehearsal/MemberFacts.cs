@@ -25,15 +25,6 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
         return _classes[type] = new(type, Finding.NameOf($"{type}"), contract, shared.NamesWithIds(type), shown);
     }
 
-    /// <summary>Whether a stored object is known to have had members. The names in any other may be keys.</summary>
-    /// <param name="now">The class that reads it.</param>
-    public bool HadMembers(TreeNode stored, ClassFacts now) => stored.Type is { } type
-        ? Of(type, null).Contract is JsonObjectContract { ExtensionDataSetter: null }
-            || (Of(type, null).Type == typeof(object) && !type.Contains("Dictionary", StringComparison.Ordinal))
-        // With these settings a dictionary would name its class.
-        : codecs.Json.Settings.TypeNameHandling.HasFlag(Newtonsoft.Json.TypeNameHandling.Objects)
-            || stored.Parts.Exists(part => now.Knows(part.Name));
-
     /// <summary>Whether a property has no value of its own. It may then show another one at each write, as with a
     /// clock.</summary>
     private static bool IsOnlyShown(JsonProperty member, JsonObjectContract owner)
@@ -42,9 +33,7 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
             Array.Find(member.DeclaringType?.GetProperties(StateContracts.Declared | BindingFlags.Static) ?? [],
             one => one.Name == member.UnderlyingName);
         if (property is null || MemberIds.Of(property.DeclaringType!).Any(one => one.Name == property.Name)
-            || (StateContracts.UsesParameters(owner)
-                && owner.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is not null))
-            return false;
+            || StateContracts.ParameterOf(owner, member) >= 0) return false;
         // A getter may be all that stores the object in a private field of another name.
         if (member.ValueProvider is StateMember { MayKeep: true } getter && getter.Maker.PrivateFields.Any(field =>
             !owner.Properties.Any(other => MemberIds.IsBehind(field, other.UnderlyingName)))) return false;

@@ -74,9 +74,6 @@ internal sealed class TreeComparison(MemberFacts classes)
             + (parts is [_, var power] ? double.Parse(power, CultureInfo.InvariantCulture) : 0));
     }
 
-    private static bool MayBeMember(string name) => name.TrimStart('#') is [var first, ..] plain
-        && !char.IsDigit(first) && plain.All(next => char.IsLetterOrDigit(next) || next == '_');
-
     /// <summary>The members by their names, also those that are only listed as defaults.</summary>
     private static Dictionary<string, TreeNode> MembersOf(TreeNode owner)
     {
@@ -127,8 +124,7 @@ internal sealed class TreeComparison(MemberFacts classes)
             else _uncompared++;
         }
         if (old.Kind == NodeKind.List) CompareItems(old, now, facts, place);
-        else if (facts.Contract is JsonObjectContract owner)
-            CompareMembers(MembersOf(old), MembersOf(now), facts, owner, classes.HadMembers(old, facts));
+        else if (facts.Contract is JsonObjectContract owner) CompareMembers(old, MembersOf(now), facts, owner);
         else CompareEntries(old, now, facts.Contract as JsonDictionaryContract, place);
     }
 
@@ -189,14 +185,17 @@ internal sealed class TreeComparison(MemberFacts classes)
             Report(FindingKind.Changed, place, old, now, "it gets keys");
     }
 
-    private void CompareMembers(Dictionary<string, TreeNode> olds, Dictionary<string, TreeNode> nows, ClassFacts facts,
-        JsonObjectContract owner, bool hadMembers)
+    private void CompareMembers(
+        TreeNode stored, Dictionary<string, TreeNode> nows, ClassFacts facts, JsonObjectContract owner)
     {
+        Dictionary<string, TreeNode> olds = MembersOf(stored);
+        // A dictionary may have become a class, even one of the same name. But it has no list of defaults.
+        bool hadMembers = owner.ExtensionDataSetter is null && stored.Parts.Exists(part => part.Name == "$defaults");
         List<string> added = [.. nows.Keys.Where(name => !olds.ContainsKey(name) && !facts.OnlyShown.Contains(name))];
         foreach ((string name, TreeNode old) in olds)
         {
-            bool isMember = facts.Knows(name) || (hadMembers && MayBeMember(name));
-            var place = new Place(facts.Name, isMember ? name : null);
+            string? key = hadMembers || facts.Knows(name) ? null : name.TrimStart('#');
+            var place = new Place(facts.Name, key is null ? name : null);
             bool isShown = facts.OnlyShown.Contains(name);
             if (isShown && !facts.HadIds.Contains(name)) continue;
             if (!isShown && nows.TryGetValue(name, out TreeNode? same)) Compare(old, same, TypeOf(name), place);
@@ -205,7 +204,7 @@ internal sealed class TreeComparison(MemberFacts classes)
             {
                 added.Remove(successor);
                 // Any zero looks like any other.
-                if (!IsDefault(old)) _found.Add(new(FindingKind.Renamed, $"{place}", NameOf(successor)));
+                if (!IsDefault(old)) _found.Add(new(FindingKind.Renamed, $"{place}", NameOf(successor)) { Key = key });
             }
             // A private field may have become the property that showed it, or the other way round.
             else if (nows.Keys.Any(other => other != name && Plain(other) == Plain(name)
@@ -215,10 +214,12 @@ internal sealed class TreeComparison(MemberFacts classes)
             else if (!IsDefault(old)
                 || owner.Properties.GetProperty(name, StringComparison.Ordinal) is not { Ignored: false })
             {
-                _found.Add(new(FindingKind.Lost, $"{place}",
-                    Values: isMember ? $"{old} is gone" : $"the key \"{name}\" is gone",
-                    Detail: isMember && facts.HadIds.Count > 0 && !facts.HadIds.Contains(name)
-                        ? "it had no [Id], so it may have been a computed getter" : null));
+                _found.Add(new(FindingKind.Lost, $"{place}", Values: $"{old} is gone",
+                    Detail: facts.HadIds.Count > 0 && !facts.HadIds.Contains(name)
+                        ? "it had no [Id], so it may have been a computed getter" : null)
+                {
+                    Key = key,
+                });
             }
         }
 

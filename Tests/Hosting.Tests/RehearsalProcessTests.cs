@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Newtonsoft.Json;
 using Orleans.Raft.Testing;
 using Orleans.Storage;
@@ -48,16 +49,15 @@ public sealed class RehearsalProcessTests : IDisposable
                 (Path.Combine(_directory, "data"), port, 0, port + 1);
             (options.Backup.To, options.Backup.Every) = (Backups, TimeSpan.FromSeconds(1));
         })).Build();
+        using var backups = new WrittenBackups();
+        silo.Services.GetRequiredService<ILoggerFactory>().AddProvider(backups);
         await silo.StartAsync();
         await silo.Services.GetRequiredService<IGrainStorage>().WriteStateAsync(
             "counter", GrainId.Create("counter", "a"), new GrainState<Untyped>(new()));
         // The next backup may have begun before the write.
-        int count = CountBackups();
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        while (CountBackups() < count + 2) await Task.Delay(50, deadline.Token);
+        for (int left = backups.Count.CurrentCount + 2; left > 0; left--) await backups.Count.WaitAsync(deadline.Token);
         await silo.StopAsync();
-
-        int CountBackups() => Directory.GetFiles(Backups, "*.bak", SearchOption.AllDirectories).Length;
     }
 
     /// <returns>The exit code and all output.</returns>
@@ -80,6 +80,26 @@ public sealed class RehearsalProcessTests : IDisposable
         return $"{process.ExitCode} {string.Concat(said)}";
     }
 
+    /// <summary>Counts the log's messages about finished backups.</summary>
+    private sealed class WrittenBackups : ILoggerProvider, ILogger
+    {
+        public SemaphoreSlim Count { get; } = new(0);
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter)
+        {
+            if (eventId.Id == 344) Count.Release();
+        }
+
+        public void Dispose() => Count.Dispose();
+    }
+
     /// <summary>The state of an earlier build. Its JSON names no class.</summary>
     [JsonConverter(typeof(Writer))]
     public sealed class Untyped;
@@ -87,7 +107,7 @@ public sealed class RehearsalProcessTests : IDisposable
     public sealed class Writer : JsonConverter<Untyped>
     {
         public override void WriteJson(JsonWriter writer, Untyped? value, JsonSerializer serializer) =>
-            writer.WriteRawValue("""{"Value":5,"Extra":7}""");
+            writer.WriteRawValue("""{"Value":5,"Extra":7,"$defaults":"$null"}""");
 
         public override Untyped ReadJson(JsonReader reader, Type objectType, Untyped? existingValue,
             bool hasExistingValue, JsonSerializer serializer) => throw new NotSupportedException();

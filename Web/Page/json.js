@@ -79,7 +79,7 @@ export function itemsOf(value) {
 
 /** The value inside the wrapper of bytes, of a JsonElement or of Orleans' binary format. @param {Value} value */
 export const wrappedIn = (value) =>
-  (headOf(value, "$type") === "$binary" ? memberOf(value, "$json")?.value : undefined) ??
+  (headOf(value, "$type") === "$binary" ? (memberOf(value, "$json") ?? memberOf(value, "$value"))?.value : undefined) ??
   (headOf(value, "$type") && value.members.length === 2 ? memberOf(value, "$value")?.value : undefined);
 
 /** @param {Value} value */

@@ -92,18 +92,38 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Assert.Equal(2, _silo.Warnings.Count);
     }
 
-    [Fact]
-    public void A_class_whose_generated_ids_cannot_be_read_is_logged()
+    /// <summary>The class's generated method writes at most its first member in a form that is known.</summary>
+    [Theory, InlineData(0), InlineData(1)]
+    public void A_class_whose_generated_ids_cannot_all_be_read_is_logged(int readable)
     {
-        TypeBuilder type = AssemblyBuilder.DefineDynamicAssembly(new("Ungenerated"), AssemblyBuilderAccess.Run)
-            .DefineDynamicModule("Ungenerated").DefineType("Ungenerated", TypeAttributes.Public);
+        ModuleBuilder module = AssemblyBuilder.DefineDynamicAssembly(new("Ungenerated"), AssemblyBuilderAccess.Run)
+            .DefineDynamicModule("Ungenerated");
+        TypeBuilder type = module.DefineType("Ungenerated", TypeAttributes.Public);
         Type mark = typeof(GenerateSerializerAttribute);
         type.SetCustomAttribute(new(mark.GetConstructor([])!, [],
             [mark.GetProperty(nameof(GenerateFieldIds))!], [GenerateFieldIds.PublicProperties]));
-        type.DefineField("<Count>k__BackingField", typeof(int), FieldAttributes.Private);
+        FieldBuilder first = type.DefineField("<Count>k__BackingField", typeof(int), FieldAttributes.Private);
+        type.DefineField("<Total>k__BackingField", typeof(int), FieldAttributes.Private);
+        Type made = type.CreateType();
+        TypeBuilder codec = module.DefineType("OrleansCodeGen.Codec");
+        MethodBuilder write = codec.DefineMethod("WriteField", MethodAttributes.Static, null, [typeof(int), typeof(int)]);
+        write.GetILGenerator().Emit(OpCodes.Ret);
+        ILGenerator code = codec.DefineMethod("Serialize", MethodAttributes.Public, null, [made]).GetILGenerator();
+        for (int i = 0; i < readable; i++)
+        {
+            code.Emit(OpCodes.Ldc_I4_7);
+            code.Emit(OpCodes.Ldarg_1);
+            code.Emit(OpCodes.Ldfld, first);
+            code.Emit(OpCodes.Call, write);
+        }
+        code.Emit(OpCodes.Ret);
+        codec.CreateType();
+
         _silo.Write(new Numbered(1));
-        _silo.Json.Codecs.Classes.Add(type.CreateType());
-        Assert.Contains("The ids of Ungenerated cannot be read", Assert.Single(_silo.Warnings));
+        _silo.Json.Codecs.Classes.Add(made);
+
+        Assert.Equal(readable, MemberIds.Of(made).Length);
+        Assert.Contains("The ids of Ungenerated cannot all be read", Assert.Single(_silo.Warnings));
     }
 
     [Fact]

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class RoundTripTests(SharedCluster cluster)
 {
     private static int Seeds =>
-        int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 120;
+        int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 200;
 
     [Theory]
     [InlineData(false)]

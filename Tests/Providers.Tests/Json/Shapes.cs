@@ -67,6 +67,23 @@ public sealed class TwoWays<T> : IShape
     [Id(1)] public int Number { get; init; }
 }
 
+/// <summary>The parameter's type leaves the class to Json.NET, so it gets a binary copy if that loses the tag's type.
+/// </summary>
+[GenerateSerializer]
+public sealed class Widened(long count) : IShape
+{
+    [Id(0)] public int Count { get; set; } = (int)count;
+
+    [Id(1)] public object? Tag { get; set; }
+}
+
+/// <summary>Json.NET cannot pass the member to the constructor.</summary>
+[GenerateSerializer]
+public sealed class Unreadable(Uri? count) : IShape
+{
+    [Id(0)] public int Count { get; set; } = count?.Port ?? 5;
+}
+
 [GenerateSerializer]
 public class Base : IShape
 {

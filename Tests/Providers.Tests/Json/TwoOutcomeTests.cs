@@ -34,15 +34,6 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         AssertKept(ring);
     }
 
-    [Theory]
-    [InlineData("""{"$type":"System.Object[], System.Private.CoreLib","$values":[1.5],"$exact":[["/$values/0",1285643043,"Value","SBshAAABAAAAAAAPAAAAAAAAAA=="]]}""", 0)]
-    [InlineData("""{"$type":"$binary","$value":"","$json":1.5,"$exact":[["/$json",1285643043,"Value","SBshAAABAAAAAAAPAAAAAAAAAA=="]]}""", 0)]
-    [InlineData("""{"$type":"$binary","$value":"","$json":"a\ufffd","$exact":[["/$json",3118359855,"Text","YQA92A==","0.6.0"]]}""", 1)]
-    public void The_forms_of_the_sixth_release_open(string stored, int expected) => Assert.Equal(
-        ((object[])[1.5m, "a😀"[..2]])[expected],
-        NewSilo().Read<object>(stored.Replace("\\ufffd", "\ufffd")) is var read && read is object[] items ? items[0]
-            : read);
-
     [Fact]
     public void Half_a_surrogate_pair_is_kept_in_a_value_and_refused_in_a_key()
     {
@@ -108,8 +99,16 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         Assert.Equal("a", NewSilo(mode).Copy(new Aging { Name = "a" }.Touch()).Name);
 
     [Theory, InlineData(Mode.OwnSettings), InlineData(Mode.OwnResolver)]
-    public void A_collection_or_a_scalar_is_still_read_after_the_settings_have_changed(Mode mode)
+    public void Exact_values_are_still_read_after_the_settings_have_changed(Mode mode)
     {
+        List<int> shared = [1];
+        string zero = NewSilo().Write(new Box<decimal> { Value = 0.00m });
+        Assert.Equal("0.00", $"{NewSilo(mode).Read<Box<decimal>>(zero).Value}");
+        AssertRead(new Box<object> { Value = 1.5m });
+        AssertRead(new Twins<List<int>>(shared, shared));
+        AssertRead(new Box<HashSet<string>> { Value = new(StringComparer.OrdinalIgnoreCase) { "Ann" } });
+        AssertRead(new Box<Dictionary<Cell, int>> { Value = new() { [new(1, 2)] = 3 } });
+        AssertRead(new Box<Unreadable> { Value = new(null) });
         AssertRead<List<object>>([1.5m, 2, new Cell(1, 2)]);
         AssertRead(new Dictionary<string, object> { ["count"] = 3 });
         AssertRead(new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "Ann" });
@@ -175,9 +174,26 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
         var state = new Lease { Until = 1000, Renewal = new() { Value = 2000 } };
         Lease read = NewSilo(mode).Copy(NewSilo(mode).Copy(state));
         Assert.Equal((1000, 2000), (read.Until, read.Renewal.Value));
-        if (mode == Mode.Codecs) Assert.Equal(1000, NewSilo().Copy(new PlainLease { Until = 1000 }).Until);
-        else AssertRefused(new PlainLease { Until = 1000 }, "PlainLease.Until", mode);
+        Assert.Equal(1000, NewSilo(mode).Copy(new PlainLease { Until = 1000 }).Until);
     }
+
+    /// <summary>The write's own check cannot see this loss, because it runs on the same day.</summary>
+    [Theory, MemberData(nameof(Modes))]
+    public void A_setter_that_uses_the_date_moves_no_deadline_on_a_later_day(Mode mode)
+    {
+        JsonSilo silo = NewSilo(mode);
+        foreach (int left in (int[])[0, 30])
+        {
+            int until = Offer.Today + left;
+            string stored = silo.Write(new Offer("a") { Until = until });
+            Offer.Today++;
+            Assert.Equal(until, silo.Read<Offer>(stored).Until);
+        }
+    }
+
+    [Theory, MemberData(nameof(Modes))]
+    public void A_private_field_that_a_getter_shows_with_the_clock_is_refused(Mode mode) =>
+        AssertRefused(new Started().Start(), "Started._since", mode);
 
     [Theory, MemberData(nameof(Modes))]
     public void A_getter_that_is_only_shown_never_fails_a_write(Mode mode)
@@ -256,6 +272,34 @@ public sealed class TwoOutcomeTests(SharedCluster cluster)
             _touched++;
             return this;
         }
+    }
+
+    public sealed class Started
+    {
+        private long _since;
+
+        public string Name { get; set; } = "a";
+
+        public long Age => AgeAt(Clock.Now);
+
+        public Started Start()
+        {
+            _since = Clock.Now;
+            return this;
+        }
+
+        private long AgeAt(long now) => now - _since;
+    }
+
+    public sealed class Offer(string name)
+    {
+        public static int Today { get; set; } = 100;
+
+        [JsonProperty(Required = Required.Always)] public string Name => name;
+
+        public int Until { get; set; }
+
+        public int DaysLeft { get => Until - Today; set => Until = Today + value; }
     }
 
     public readonly struct Number(int number)

@@ -43,6 +43,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
             $@"FINDING  {Name}.Account.Limit: loses its value in 1,499 states, such as (rehearsed/a\d+(, |\n)){{3}}",
             report);
         Assert.Contains($"renamed  {Name}.Account.Mail: becomes Email in 1,499 states", report);
+        Assert.Contains("Note: a new member that reuses an [Id]", report);
         Assert.Matches(
             $"FINDING  {Name}.Account:email: .* in 2 states, such as rehearsed/a[01], rehearsed/a[01]\n", report);
         Assert.DoesNotMatch(@"secret|5000|19\.99", report);
@@ -57,6 +58,16 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         string report = await RehearseAsync(passes: true, new("") { Accepted = ["Account.Limit", "Account.Other"] });
         Assert.Contains($"accepted {Name}.Account.Limit", report);
         Assert.Contains("'Account.Other' is accepted, but no finding", report);
+    }
+
+    [Fact]
+    public async Task The_key_of_a_dictionary_that_became_a_class_is_printed_only_on_request()
+    {
+        PutState("a", $$"""{"$type":"{{typeof(Account)}}, {{GetType().Assembly.GetName().Name}}","Balance":2,"bob":1}""");
+        string report = await RehearseAsync(passes: false);
+        Assert.Matches($@"FINDING  {Name}.Account\.\?: loses its value.*\nNote: '\.\?' stands for", report);
+        Assert.DoesNotContain("bob", report);
+        Assert.Contains("Account.bob: loses", await RehearseAsync(passes: false, new("") { ShowsValues = true }));
     }
 
     /// <summary>The record has lost its first parameter, and the deliberate bug gives Balance that value.</summary>
@@ -135,7 +146,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     [Fact]
     public async Task Large_old_transactional_and_binary_states_are_checked_and_cleared_ones_are_not()
     {
-        byte[] json = """{"Gone":1}"""u8.ToArray();
+        byte[] json = """{"Gone":1,"$defaults":"$null"}"""u8.ToArray();
         var chunks = new ChunkSet(Guid.NewGuid(), json.Length, 4);
         for (int i = 0; i < chunks.Count; i++) _rows[ProviderKeys.Describe(chunks.KeyOf(i))] = json[chunks.RangeOf(i)];
         _rows[new StateAddress(Accounts, "large").Path] = RecordHead.Chunked(chunks, 0);
@@ -181,11 +192,11 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         string log = ProviderKeys.Describe(new GrainKeys("events", Service, "Default").Of(GrainId.Create("sum", "1")));
         _rows[$"{log}head"] = RecordHead.Inline(new LogHead(1, 2, []).Encode(), 0);
         byte[] stored = Encoding.UTF8.GetBytes(
-            $$"""{"$type":"{{typeof(Added)}}, {{typeof(Added).Assembly.GetName().Name}}","By":"ann"}""");
+            $$"""{"$type":"{{typeof(Added)}}, {{typeof(Added).Assembly.GetName().Name}}","By":"ann","$defaults":""}""");
         for (int i = firstEvent; i < 3; i++)
             _rows[$"{log}log/00000001/{i:x8}"] = _rows[$"{log}log/00000000/{i:x8}"] = stored;
         _rows[$"{log}snapshot/00000001"] =
-            RecordHead.Inline(new Snapshot(2, """{"Gone":1}"""u8.ToArray(), []).Encode(), 0);
+            RecordHead.Inline(new Snapshot(2, """{"Gone":1,"$defaults":""}"""u8.ToArray(), []).Encode(), 0);
         _rows[$"{log}snapshot/00000001/shape"] = RecordHead.Inline(new ShapeRow(default, ["other"]).Encode(), 0);
 
         string report = await RehearseAsync(passes: false);

@@ -42,7 +42,7 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
         Assert.True(TryCompare(
             stored.Replace('\'', '"'), written.Replace('\'', '"'), typeof(Sample), out List<Finding> found));
         Assert.Equal(expected,
-            string.Join(", ", found.Select(one => $"{one.Kind} {one.Name.Split('.')[^1]}").Distinct().Order()));
+            string.Join(", ", found.Select(one => $"{one.Kind} {one.Key ?? one.Name.Split('.')[^1]}").Distinct().Order()));
     }
 
     [Fact]
@@ -55,6 +55,8 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
 
     [Theory]
     [InlineData("{'secret':1}", "{'Red':1}", typeof(Dictionary<Color, int>))]
+    [InlineData("{'$type':'Gone.Prices, Shop','secret':1}", "{}", typeof(Sample))]
+    [InlineData("{'Count':1,'secret':2}", "{'Count':1}", typeof(Sample))]
     [InlineData("{'secret@example.org':1}", "{}", typeof(Sample))]
     [InlineData("{'$type':'System.Collections.Hashtable','secret':1}", "{}", typeof(Sample))]
     [InlineData("{'$type':'System.Collections.Hashtable','secret':1}", "{'Count':1}", typeof(Sample))]
@@ -62,7 +64,7 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     {
         Assert.True(
             TryCompare(stored.Replace('\'', '"'), written.Replace('\'', '"'), declared, out List<Finding> found));
-        Assert.DoesNotContain("secret", $"{Assert.Single(found) with { Values = null }}");
+        Assert.DoesNotContain("secret", $"{Assert.Single(found) with { Values = null, Key = null }}");
     }
 
     [Fact]

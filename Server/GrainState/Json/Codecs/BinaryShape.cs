@@ -1,6 +1,10 @@
 using System.Buffers.Binary;
+using System.Collections;
+using System.Globalization;
 using System.Numerics;
 using System.Reflection;
+using Newtonsoft.Json.Serialization;
+using JsonTokenType = System.Text.Json.JsonTokenType;
 
 namespace Orleans.Raft.Server;
 
@@ -12,9 +16,10 @@ internal static class BinaryShape
 {
     private const int MemberBytes = 8;
 
-    public static byte[] Of(StateCodecs codecs, byte[] copy)
+    /// <returns>Null if the copy has none of the application's members.</returns>
+    public static byte[]? Of(StateCodecs codecs, byte[] copy)
     {
-        Member[] members = MembersOf(codecs, codecs.Binary.Read(copy)!, copy);
+        Member[] members = MembersOf(codecs, codecs.Binary.Read(copy), copy);
         byte[] shape = new byte[members.Length * MemberBytes];
         foreach ((int i, Member member) in members.Index())
         {
@@ -22,12 +27,12 @@ internal static class BinaryShape
             BinaryPrimitives.WriteUInt32LittleEndian(
                 shape.AsSpan((i * MemberBytes) + 4), member.TypeOf(usesAlias: true));
         }
-        return shape;
+        return shape is [] ? null : shape;
     }
 
     /// <param name="value">What this build has read from the copy.</param>
     /// <exception cref="InvalidDataException">A member has another type now.</exception>
-    public static void Require(StateCodecs codecs, object value, byte[] copy, byte[] shape)
+    public static void Require(StateCodecs codecs, object? value, byte[] copy, byte[] shape)
     {
         ILookup<uint, uint> types = shape.Chunk(MemberBytes).Where(pair => pair.Length == MemberBytes).ToLookup(
             pair => BinaryPrimitives.ReadUInt32LittleEndian(pair),
@@ -38,15 +43,50 @@ internal static class BinaryShape
             uint[] stored = [.. types[member.KeyOf(usesAlias: true)], .. types[member.KeyOf(usesAlias: false)]];
             if (stored is [] || stored.Contains(member.TypeOf(usesAlias: true))
                 || stored.Contains(member.TypeOf(usesAlias: false))) continue;
-            throw new InvalidDataException($"'{member.Level}.{member.Id.Name}' cannot be read, because its type has "
-                + "changed, and the state is kept in Orleans' binary format. The stored state is unchanged. Give the "
-                + "member its former type, or remove the state's '$exact' to keep only what its JSON shows.");
+            throw Changed(member.Level, member.Id.Name);
         }
     }
 
-    /// <summary>A comparison with a second read finds the classes of all objects.</summary>
-    private static Member[] MembersOf(StateCodecs codecs, object value, byte[] copy)
+    /// <summary>A copy of 0.5.0 or earlier has no shape. Its members must have the numbers that its JSON shows.
+    /// </summary>
+    /// <param name="holder">The innermost member that holds the value.</param>
+    /// <inheritdoc cref="Require"/>
+    public static void RequireNumbers(StateCodecs codecs, object? value, StoredValue? json, FieldInfo? holder = null)
     {
+        LargeStack.EnsureRoom();
+        if (value is null || json is null) return;
+        switch (codecs.Classes.ContractOf(value.GetType()))
+        {
+            case JsonPrimitiveContract when holder is not null && json.Kind == JsonTokenType.Number
+                && Convert.GetTypeCode(value) is >= TypeCode.SByte and <= TypeCode.Decimal:
+                double shown = double.Parse(json.Bytes, CultureInfo.InvariantCulture);
+                // A float has only seven digits.
+                if (Math.Abs(Convert.ToDouble(value, CultureInfo.InvariantCulture) - shown) <= 1e-6 * Math.Abs(shown))
+                    break;
+                throw Changed(holder.DeclaringType!, MemberIds.NameOf(holder));
+            case JsonObjectContract { ItemConverter: null } owner:
+                foreach (JsonProperty member in owner.Properties.Where(one => one.Converter is null))
+                {
+                    if (member.ValueProvider is StateMember { IsSerialized: true, Field: { } field })
+                        RequireNumbers(codecs, field.GetValue(value), json[member.PropertyName!], field);
+                }
+                break;
+            case JsonArrayContract when value is IList items:
+                foreach ((object? item, StoredValue part) in items.Cast<object?>().Zip(json["$values"]?.Parts ?? []))
+                    RequireNumbers(codecs, item, part, holder);
+                break;
+        }
+    }
+
+    private static InvalidDataException Changed(Type owner, string member) => new(
+        $"'{owner}.{member}' cannot be read, because its type has changed, and it is kept in Orleans' binary format. "
+        + "The stored state is unchanged. Give the member its former type. If the state has an '$exact', you can "
+        + "also remove that, to keep only what its JSON shows.");
+
+    /// <summary>A comparison with a second read finds the classes of all objects.</summary>
+    private static Member[] MembersOf(StateCodecs codecs, object? value, byte[] copy)
+    {
+        if (value is null) return [];
         var comparison = new StoredComparison(codecs, isBinary: true);
         comparison.FindLostMember(value, codecs.Binary.Read(copy));
         return [.. from level in comparison.Classes.SelectMany(MemberIds.Levels).Where(MemberIds.IsOwn)
@@ -65,6 +105,7 @@ internal static class BinaryShape
         if (type.IsArray) return $"{NameOf(type.GetElementType()!, usesAlias)}[{type.GetArrayRank()}]";
         if (type.IsGenericParameter) return $"!{type.GenericParameterPosition}";
         if (type == typeof(short) || type == typeof(int)) return NameOf(typeof(long), usesAlias);
+        if (type == typeof(float)) return NameOf(typeof(double), usesAlias);
         string? alias =
             usesAlias ? type.GetCustomAttributes<AliasAttribute>(inherit: false).FirstOrDefault()?.Alias : null;
         return $"{alias ?? MemberIds.DefinitionOf(type).FullName}"

@@ -5,15 +5,6 @@ namespace Orleans.Raft.Server;
 /// <summary>An array of bytes is <c>{"$type":NAME,"$value":BASE64}</c>.</summary>
 internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), codecs)
 {
-    public static void Write(JsonOutput output, ReadOnlySpan<byte> quotedType, byte[] bytes)
-    {
-        output.Add("{\"$type\":"u8);
-        output.Add(quotedType);
-        output.Add(",\"$value\":"u8);
-        output.AddBase64(bytes);
-        output.Add('}');
-    }
-
     /// <summary>Begins an object whose value follows as JSON. Version 0.4.0 reads the binary copy instead.</summary>
     public static void BeginJson(JsonOutput output, byte[] copy)
     {
@@ -22,12 +13,28 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
         output.Add(",\"$json\":"u8);
     }
 
+    /// <summary>Writes a value that has only Orleans' binary format. Earlier versions skip its shape.</summary>
+    public static void WriteBinary(StateWriter writer, byte[] copy)
+    {
+        Write(writer.Output, "\"$binary\""u8, copy);
+        if (BinaryShape.Of(writer.Codecs, copy) is not { } shape) return;
+        writer.Output.Length--;
+        writer.Output.Add(",\"$shape\":"u8);
+        writer.Output.AddBase64(shape);
+        writer.Output.Add('}');
+    }
+
     /// <summary>Reads a value in Orleans' binary format, from the value of its <c>$type</c>.</summary>
     public static object? ReadValue(ref Utf8JsonReader json, StateReader reader, Codec declared)
     {
-        if (!json.Read() || ReadBytes(ref json) is not { } bytes) return null;
+        if (!json.Read() || ReadBytes(ref json, "$value"u8) is not { } bytes) return null;
         int offset = reader.OffsetOf(ref json);
-        if (!json.Read() || !json.ValueSpan.SequenceEqual("$json"u8) || !json.Read()) return reader.Codecs.Binary.Read(bytes);
+        if (!json.Read() || !json.ValueSpan.SequenceEqual("$json"u8) || !json.Read())
+        {
+            object? copy = reader.Codecs.Binary.Read(bytes);
+            if (ReadBytes(ref json, "$shape"u8) is { } shape) BinaryShape.Require(reader.Codecs, copy, bytes, shape);
+            return copy;
+        }
         object? value = reader.Read(ref json, declared);
         if (bytes is not []) reader.Copies?[offset] = value;
         return value;
@@ -40,9 +47,18 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
     }
 
     public override object? Read(StateReader reader, ref Utf8JsonReader json, ValueHead head, object? existing) =>
-        ReadBytes(ref json);
+        ReadBytes(ref json, "$value"u8);
 
-    private static byte[]? ReadBytes(ref Utf8JsonReader json) =>
-        json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual("$value"u8) && json.Read()
+    private static void Write(JsonOutput output, ReadOnlySpan<byte> quotedType, byte[] bytes)
+    {
+        output.Add("{\"$type\":"u8);
+        output.Add(quotedType);
+        output.Add(",\"$value\":"u8);
+        output.AddBase64(bytes);
+        output.Add('}');
+    }
+
+    private static byte[]? ReadBytes(ref Utf8JsonReader json, ReadOnlySpan<byte> name) =>
+        json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name) && json.Read()
         && json.TokenType == JsonTokenType.String && json.TryGetBytesFromBase64(out byte[]? bytes) ? bytes : null;
 }

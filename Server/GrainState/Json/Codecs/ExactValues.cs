@@ -33,7 +33,7 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
     /// <summary>The type of an enum, of which Orleans' binary format has only the number.</summary>
     public string? Enum { get; init; }
 
-    /// <summary>The <see cref="BinaryShape"/> of a copy of the whole state.</summary>
+    /// <summary>The <see cref="BinaryShape"/> of a whole value.</summary>
     public byte[]? Shape { get; init; }
 }
 

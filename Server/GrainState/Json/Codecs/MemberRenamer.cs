@@ -20,6 +20,11 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         StoredValue stored, JsonObjectContract owner, bool isConstructed)
     {
         Dictionary<JsonProperty, StoredMember> members = Reader.Names.Match(stored, owner);
+        foreach (JsonProperty member in members.Keys)
+        {
+            if (member.ValueProvider is StateMember { IsFacade: true } facade)
+                Reader.Names.LookUpId(Codecs.Classes.NamesOf(owner), facade);
+        }
         Rename(stored, owner, members);
         return NestedParts(stored, owner, members);
     }

@@ -62,11 +62,12 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         return isZero;
     }
 
-    /// <summary>Whether a build has stored the name with an id.</summary>
-    public bool HadId(FormerNames names, string name)
+    /// <summary>Tells a facade whether a build has stored its name with an id.</summary>
+    public void LookUpId(FormerNames names, StateMember facade)
     {
+        if (!facade.Property.Readable) return;
         if (!names.IsLoaded) Need(names);
-        return names.CountIds(name) > 0;
+        if (names.CountIds(facade.Property.PropertyName!) > 0) facade.HadId = true;
     }
 
     /// <summary>The name of the member that has a stored name's id; null if none has.</summary>

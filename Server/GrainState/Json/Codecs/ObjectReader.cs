@@ -160,26 +160,17 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
             && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
         if (!TryReadSkipped(member) || found.IsAssigned) return;
         if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value, arguments);
-        else if (member.Access.IsFacade) AssignFacade(member, found.Value);
+        else if (member.Access.IsFacade) AssignFacade(member.Access, found.Value);
         else member.Access.Set(_target, found.Value);
         found.IsAssigned = true;
     }
 
-    /// <summary>A member that has a getter and never had an id is a view of the others. Its setter may use the clock,
-    /// so it must not change their stored values. Any other may carry an old member's value over to a new one.
-    /// </summary>
-    private readonly void AssignFacade(MemberCodec facade, object? value)
+    private readonly void AssignFacade(StateMember facade, object? value)
     {
-        (Found[] found, object target) = (_found, _target);
-        bool isView = facade.Property.Readable && !reader.Names.HadId(_members.Former, facade.Name);
-        MemberCodec[] kept = Array.FindAll(_members.All,
-            other => found[other.Index].IsAssigned
-                && (other.Access.IsHidden || (isView && other.Access is { CanAssign: true, IsFacade: false })));
-        object?[] values = Array.ConvertAll(kept, other => other.Access.Peek(target));
-        SavedValues? saved = isView ? new(values, except: target, isForView: true) : null;
-        facade.Access.Set(target, value);
-        saved?.Restore();
-        foreach ((MemberCodec other, object? before) in kept.Zip(values)) other.Access.Restore(target, before);
+        Found[] found = _found;
+        reader.Names.LookUpId(_members.Former, facade);
+        facade.SetFacade(
+            _target, value, from other in _members.All where found[other.Index].IsAssigned select other.Access);
     }
 
     /// <returns>False if the object has no value for the member.</returns>

@@ -52,7 +52,7 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
     {
         if (writer.Codecs.ExactCopyOf(value) is { } bytes)
         {
-            BytesCodec.Write(writer.Output, "\"$binary\""u8, bytes);
+            BytesCodec.WriteBinary(writer, bytes);
             // The bytes share no object with the rest of the state.
             writer.IsInDoubt |= value is not ValueType && MemberIds.IsOwn(value.GetType());
         }

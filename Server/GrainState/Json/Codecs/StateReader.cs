@@ -56,16 +56,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     {
         try
         {
-            bool usesCodecs = codecs.IsCompiled || HasRootOfCodecs();
-            bool mayHaveExact = usesCodecs || !declared.IsAssignableTo(typeof(System.Collections.IEnumerable));
+            // A dictionary that Json.NET has written may have any key.
+            bool mayHaveExact = codecs.IsCompiled || !declared.IsAssignableTo(typeof(System.Collections.IEnumerable))
+                || HasRootOfCodecs();
             _exact = mayHaveExact ? ExactValues.Find(stored.Span) : null;
-            if (!usesCodecs)
-            {
-                return _exact?.Values.FirstOrDefault() is { Offset: 0, Kind: ExactKind.Value } whole
-                    && ValueOf(whole, codecs.OfRoot(declared)) is { } value && declared.IsInstanceOfType(value)
-                    ? value
-                    : ReadRewritten(stored, declared);
-            }
+            if (!codecs.IsCompiled && !HasFormOfCodecs()) return ReadRewritten(stored, declared);
             Utf8JsonReader json = Open(stored.Span);
             object? state = Read(ref json, codecs.OfRoot(declared));
             json.Read();
@@ -178,7 +173,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             codecs.Log.Loses($"{declared.Type}", failure.Message.TrimEnd('.'));
             return null;
         }
-        if (exact.Shape is not null && value is not null) BinaryShape.Require(codecs, value, exact.Data, exact.Shape);
+        if (exact.Shape is not null) BinaryShape.Require(codecs, value, exact.Data, exact.Shape);
+        else if (exact.Kind == ExactKind.Value && stored.Span[exact.Offset] == '{')
+            BinaryShape.RequireNumbers(codecs, value, StoredValue.Parse(stored, exact.Offset));
         // An enum that has been renamed reads as its number, as with Orleans' binary format.
         return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)
             && codecs.Resolve(exact.Enum) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;
@@ -225,8 +222,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     private static bool IsAt(ref Utf8JsonReader json, ReadOnlySpan<byte> name) =>
         json.TokenType == JsonTokenType.PropertyName && json.ValueSpan.SequenceEqual(name);
 
-    /// <summary>Whether the state has a form that only the codecs write and read. It is from before the application
-    /// changed its settings.</summary>
+    /// <summary>Whether the state has a form that only the codecs read. Most are from before the application changed
+    /// its settings.</summary>
+    private bool HasFormOfCodecs() => _exact is { Count: > 0 } || stored.Span.IndexOf("\"$exact:"u8) >= 0
+        || stored.Span.IndexOf("{\"$type\":\"$binary\""u8) >= 0 || stored.Span.IndexOf("\",\"$pairs\":["u8) >= 0;
+
     private bool HasRootOfCodecs() => stored.Span.IndexOf("\"$exact\""u8) >= 0 && StoredValue.Parse(stored).Parts
         is [{ Name: "$type", Text: "$binary" }, ..] or [.., { Name: "$values" }, { Name: "$exact" }];
 

@@ -188,7 +188,13 @@ internal sealed class StateWriter : IReferenceResolver
         (int offset, int after) = (Output.Length, _ids.Count);
         write();
         if (copy is null) IsInDoubt = true;
-        else _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback));
+        else
+        {
+            _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback)
+            {
+                Shape = isForRollback ? null : BinaryShape.Of(Codecs, copy),
+            });
+        }
     }
 
     public bool Tracks(object list) =>

@@ -77,7 +77,8 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
         MetHidden |= role == Role.Hidden && (hasId || member is { Ignored: false });
         MetCallback |= contract.OnDeserializedCallbacks.Count > 0;
         return role == Role.Private
-            ? !Equals(field.GetValue(one), field.GetValue(other)) && ShowsLoss((JsonObjectContract)contract, one, other)
+            ? !Equals(field.GetValue(one), field.GetValue(other))
+                && ShowsLoss((JsonObjectContract)contract, field, one, other)
             : role == Role.Stored && (isBinary || member?.Converter is null);
     }
 
@@ -120,16 +121,17 @@ internal sealed class StoredComparison(StateCodecs codecs, bool isBinary = false
 
     /// <summary>All fields count in a struct, and in a class that stores nothing. The getters run first in any case,
     /// because they may fill a cache.</summary>
-    private static bool ShowsLoss(JsonObjectContract owner, object one, object other)
+    private static bool ShowsLoss(JsonObjectContract owner, FieldInfo field, object one, object other)
     {
         StateMember[] members = [.. owner.Properties.Select(member => member.ValueProvider).OfType<StateMember>()];
         return members.Where(member => !member.CanAssign || member.Field is null).Any(Differs)
             || one is ValueType || !members.Any(member => member.CanAssign || member.Maker.ParameterOf(member) >= 0);
 
-        // A getter that changes by itself, as with a clock, shows no loss.
+        // If a getter changes by itself, as with a clock, only its code tells whether it shows the field.
         bool Differs(StateMember getter) => ApplicationCode.ResultOf(() => getter.Get(one)) is var shown && shown != one
             && !AreAlike(shown, ApplicationCode.ResultOf(() => getter.Get(other)))
-            && AreAlike(shown, ApplicationCode.ResultOf(() => getter.Get(one)));
+            && (AreAlike(shown, ApplicationCode.ResultOf(() => getter.Get(one)))
+                || MethodCode.Uses(getter.Getter, field, seen: []));
     }
 
     private sealed record Rule(Role Role, JsonProperty? Member, bool HasId);

@@ -14,10 +14,10 @@ internal readonly record struct WrittenState(
     public byte[] Finish(StateCodecs codecs)
     {
         byte[] stored = Exact is [] ? Json : Join(codecs, Exact);
-        return IsInDoubt && State is not null ? Prove(codecs, State, stored) : stored;
+        return IsInDoubt ? Prove(codecs, State, stored) : stored;
     }
 
-    private byte[] Prove(StateCodecs codecs, object state, byte[] stored)
+    private byte[] Prove(StateCodecs codecs, object? state, byte[] stored)
     {
         (Type declared, object? copy) = (Declared, null);
         Exception? failure = ApplicationCode.FailureOf(
@@ -27,15 +27,13 @@ internal readonly record struct WrittenState(
             throw new ArgumentException(
                 $"A {declared} could not be read back, so nothing was written. {failure.Message}");
         }
+        if (state is null) return stored;
         var comparison = new StoredComparison(codecs);
         MemberInfo? first = comparison.FindLostMember(state, copy);
         MemberInfo? lost =
             first is not null && comparison.MetCallback ? FindUnstored(codecs, state, stored, comparison.Lost) : first;
         if (lost is null) return stored;
-        bool hasRoom = codecs.IsCompiled || (Json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
-            && codecs.Of(state.GetType()).IgnoresOtherMembers
-            && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore);
-        if (hasRoom && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
+        if (HasRoom(codecs, state) && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
         {
             var all = new ExactValue(ExactKind.Value, whole, Offset: 0) { Shape = BinaryShape.Of(codecs, whole) };
             return Join(codecs, [.. Exact.Where(one => one.Offset > 0), all]);
@@ -46,6 +44,17 @@ internal readonly record struct WrittenState(
         throw new ArgumentException($"'{StateComparison.NameOf(lost)}'{holder} could not be read back exactly, so "
             + "nothing was written. Give its class, and those of its values and comparers, [GenerateSerializer] and "
             + "an [Id] for each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
+    }
+
+    /// <summary>Whether the JSON can take a binary copy of the whole state. With an application's own settings, 0.5.0
+    /// skips the copy. So the copy must not make a state pass whose write 0.5.0 refuses.</summary>
+    private bool HasRoom(StateCodecs codecs, object state)
+    {
+        (byte[] json, Type declared) = (Json, Declared);
+        return codecs.IsCompiled || (json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
+            && codecs.Of(state.GetType()).IgnoresOtherMembers
+            && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore
+            && ApplicationCode.FailureOf(() => codecs.Json.ReadTrial(json, declared)) is null);
     }
 
     /// <summary>A member that an <c>[OnDeserialized]</c> method changes is not lost if it reads back without that

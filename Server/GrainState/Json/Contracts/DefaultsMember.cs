@@ -45,7 +45,8 @@ internal sealed class DefaultsMember(StateMember[] members) : IValueProvider
         foreach (StateMember member in members.OrderBy(member => member.IsFacade))
         {
             int position = names.IndexOf($",{member.Property.PropertyName},", StringComparison.Ordinal);
-            if (position >= 0) member.Set(target, member.DefaultOf(position < names.IndexOf(Nulls, StringComparison.Ordinal)));
+            if (position >= 0)
+                member.Take(target, member.DefaultOf(position < names.IndexOf(Nulls, StringComparison.Ordinal)));
         }
     }
 }

@@ -40,7 +40,7 @@ internal static class GeneratedIds
                 : null;
     }
 
-    /// <summary>Whether Orleans gives ids to properties without an attribute, but none can be read.</summary>
+    /// <summary>Whether Orleans gives an id to a property without an attribute, and that id cannot be read.</summary>
     /// <param name="level">Has no type arguments.</param>
     public static bool AreMissing(Type level)
     {
@@ -49,11 +49,14 @@ internal static class GeneratedIds
         ParameterInfo[] parameters = !mark.IncludePrimaryConstructorParameters ? []
             : Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
                 && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? [];
-        return level.GetFields(StateContracts.Declared).Any(NeedsId) && Of(level) is [];
-
-        bool NeedsId(FieldInfo field) => MemberIds.NameOf(field) is var name && name != field.Name
-            && !MemberIds.IsIgnored(field) && !MemberIds.Of(level).Any(one => one.Name == name)
-            && (mark.GenerateFieldIds != GenerateFieldIds.None || parameters.Any(one => one.Name == name));
+        // Orleans derives no id in a class that has an explicit one.
+        bool derivesIds = mark.GenerateFieldIds != GenerateFieldIds.None
+            && !level.GetMembers(StateContracts.Declared).Any(member => member.IsDefined(typeof(IdAttribute))
+                || (member as ConstructorInfo)?.GetParameters().Any(one => one.IsDefined(typeof(IdAttribute))) == true);
+        return level.GetFields(StateContracts.Declared).Any(field =>
+            MemberIds.NameOf(field) is var name && name != field.Name && !MemberIds.IsIgnored(field)
+            && (derivesIds || parameters.Any(one => one.Name == name))
+            && !MemberIds.Of(level).Any(one => one.Name == name));
     }
 
     private static ILookup<Type, MethodInfo> MethodsIn(Assembly assembly)

@@ -36,6 +36,14 @@ internal static class MethodCode
         }
     }
 
+    /// <summary>Whether a method uses a field, itself or through other code of the field's class.</summary>
+    public static bool Uses(MethodInfo? method, FieldInfo field, HashSet<(Module, int)> seen) =>
+        method is not null && seen.Add((method.Module, method.MetadataToken)) && Of(method).Any(one =>
+            one.Used is MethodInfo { DeclaringType: { } owner } called
+                ? (owner.IsAssignableTo(field.DeclaringType) || owner.DeclaringType == field.DeclaringType)
+                    && Uses(called, field, seen)
+                : one.Used?.HasSameMetadataDefinitionAs(field) == true);
+
     /// <summary>The field that a getter returns; null if the getter does anything else.</summary>
     /// <remarks>A debug build passes the value through a local variable.</remarks>
     public static FieldInfo? FieldReturnedBy(MethodInfo? getter) =>

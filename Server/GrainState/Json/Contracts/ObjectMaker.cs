@@ -20,6 +20,7 @@ internal sealed partial class ObjectMaker
     private readonly Action<Type, Exception>? _warn;
     private readonly Lazy<object?> _sample;
     private readonly bool _needsTwin, _onlyStores;
+    private readonly Lazy<ConditionalWeakTable<object, List<StateMember>>?> _assigned;
 
     /// <param name="warn">Hears of a constructor that throws. Null for a trial, where it decides, as in 0.4.0.</param>
     public ObjectMaker(JsonObjectContract contract, StateMember[] members, Action<Type, Exception>? warn)
@@ -39,6 +40,7 @@ internal sealed partial class ObjectMaker
         _needsTwin = members.Except(_parameters)
             .Any(member => member!.MayFill && (hasUnserialized || (member.CanAssign && !member.IsPlainCollection)));
         HasIds = members.Any(member => member.IsSerialized);
+        _assigned = new(() => !IsTrial && members.Any(member => member.IsFacade) ? [] : null);
         _sample = new(() => ApplicationCode.ResultOf(() => UsesParameters ? Construct(Begin(), []) : Begin()));
         if (!UsesParameters || _type.IsValueType || _type.IsAbstract) return;
         ConstructorInfo? constructor = _override is null ? _type.GetConstructors()[0]
@@ -65,6 +67,10 @@ internal sealed partial class ObjectMaker
 
     /// <summary>The position of the parameter that gets the member's value, or -1.</summary>
     public int ParameterOf(StateMember member) => Array.IndexOf(_parameters, member);
+
+    /// <summary>The members of an object that Json.NET has read so far; null unless a facade could change them.
+    /// </summary>
+    public List<StateMember>? AssignedOf(object target) => _assigned.Value?.GetOrCreateValue(target);
 
     public object?[] NewArguments() => new object?[_parameters.Length];
 
@@ -106,7 +112,11 @@ internal sealed partial class ObjectMaker
         object made = Construct(Begin(), arguments);
         if (IsTrial) return made;
         foreach ((StateMember? member, object? value) in _parameters.Zip(arguments))
-            if (member?.Type.IsInstanceOfType(value) == true) member.Overwrite(made, value, arguments);
+        {
+            if (member?.Type.IsInstanceOfType(value) != true) continue;
+            member.Overwrite(made, value, arguments);
+            AssignedOf(made)?.Add(member);
+        }
         return made;
     }
 

@@ -34,8 +34,9 @@ internal sealed class StateMember : IValueProvider
         PropertyInfo? declared = Array.Find(owner.GetProperties(StateContracts.Declared),
             one => one.Name == name && one.GetIndexParameters() is []);
         IsHidden = IsSerialized && (declared?.GetMethod?.IsPublic ?? Field?.IsPublic) == false;
+        Getter = declared?.GetMethod;
         MethodInfo? setter = declared?.SetMethod;
-        if (Field is null && declared is { CanWrite: false } && !isTrial) Field = FieldStoredBy(declared, contract);
+        if (Field is null && setter is null && !isTrial) Field = FieldStoredIn(contract);
         bool usesField = Field is not null && (setter is null || (IsSerialized && !isTrial && OrleansBypasses(setter)));
         bool canCreate = isConverted || StateContracts.CanCreate(Type);
         // An abstract property without a setter usually holds a constant, such as a comparer.
@@ -76,6 +77,8 @@ internal sealed class StateMember : IValueProvider
     /// <summary>The member itself, or the field that only it stores.</summary>
     public FieldInfo? Field { get; }
 
+    public MethodInfo? Getter { get; }
+
     /// <summary>Whether Orleans' serializer stores the member.</summary>
     public bool IsSerialized { get; }
 
@@ -94,6 +97,9 @@ internal sealed class StateMember : IValueProvider
     public bool IsFacade =>
         _setterHasCode && !IsSerialized && (Maker.HasIds || (Property.Readable && _ownField is null));
 
+    /// <summary>Whether a facade's name has had an id. A read finds that out before it sets the facade.</summary>
+    public bool HadId { get; set; }
+
     /// <summary>Without a public setter, the class may rely on the identity of the object that it has made.</summary>
     public bool MayFill { get; }
 
@@ -111,17 +117,6 @@ internal sealed class StateMember : IValueProvider
     public object? DefaultOf(bool isZero) => isZero ? _zero : Default;
 
     public object? Get(object target) => Property.Readable ? _inner.GetValue(target) : null;
-
-    /// <summary>The value for <see cref="Restore"/>. Both use the member's field if they can, and so run none of its
-    /// code.</summary>
-    public object? Peek(object target) => _ownField is null ? Get(target) : _ownField.GetValue(target);
-
-    public void Restore(object target, object? value)
-    {
-        if (StructValues.HaveSameFields(Peek(target), value)) return;
-        if (_ownField is null) Set(target, value);
-        else _ownField.SetValue(target, value);
-    }
 
     /// <summary>The object that the stored value is read into: the instance's own, or an empty collection with the
     /// comparer of the initial one. Null if the reader makes one.</summary>
@@ -174,6 +169,31 @@ internal sealed class StateMember : IValueProvider
         }
     }
 
+    /// <summary>A facade that has a getter and never had an id is a view of the other members. Its setter may use the
+    /// clock, so it must not change their stored values. Any other may carry an old member's value over to a new one.
+    /// </summary>
+    /// <param name="assigned">The members that have their stored values.</param>
+    public void SetFacade(object target, object? value, IEnumerable<StateMember> assigned)
+    {
+        bool isView = Property.Readable && !HadId;
+        StateMember[] kept =
+            [.. assigned.Where(other => other.IsHidden || (isView && other is { CanAssign: true, IsFacade: false }))];
+        object?[] values = Array.ConvertAll(kept, other => other.Peek(target));
+        SavedValues? saved = isView ? new(values, except: target, isForView: true) : null;
+        Set(target, value);
+        saved?.Restore();
+        foreach ((StateMember other, object? before) in kept.Zip(values)) other.Restore(target, before);
+    }
+
+    /// <summary>Sets a value that Json.NET has read.</summary>
+    public void Take(object target, object? value)
+    {
+        List<StateMember>? assigned = Maker.AssignedOf(target);
+        if (IsFacade && assigned is not null) SetFacade(target, value, assigned);
+        else Set(target, value);
+        assigned?.Add(this);
+    }
+
     /// <summary>Sets a member that the constructor has got. A copy with the same items stays, if the class may need it
     /// for its comparer or as the view of a private field.</summary>
     /// <param name="arguments">The constructor's. Null for an initial object, which the read has not constructed.</param>
@@ -199,6 +219,7 @@ internal sealed class StateMember : IValueProvider
         if (!ShouldRead(target) || InitialOf(target) is not { } initial) return null;
         if (initial != Get(target)) Set(target, initial);
         if (IsHidden) s_hidden.TryAdd(initial, null);
+        Maker.AssignedOf(target)?.Add(this);
         return Get(target);
     }
 
@@ -209,14 +230,25 @@ internal sealed class StateMember : IValueProvider
         if (Maker.UsesParameters && value is IEnumerable items and not string && InitialOf(target) is { } initial
             && initial.GetType() == value.GetType() && OwnObjects.TryRefill(initial, items)) value = initial;
         if (IsHidden && value is not (null or ValueType or string)) s_hidden.TryAdd(value, null);
-        Set(target, value);
+        Take(target, value);
+    }
+
+    /// <summary>The value for <see cref="Restore"/>. Both use the member's field if they can, and so run none of its
+    /// code.</summary>
+    private object? Peek(object target) => _ownField is null ? Get(target) : _ownField.GetValue(target);
+
+    private void Restore(object target, object? value)
+    {
+        if (StructValues.HaveSameFields(Peek(target), value)) return;
+        if (_ownField is null) Set(target, value);
+        else _ownField.SetValue(target, value);
     }
 
     /// <summary>A getter that a constructor's parameter takes may be all that stores its field. The constructor may
     /// change the value, so a read assigns the field too.</summary>
-    private FieldInfo? FieldStoredBy(PropertyInfo getter, JsonObjectContract contract) =>
-        MemberIds.IsMarked(getter.DeclaringType!) && StateContracts.ParameterOf(contract, Property) >= 0
-        && MethodCode.FieldReturnedBy(getter.GetMethod) is { } field && field.FieldType == Type
+    private FieldInfo? FieldStoredIn(JsonObjectContract contract) =>
+        MemberIds.IsMarked(Property.DeclaringType!) && StateContracts.ParameterOf(contract, Property) >= 0
+        && MethodCode.FieldReturnedBy(Getter) is { } field && field.FieldType == Type
         && !contract.Properties.Any(other => !other.Ignored && other.UnderlyingName == MemberIds.NameOf(field))
             ? field
             : null;

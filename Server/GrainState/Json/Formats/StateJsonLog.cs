@@ -56,7 +56,7 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
     public void LacksIds(Type owner)
     {
         if (!IsFirst((owner, "$ids"))) return;
-        CannotSave($"The ids of {owner} cannot be read from the code that Orleans generates. Reference "
+        CannotSave($"The ids of {owner} cannot all be read from the code that Orleans generates. Reference "
             + "Microsoft.Orleans.Sdk in its project, or give each member an [Id] (on a parameter, [property: Id]).");
     }
 

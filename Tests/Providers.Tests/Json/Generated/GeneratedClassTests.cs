@@ -106,6 +106,7 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
         if (from == to && stored.Zip(read).SelectMany(one => reader.Rehearse(one.First, one.Second))
             .FirstOrDefault() is { } finding)
             return $"A rehearsal without a change reports {finding}";
+        if (to.Silo.Warnings.FirstOrDefault(warning => warning.Contains("The ids of")) is { } unknown) return unknown;
         _agreed++;
         return null;
     }

@@ -54,32 +54,34 @@ internal sealed class Release : TypeResolver
     ];
 
     private readonly Assembly _assembly;
+    private readonly IServiceProvider _services;
 
     /// <param name="name">Names the assembly and the service. All releases of an application have the same.</param>
-    public Release(string name, IEnumerable<string> sources, IServiceProvider silo,
-        Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null)
+    public Release(string name, IEnumerable<string> sources, IServiceProvider silo)
     {
         _assembly = Compile(name, Prelude + string.Concat(sources));
         ResolveType("Code").GetField("Draw")!
             .SetValue(null, (Type type, int seed) => new Values(new Random(seed), shares: false).Draw(type));
         Type manifest = typeof(IConfigureOptions<TypeManifestOptions>);
-        ServiceProvider services = new ServiceCollection().AddSerializer().AddSingleton<TypeResolver>(this)
+        _services = new ServiceCollection().AddSerializer().AddSingleton<TypeResolver>(this)
             .AddSingleton(manifest, _assembly.GetTypes().Single(manifest.IsAssignableFrom))
             .Configure<TypeManifestOptions>(options => options.AllowAllTypes = true)
             .AddSingleton(silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>())
             .AddSingleton(Extensions.ProviderRuntime.System)
             .AddSingleton(silo.GetRequiredService<IKeyValueStore>()).BuildServiceProvider();
-        Binary = services.GetRequiredService<Serializer>();
-        Silo = new(services, settings =>
-        {
-            settings.SerializationBinder = new Binder(this);
-            configure?.Invoke(settings);
-        }, name);
+        Binary = _services.GetRequiredService<Serializer>();
+        Silo = NewSilo();
     }
 
     public Serializer Binary { get; }
 
     public JsonSilo Silo { get; }
+
+    public JsonSilo NewSilo(Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null) => new(_services, settings =>
+    {
+        settings.SerializationBinder = new Binder(this);
+        configure?.Invoke(settings);
+    }, _assembly.GetName().Name);
 
     public override Type ResolveType(string name) => TryResolveType(name, out Type? type) ? type : throw new TypeLoadException(name);
 
