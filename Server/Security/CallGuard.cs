@@ -25,14 +25,15 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     private static readonly PipeOptions Inline = new(readerScheduler: PipeScheduler.Inline,
         minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
 
-    private static readonly TimeSpan ReleasePeriod = TimeSpan.FromMilliseconds(50);
-
     private readonly HeldClientCalls _held = new(serializer, limits, TimeProvider.System);
     private readonly HashSet<Type> _dataCalls = [];
     private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
     private GrainId _client;
     private bool _hasPreamble;
     private long _refusedBytesLeft;
+
+    /// <summary>Outlasts a read, because ending it would wake all who wait for the silo's state.</summary>
+    private Task? _due;
 
     /// <summary>Whether the silo has no access rules, so that a client may use any id.</summary>
     public bool IsOpen { get; init; }
@@ -98,12 +99,21 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         Task<ReadResult> reading = input.ReadAsync(ended).AsTask();
         do
         {
-            await Task.WhenAny(reading, Task.Delay(ReleasePeriod, ended));
+            if (await Task.WhenAny(reading, _due ??= UntilDueAsync(ended)) == _due) _due = null;
             _held.Release(Serving!.State, output);
             await output.FlushAsync(ended);
         }
         while (!reading.IsCompleted && !_held.IsEmpty);
         return await reading;
+    }
+
+    /// <summary>Ends with the start, or when the oldest held call has waited too long.</summary>
+    private async Task UntilDueAsync(CancellationToken ended)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ended);
+        limit.CancelAfter(_held.TimeLeft);
+        await Serving!.UntilAsync(state => !state.HoldsGrainCalls, limit.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <returns>Where the first incomplete message begins.</returns>

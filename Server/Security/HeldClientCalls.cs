@@ -19,6 +19,10 @@ internal sealed class HeldClientCalls(Serializer serializer, MessagingOptions li
 
     public bool IsEmpty => _calls.Count == 0;
 
+    /// <summary>How long the oldest call may still wait. There must be one.</summary>
+    public TimeSpan TimeLeft =>
+        new(Math.Max((limits.ResponseTimeout - time.GetElapsedTime(_calls.Peek().Since)).Ticks, 0));
+
     public static UnavailableException Refusal(string reason) => new($"The grain is not called: {reason.TrimEnd('.')}.");
 
     /// <summary>Copies a complete message; false if there is no room.</summary>
@@ -33,12 +37,12 @@ internal sealed class HeldClientCalls(Serializer serializer, MessagingOptions li
     /// <summary>Passes the calls if the start has ended. Refuses them if it has failed, or once they have waited too long.</summary>
     public void Release(ServingState state, IBufferWriter<byte> output)
     {
-        while (_calls.TryPeek(out (OrleansMessage Call, long Since) first)
-            && (!state.HoldsGrainCalls || time.GetElapsedTime(first.Since) >= limits.ResponseTimeout))
+        while (!IsEmpty && (!state.HoldsGrainCalls || TimeLeft == TimeSpan.Zero))
         {
-            _bytes -= _calls.Dequeue().Call.Length;
-            if (state.WhyNoClients is not { } why) output.Write(first.Call.Bytes.FirstSpan);
-            else if (first.Call.AwaitsResponse) output.Write(first.Call.Fail(Refusal(why), serializer));
+            OrleansMessage call = _calls.Dequeue().Call;
+            _bytes -= call.Length;
+            if (state.WhyNoClients is not { } why) output.Write(call.Bytes.FirstSpan);
+            else if (call.AwaitsResponse) output.Write(call.Fail(Refusal(why), serializer));
         }
     }
 }

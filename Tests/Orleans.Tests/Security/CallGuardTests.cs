@@ -55,7 +55,7 @@ public sealed class CallGuardTests(SecuredCluster cluster)
         OrleansMessage call = OrleansMessage.Find(new(request), limits)!.Value;
         Assert.True(held.TryAdd(call));
         held.Release(starting, output);
-        Assert.Equal(0, output.WrittenCount);
+        Assert.Equal((0, limits.ResponseTimeout), (output.WrittenCount, held.TimeLeft));
 
         time.Advance(limits.ResponseTimeout);
         Assert.True(held.TryAdd(call));
