@@ -23,20 +23,17 @@ internal sealed class StateMember : IValueProvider
     /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
     public StateMember(JsonProperty property, JsonObjectContract contract, bool isConverted, bool isTrial)
     {
-        (Property, Type, _inner, IsWanted) =
-            (property, property.PropertyType!, property.ValueProvider!, property.ShouldSerialize);
+        (Property, _inner, IsWanted) = (property, property.ValueProvider!, property.ShouldSerialize);
         // An application's own value provider alone decides how its member is set.
         Type owner = _inner.GetType().Assembly == typeof(JsonProperty).Assembly ? property.DeclaringType! : typeof(object);
         string name = property.UnderlyingName ?? "";
         Field = owner.GetField(name, StateContracts.Declared)
             ?? owner.GetField($"<{name}>k__BackingField", StateContracts.Declared);
         IsSerialized = MemberIds.Of(property.DeclaringType!).Any(member => member.Name == name);
-        PropertyInfo? declared = Array.Find(owner.GetProperties(StateContracts.Declared),
-            one => one.Name == name && one.GetIndexParameters() is []);
+        PropertyInfo? declared = FindProperty(owner, name);
         IsHidden = IsSerialized && (declared?.GetMethod?.IsPublic ?? Field?.IsPublic) == false;
-        Getter = declared?.GetMethod;
         MethodInfo? setter = declared?.SetMethod;
-        if (Field is null && setter is null && !isTrial) Field = FieldStoredIn(contract);
+        if (Field is null && setter is null && !isTrial) Field = FieldStoredIn(contract, declared?.GetMethod);
         bool usesField = Field is not null && (setter is null || (IsSerialized && !isTrial && OrleansBypasses(setter)));
         bool canCreate = isConverted || StateContracts.CanCreate(Type);
         // An abstract property without a setter usually holds a constant, such as a comparer.
@@ -64,7 +61,7 @@ internal sealed class StateMember : IValueProvider
 
     public JsonProperty Property { get; }
 
-    public Type Type { get; }
+    public Type Type => Property.PropertyType!;
 
     /// <summary>The application's <c>ShouldSerialize</c> method.</summary>
     public Predicate<object>? IsWanted { get; }
@@ -77,7 +74,7 @@ internal sealed class StateMember : IValueProvider
     /// <summary>The member itself, or the field that only it stores.</summary>
     public FieldInfo? Field { get; }
 
-    public MethodInfo? Getter { get; }
+    public MethodInfo? Getter => FindProperty(Property.DeclaringType!, Property.UnderlyingName)?.GetMethod;
 
     /// <summary>Whether Orleans' serializer stores the member.</summary>
     public bool IsSerialized { get; }
@@ -246,9 +243,9 @@ internal sealed class StateMember : IValueProvider
 
     /// <summary>A getter that a constructor's parameter takes may be all that stores its field. The constructor may
     /// change the value, so a read assigns the field too.</summary>
-    private FieldInfo? FieldStoredIn(JsonObjectContract contract) =>
+    private FieldInfo? FieldStoredIn(JsonObjectContract contract, MethodInfo? getter) =>
         MemberIds.IsMarked(Property.DeclaringType!) && StateContracts.ParameterOf(contract, Property) >= 0
-        && MethodCode.FieldReturnedBy(Getter) is { } field && field.FieldType == Type
+        && MethodCode.FieldReturnedBy(getter) is { } field && field.FieldType == Type
         && !contract.Properties.Any(other => !other.Ignored && other.UnderlyingName == MemberIds.NameOf(field))
             ? field
             : null;
@@ -261,6 +258,9 @@ internal sealed class StateMember : IValueProvider
 
     private bool Fills(object initial) => MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type)
         && OwnObjects.Has(initial) && OwnObjects.IsMutable(initial);
+
+    private static PropertyInfo? FindProperty(Type owner, string? name) =>
+        Array.Find(owner.GetProperties(StateContracts.Declared), one => one.Name == name && one.GetIndexParameters() is []);
 
     private static bool HaveSameItems(object? one, object? other) =>
         (one, other) is (IEnumerable first and not ValueType, IEnumerable second and not ValueType)
