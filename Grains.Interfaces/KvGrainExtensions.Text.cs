@@ -7,8 +7,10 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <content>The calls with text and JSON. Each does what the method of the same name does with arrays.</content>
 public static partial class KvGrainExtensions
 {
-    public static Task Put(this IKvGrain grain, KvBytes key, KvBytes value, TimeSpan? timeToLive = null) =>
-        timeToLive is { } time ? grain.Put(key.Required, value.Required, time) : grain.Put(key.Required, value.Required);
+    public static Task Put(this IKvGrain grain, KvBytes key, KvBytes value, TimeSpan? timeToLive = null, bool keepTimeToLive = false) =>
+        timeToLive is null && !keepTimeToLive
+            ? grain.Put(key.Required, value.Required)
+            : grain.Commit(new KvTransaction().Put(key, value, timeToLive, keepTimeToLive));
 
     public static Task<KvWriteResult> PutIfVersion(
         this IKvGrain grain, KvBytes key, KvBytes value, long version, TimeSpan? timeToLive = null) =>
@@ -17,9 +19,9 @@ public static partial class KvGrainExtensions
     /// <summary>Sets a key's value to an object as JSON.</summary>
     /// <param name="ifVersion">The version that the key must have; 0 if it must be missing, and null for any.</param>
     public static Task<KvWriteResult> PutJson<T>(this IKvGrain grain, KvBytes key, T value, TimeSpan? timeToLive = null,
-        JsonSerializerOptions? json = null, long? ifVersion = null) =>
+        JsonSerializerOptions? json = null, long? ifVersion = null, bool keepTimeToLive = false) =>
         WriteAsync(grain, (ifVersion is { } version ? new KvTransaction().RequireVersion(key, version) : new())
-            .PutJson(key, value, timeToLive, json));
+            .PutJson(key, value, timeToLive, json, keepTimeToLive));
 
     public static Task Append(this IKvGrain grain, KvBytes key, KvBytes suffix) => grain.Append(key.Required, suffix.Required);
 
@@ -58,12 +60,15 @@ public static partial class KvGrainExtensions
     public static KvTransaction RequireValue(this KvTransaction transaction, KvBytes key, KvBytes value) =>
         transaction.RequireValue(key.Required, value.Required);
 
-    public static KvTransaction Put(this KvTransaction transaction, KvBytes key, KvBytes value, TimeSpan? timeToLive = null) =>
-        transaction.Put(key.Required, value.Required, timeToLive);
+    public static KvTransaction Put(this KvTransaction transaction, KvBytes key, KvBytes value, TimeSpan? timeToLive = null,
+        bool keepTimeToLive = false, KvFamily family = KvFamily.Default) => keepTimeToLive
+        ? transaction.PutKeepingTimeToLive(key.Required, value.Required, timeToLive, family)
+        : transaction.Put(key.Required, value.Required, timeToLive, family);
 
     /// <summary>Sets a key's value to an object as JSON.</summary>
     public static KvTransaction PutJson<T>(this KvTransaction transaction, KvBytes key, T value, TimeSpan? timeToLive = null,
-        JsonSerializerOptions? json = null) => transaction.Put(key, JsonValues.Write(value, json), timeToLive);
+        JsonSerializerOptions? json = null, bool keepTimeToLive = false) =>
+        transaction.Put(key, JsonValues.Write(value, json), timeToLive, keepTimeToLive);
 
     public static KvTransaction Delete(this KvTransaction transaction, KvBytes key) => transaction.Delete(key.Required);
 

@@ -27,6 +27,32 @@ public static partial class KvGrainExtensions
         WriteAsync(grain, new KvTransaction().Put(key, value, timeToLive));
 
     /// <summary>
+    /// Adds to the decimal integer that a key holds, and returns the new value. A missing key counts as 0. The key keeps
+    /// its time to live.
+    /// </summary>
+    /// <exception cref="KvGrainException">Codes <c>NotANumber</c> and <c>Overflow</c>: nothing was changed.</exception>
+    public static async Task<long> Increment(this IKvGrain grain, KvBytes key, long by = 1) =>
+        (await grain.Commit(new KvTransaction().Increment(key, by))).Counters[0];
+
+    /// <inheritdoc cref="KvTransaction.Renew"/>
+    /// <returns>False if the key is missing.</returns>
+    public static async Task<bool> Renew(this IKvGrain grain, KvBytes key, TimeSpan? timeToLive) =>
+        (await grain.Commit(new KvTransaction().Renew(key, timeToLive))).Versions[0] != 0;
+
+    /// <summary>
+    /// Reads the stored rows of a whole range, and lets a transaction commit only if no key in it is added, changed or
+    /// removed meanwhile. <c>Transact</c> then runs its callback again.
+    /// </summary>
+    /// <exception cref="KvGrainException">Code <c>RangeTooLarge</c>: see <see cref="KvScan.WithStamp"/>.</exception>
+    public static async Task<KvRow[]> Scan(this IKvGrain grain, KvRange range, KvTransaction transaction)
+    {
+        KvPage page = await grain.Scan(new KvScan(range.Start, range.End) { WithStamp = true });
+        transaction.RequireUnchanged(page.Stamp ?? throw new KvGrainException("UpgradeNeeded",
+            "A range in a transaction needs all nodes to run version 0.6.0 or later; nothing was changed."), isRead: true);
+        return page.Rows;
+    }
+
+    /// <summary>
     /// Reads keys, computes and writes in one atomic step. If one of the keys changes meanwhile, nothing is written and
     /// the work runs again.
     /// </summary>
@@ -95,29 +121,22 @@ public static partial class KvGrainExtensions
         IKvGrain grain, byte[][] keys, Func<byte[]?[], KvTransaction, Task> work)
     {
         KvVersionedValue?[] rows = await grain.ReadMany(keys);
-        KvTransaction transaction = RequireUnchanged();
-        transaction.IsOfCallback = true;
+        var transaction = new KvTransaction { IsOfCallback = true };
+        for (int i = 0; i < keys.Length; i++) transaction.RequireRead(keys[i], rows[i]?.Version ?? 0);
         try
         {
             await work(Array.ConvertAll(rows, row => row?.Value), transaction);
         }
         // The keys were read at different moments, so the callback may have thrown because it saw inconsistent values.
         // Rethrow only if no key has changed; otherwise retry.
-        catch (Exception) when (keys.Length > 1)
+        catch (Exception) when (keys.Length > 1 || transaction.Conditions.Any(condition => condition is { IsRead: true, Stamp: not null }))
         {
-            if ((await grain.Commit(RequireUnchanged())).Committed) throw;
+            if ((await grain.Commit(transaction.Copy(onlyReads: true))).Committed) throw;
             return null;
         }
         if (transaction.Conditions.Count + transaction.Writes.Count == 0) return new KvTransactionResult(null, []);
         KvTransactionResult result = await grain.Commit(transaction.Copy());
-        return result.Conflict?.Condition < keys.Length ? null : result;
-
-        KvTransaction RequireUnchanged()
-        {
-            var unchanged = new KvTransaction();
-            for (int i = 0; i < keys.Length; i++) unchanged.RequireVersion(keys[i], rows[i]?.Version ?? 0);
-            return unchanged;
-        }
+        return result.Conflict is { } conflict && transaction.Conditions[conflict.Condition].IsRead ? null : result;
     }
 
     private static async Task<KvWriteResult> WriteAsync(IKvGrain grain, KvTransaction transaction)

@@ -30,6 +30,12 @@ public abstract class RequestForUpgradedSilo<TResult> : TaskRequest<TResult>, IO
         {
             await context.Invoke();
         }
+        catch (KvGrainException refused) when (refused.Code == KvErrorCodes.EmptyKey
+            && GetArgument(0) is KvTransaction transaction && transaction.HasOnlyStandInsForEmptyKeys())
+        {
+            throw new KvGrainException("UpgradeNeeded", "A range, an increment, or a kept or renewed time to live needs all nodes to "
+                + "run version 0.6.0 or later; nothing was changed.");
+        }
         // Orleans generates a request type for each method, and an older silo fails to load the type of a newer method.
         catch (TypeLoadException failure) when (failure.Message.Contains(GetMethodName(), StringComparison.Ordinal))
         {

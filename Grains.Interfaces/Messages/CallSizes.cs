@@ -58,7 +58,8 @@ internal static class CallSizes
                 case KvWatch watch: AddBounds(watch.Start, watch.End); break;
                 case KvTransaction transaction:
                     foreach (KvCondition condition in transaction.Conditions) Add(condition.Key, condition.Value);
-                    foreach (KvTransactionWrite write in transaction.Writes) Add(write.Key, write.Value);
+                    Bytes += transaction.Conditions.Sum(condition => 3L * (condition.Stamp?.Length ?? 0));
+                    foreach (KvTransactionWrite write in transaction.Writes) Add(write.DerivedKey ?? write.Key, write.Value);
                     break;
             }
         }

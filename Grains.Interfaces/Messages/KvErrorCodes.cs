@@ -14,6 +14,9 @@ public static class KvErrorCodes
     public const string KeyTooLarge = nameof(KeyTooLarge);
     public const string ValueTooLarge = nameof(ValueTooLarge);
     public const string BatchTooLarge = nameof(BatchTooLarge);
+    public const string RangeTooLarge = nameof(RangeTooLarge);
+    public const string NotANumber = nameof(NotANumber);
+    public const string Overflow = nameof(Overflow);
     public const string UpgradeNeeded = nameof(UpgradeNeeded);
     public const string CrossGroup = nameof(CrossGroup);
 }

@@ -50,6 +50,13 @@ public sealed record KvScan(
     /// <summary>Whether to leave out the values. A silo of an earlier version than 0.3.0 ignores this.</summary>
     [Id(6)]
     public bool KeysOnly { get; init; }
+
+    /// <summary>
+    /// Whether one page holds the whole range, and has a <see cref="KvPage.Stamp"/>. A range with more than 1,000 keys or
+    /// 4 MiB is then refused with the code <c>RangeTooLarge</c>.
+    /// </summary>
+    [Id(7)]
+    public bool WithStamp { get; init; }
 }
 
 /// <summary>A key and its value.</summary>
@@ -68,4 +75,9 @@ public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[
 /// <summary>A page of a scan, in the order of the scan.</summary>
 /// <param name="Next">The scan for the next page; null if the range has no more rows.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvPage")]
-public sealed record KvPage([property: Id(0)] KvRow[] Rows, [property: Id(1)] KvScan? Next);
+public sealed record KvPage([property: Id(0)] KvRow[] Rows, [property: Id(1)] KvScan? Next)
+{
+    /// <summary>For <see cref="KvTransaction.RequireUnchanged(string)"/>; null unless it was asked of a silo of 0.6.0 or later.</summary>
+    [Id(2)]
+    public string? Stamp { get; init; }
+}

@@ -51,11 +51,43 @@ public sealed class KvTransaction
     public KvTransaction Delete(byte[] key, KvFamily family = KvFamily.Default) =>
         Add(_writes, new KvTransactionWrite(key, null, null, family));
 
-    internal KvTransaction Copy()
+    /// <summary>Requires that no key of a range has been added, changed or removed since its stamp was made.</summary>
+    /// <param name="stamp">A <see cref="KvPage.Stamp"/>.</param>
+    public KvTransaction RequireUnchanged(string stamp) => RequireUnchanged(stamp, isRead: false);
+
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, and keeps its time to live. A missing key counts as 0. The new value
+    /// is in <see cref="KvTransactionResult.Counters"/>.
+    /// </summary>
+    public KvTransaction Increment(KvBytes key, long by = 1, KvFamily family = KvFamily.Default) =>
+        Add(_writes, new KvTransactionWrite([], null, null, family) { DerivedKey = key.Required, Amount = by });
+
+    /// <summary>Gives a key a new time to live and a new version, and keeps its value. A missing key stays missing.</summary>
+    /// <param name="timeToLive">Null if the key should never expire.</param>
+    public KvTransaction Renew(KvBytes key, TimeSpan? timeToLive, KvFamily family = KvFamily.Default) =>
+        Add(_writes, new KvTransactionWrite([], null, timeToLive, family) { DerivedKey = key.Required });
+
+    internal KvTransaction PutKeepingTimeToLive(byte[] key, byte[] value, TimeSpan? timeToLive, KvFamily family) =>
+        Add(_writes, new KvTransactionWrite([], value, timeToLive, family) { DerivedKey = key });
+
+    /// <summary>Whether only a silo before 0.6.0 would find an empty key here.</summary>
+    internal bool HasOnlyStandInsForEmptyKeys() => _conditions.TrueForAll(condition => condition.Stamp is not null || condition.Key is [_, ..])
+        && _writes.TrueForAll(write => (write.DerivedKey ?? write.Key) is [_, ..]);
+
+    internal KvTransaction RequireUnchanged(string stamp, bool isRead) => Add(_conditions, new KvCondition([], 0, null, default)
+    {
+        Stamp = stamp ?? throw new KvGrainException("BadArgument", "The stamp is null; nothing was sent. Scan with WithStamp."),
+        IsRead = isRead,
+    });
+
+    internal KvTransaction RequireRead(byte[] key, long version) =>
+        Add(_conditions, new KvCondition(key, version, null, default) { IsRead = true });
+
+    internal KvTransaction Copy(bool onlyReads = false)
     {
         var copy = new KvTransaction();
-        copy._conditions.AddRange(_conditions);
-        copy._writes.AddRange(_writes);
+        copy._conditions.AddRange(_conditions.Where(condition => condition.IsRead || !onlyReads));
+        if (!onlyReads) copy._writes.AddRange(_writes);
         return copy;
     }
 
@@ -82,7 +114,16 @@ public sealed class KvTransaction
 /// <param name="Value">The value that the key must have, if there is no version.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvCondition")]
 public sealed record KvCondition([property: Id(0)] byte[] Key, [property: Id(1)] long? Version,
-    [property: Id(2)] byte[]? Value, [property: Id(3)] KvFamily Family);
+    [property: Id(2)] byte[]? Value, [property: Id(3)] KvFamily Family)
+{
+    /// <summary>If set, the condition is on a range. Its key is then empty, so that an older silo refuses it.</summary>
+    [Id(4)]
+    internal string? Stamp { get; init; }
+
+    /// <summary>Whether <c>Transact</c> runs its callback again if this condition fails.</summary>
+    [field: NonSerialized]
+    internal bool IsRead { get; init; }
+}
 
 // A separate type instead of a new field in KvWrite, because a 0.1.0 silo would ignore an unknown time-to-live field
 // and keep the key for ever.
@@ -91,16 +132,35 @@ public sealed record KvCondition([property: Id(0)] byte[] Key, [property: Id(1)]
 /// <param name="TimeToLive">Null if the key lives for ever.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvTransactionWrite")]
 public sealed record KvTransactionWrite([property: Id(0)] byte[] Key, [property: Id(1)] byte[]? Value,
-    [property: Id(2)] TimeSpan? TimeToLive, [property: Id(3)] KvFamily Family);
+    [property: Id(2)] TimeSpan? TimeToLive, [property: Id(3)] KvFamily Family)
+{
+    /// <summary>
+    /// The key of an increment, of a put that keeps its time to live, or else of a renewal. <see cref="Key"/> is then
+    /// empty, so that an older silo refuses the write.
+    /// </summary>
+    [Id(4)]
+    internal byte[]? DerivedKey { get; init; }
+
+    /// <summary>What an increment adds; null for other writes.</summary>
+    [Id(5)]
+    internal long? Amount { get; init; }
+}
 
 /// <summary>The result of a transaction.</summary>
 /// <param name="Conflict">The first condition that failed; null if all writes were applied.</param>
-/// <param name="Versions">The versions that the writes made, in their order; empty after a conflict.</param>
+/// <param name="Versions">The versions that the writes made, in their order; empty after a conflict. It is 0 for the
+/// renewal of a missing key.</param>
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.KvTransactionResult")]
 public sealed record KvTransactionResult([property: Id(0)] KvConflict? Conflict, [property: Id(1)] long[] Versions)
 {
+    [Id(2)]
+    private readonly long[]? _counters;
+
     /// <summary>Whether all conditions held and all writes were applied.</summary>
     public bool Committed => Conflict is null;
+
+    /// <summary>The new value of each increment, in order; empty if nothing was written.</summary>
+    public long[] Counters { get => _counters ?? []; init => _counters = value is [] ? null : value; }
 }
 
 /// <summary>A condition that failed.</summary>

@@ -69,6 +69,7 @@ internal sealed partial class KvCalls
         if (scan.PageRows is < 1 or > MaxPageRows)
             throw BadArgument($"PageRows is {scan.PageRows}; it must be 1 to {MaxPageRows}.");
         using ICallShare? share = reserve?.Invoke(SizeOf(scan.Start, scan.End));
+        if (scan.WithStamp) return await ScanWithStampAsync(scan, share);
         var rows = new List<KvRow>();
         int bytes = 0;
         // Read one extra row to find out whether another page follows.
@@ -94,6 +95,14 @@ internal sealed partial class KvCalls
     public Task<KvChangePage> GetChanges(KvWatch watch) => GuardAsync(() => watch is null
         ? throw BadArgument("The watch is null; it must name a range.")
         : Task.Run(() => watches.GetChangesAsync(watch)));
+
+    private async Task<KvPage> ScanWithStampAsync(KvScan scan, ICallShare? share)
+    {
+        StampedRows found = await store.ScanWithStampAsync(new KeyRange(scan.Start, scan.End),
+            new ScanOptions((ColumnFamily)scan.Family, (Consistency)scan.Consistency, Reverse: scan.Reverse) { KeysOnly = scan.KeysOnly });
+        share?.CountResult(found.Rows.Sum(row => row.Key.Length + row.Value.Length));
+        return new KvPage([.. found.Rows.Select(row => new KvRow(Payload.Of(row.Key), Payload.Of(row.Value)))], null) { Stamp = found.Stamp };
+    }
 
     private static ReadOptions OptionsOf(KvFamily family, KvConsistency consistency) =>
         new((ColumnFamily)family, (Consistency)consistency);

@@ -56,12 +56,12 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
     {
         if (transaction is null) throw BadArgument("The transaction is null; nothing was changed.");
         transaction.RefuseIfOfCallback();
-        using ICallShare? share = reserve?.Invoke(transaction.Conditions.Sum(one => SizeOf(one.Key, one.Value))
-            + transaction.Writes.Sum(one => SizeOf(one.Key, one.Value)));
-        TransactionResult result = await Translate(transaction).CommitAsync();
+        using ICallShare? share = reserve?.Invoke(transaction.Conditions.Sum(one => SizeOf(one.Key, one.Value) + (one.Stamp?.Length ?? 0))
+            + transaction.Writes.Sum(one => SizeOf(one.DerivedKey ?? one.Key, one.Value)));
+        TransactionResult result = await (await TranslateAsync(transaction)).CommitAsync();
         return new KvTransactionResult(result.Conflict is { } conflict
             ? new KvConflict(conflict.Condition, Payload.Of(conflict.Key), conflict.Version)
-            : null, [.. result.Versions]);
+            : null, [.. result.Versions]) { Counters = [.. result.Counters] };
     });
 
     /// <summary>Converts the store's exceptions to one that every Orleans client can deserialize.</summary>
@@ -116,18 +116,27 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
         ? new KeyRange(range.Start, range.End)
         : throw BadArgument("The range, or one of its bounds, is null; nothing was changed. Pass an empty array for an open bound.");
 
-    private StoreTransaction Translate(KvTransaction given)
+    private async ValueTask<StoreTransaction> TranslateAsync(KvTransaction given)
     {
         StoreTransaction transaction = store.Transaction();
-        foreach ((byte[] key, long? version, byte[]? value, KvFamily family) in given.Conditions)
+        foreach (KvCondition condition in given.Conditions)
         {
-            if (version is null) transaction.RequireValue(key, value, (ColumnFamily)family);
+            (byte[] key, long? version, byte[]? value, KvFamily family) = condition;
+            if (condition.Stamp is { } stamp) await transaction.RequireUnchangedAsync(stamp);
+            else if (version is null) transaction.RequireValue(key, value, (ColumnFamily)family);
             else transaction.RequireVersion(key, version.Value, (ColumnFamily)family);
         }
-        foreach ((byte[] key, byte[]? value, TimeSpan? timeToLive, KvFamily family) in given.Writes)
+        foreach (KvTransactionWrite write in given.Writes)
         {
-            if (value is null) transaction.Delete(key, (ColumnFamily)family);
-            else transaction.Put(key, value, timeToLive, (ColumnFamily)family);
+            var family = (ColumnFamily)write.Family;
+            _ = (write.DerivedKey, write.Amount, write.Value) switch
+            {
+                (null, _, null) => transaction.Delete(write.Key, family),
+                (null, _, { } value) => transaction.Put(write.Key, value, write.TimeToLive, family),
+                ({ } key, { } amount, _) => transaction.Increment(key, amount, family),
+                ({ } key, _, { } value) => transaction.Put(key, value, write.TimeToLive, keepTimeToLive: true, family),
+                ({ } key, _, _) => transaction.Renew(key, write.TimeToLive, family),
+            };
         }
         return transaction;
     }

@@ -921,4 +921,13 @@ internal enum FaultPoint
 
     /// <summary>A standby's old report counts. Breaks: demote warns without a current standby.</summary>
     AnyStandbyCounts,
+
+    /// <summary>A prepared part does not lock its ranges. Breaks: a range that a transaction has read does not change.</summary>
+    RangeNotLocked,
+
+    /// <summary>A range passes if it has as many rows. Breaks: a range that a transaction has read does not change.</summary>
+    RangeCheckedByCount,
+
+    /// <summary>An increment drops the deadline. Breaks: an increment is applied once, and keeps the deadline.</summary>
+    DeadlineNotKept,
 }

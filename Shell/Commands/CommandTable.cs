@@ -9,8 +9,9 @@ internal static class CommandTable
     [
         ("Keys",
         [
-            new PutCommand(), new AppendCommand(), new DeleteCommand(), new GetCommand(), new StatCommand(), new CompareAndSetCommand(),
-            new ScanCommand(), new CountCommand(), new BatchCommand(), new TransactionCommand(), new WatchCommand(),
+            new PutCommand(), new AppendCommand(), new IncrementCommand(), new RenewCommand(), new DeleteCommand(), new GetCommand(),
+            new StatCommand(), new CompareAndSetCommand(), new ScanCommand(), new CountCommand(), new BatchCommand(),
+            new TransactionCommand(), new WatchCommand(),
         ]),
         ("Files", [new ImportCommand(), new ExportCommand()]),
         ("Monitoring", [new StatusCommand(), new TopCommand()]),
@@ -35,6 +36,8 @@ internal static class CommandTable
         ["rm"] = "del",
         ["set"] = "put",
         ["write"] = "put",
+        ["increment"] = "incr",
+        ["expire"] = "renew",
         ["read"] = "get",
         ["list"] = "scan",
         ["ls"] = "scan",

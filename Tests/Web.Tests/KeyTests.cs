@@ -14,6 +14,34 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     private Api Api => site.Api;
 
     [Fact]
+    public async Task A_patch_increments_and_renews_and_a_put_can_keep_the_time_to_live()
+    {
+        string path = $"/v1/kv/{_key}";
+        Assert.Equal("404 NotFound not-written", await ResultAsync($"PATCH {path}?ttl=600"));
+        Assert.Equal(-5, (long)(await Api.SendAsync($"PATCH {path}?increment=-5&ttl=600")).Json["counter"]!);
+        Assert.Equal(Mismatch, await ResultAsync($"PATCH {path}?increment=1", null, "If-None-Match: *"));
+        foreach (string query in new[] { "", "?increment=1.5", "?ttl=1&forever" }) Assert.Equal(Bad, await ResultAsync($"PATCH {path}{query}"));
+        Assert.Equal("204", await ResultAsync($"PUT {path}?keepTtl", "text"));
+        Assert.Contains("Time-To-Live", (await Api.SendAsync($"GET {path}")).Headers);
+        Assert.Equal("409 NotANumber not-written", await ResultAsync($"PATCH {path}?increment=1"));
+        Assert.Equal("200", await ResultAsync($"PATCH {path}?forever"));
+        Assert.True(await site.Cluster.Client.ReadAsync(_key) is { Text: "text", TimeLeft: null });
+    }
+
+    [Fact]
+    public async Task A_transaction_commits_only_while_a_range_has_its_stamp()
+    {
+        string stamp = (string)(await Api.GetAsync($"/v1/range?prefix={_key}"))["stamp"]!;
+        string body = $$"""
+            {"conditions": [{"stamp": "{{stamp}}"}], "writes": [{"key": "{{_key}}", "value": "4", "keepTtl": true},
+                {"key": "{{_key}}", "increment": 3}, {"key": "{{_key}}", "renew": true, "ttl": 600}]}
+            """;
+        Assert.Equal("[7]", (await Api.SendAsync("POST /v1/txn", body)).Json["counters"]!.ToJsonString());
+        Assert.Equal(Mismatch, await ResultAsync("POST /v1/txn", body));
+        Assert.True(await site.Cluster.Client.ReadAsync(_key) is { Text: "7", TimeLeft: not null });
+    }
+
+    [Fact]
     public async Task Entity_tags_are_versions()
     {
         string path = $"/v1/kv/{_key}";
@@ -202,7 +230,7 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     {
         var read = Microsoft.OpenApi.OpenApiDocument.Parse((await Api.SendAsync("GET /v1/openapi.json")).Text, "json");
         Assert.Empty(read.Diagnostic!.Errors);
-        Assert.Equal(4, read.Document!.Paths["/v1/kv/{key}"].Operations!.Count);
+        Assert.Equal(5, read.Document!.Paths["/v1/kv/{key}"].Operations!.Count);
     }
 
     private async Task<string> ResultAsync(string request, object? body = null, params string[] headers) =>

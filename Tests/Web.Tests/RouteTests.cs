@@ -41,8 +41,8 @@ public sealed class RouteTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     [InlineData("PUT /kv/a", "404 NotFound not-written", null)]
     [InlineData("GET /page/missing.js", "404 NotFound not-written", null)]
     [InlineData("GET /v1/txn", "405 BadArgument not-written", "POST")]
-    [InlineData("POST /v1/kv/a/b", "405 BadArgument not-written", "GET,HEAD,PUT,DELETE")]
-    [InlineData("POST /v1/kv", "405 BadArgument not-written", "GET,HEAD,PUT,DELETE")]
+    [InlineData("POST /v1/kv/a/b", "405 BadArgument not-written", "GET,HEAD,PUT,PATCH,DELETE")]
+    [InlineData("POST /v1/kv", "405 BadArgument not-written", "GET,HEAD,PUT,PATCH,DELETE")]
     [InlineData("POST /", "405 BadArgument not-written", "GET,HEAD")]
     public async Task An_unknown_route_or_method_has_a_problem(string request, string result, string? allowed)
     {

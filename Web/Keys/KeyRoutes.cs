@@ -13,6 +13,9 @@ internal sealed class KeyRoutes(Backend backend)
 
     private static readonly Parameter Freshness = new("consistency", "`linearizable` (default), `lease` or `stale`.");
     private static readonly Parameter Ttl = new("ttl", "After so many seconds the key expires.", "number");
+    private static readonly Parameter KeepTtl = new("keepTtl", "Whether the key expires when it would have without this write.", "boolean");
+    private static readonly Parameter Increment = new("increment", "What to add to the key's decimal integer. A missing key counts as 0.", "integer");
+    private static readonly Parameter Forever = new("forever", "Whether the key no longer expires.", "boolean");
     private static readonly Parameter TimeLeft = new("Time-To-Live", "The seconds until the key expires.", "number");
 
     public IEnumerable<Route> All =>
@@ -25,6 +28,8 @@ internal sealed class KeyRoutes(Backend backend)
             new("reverse", "Whether to begin at the end.", "boolean"),
             new("keysOnly", "Whether to leave out the values.", "boolean"),
         ]),
+        Route.Get("/v1/range", "Lists a whole range of at most 1,000 keys, with a stamp by which a transaction can require it unchanged.",
+            RangeAsync, KeyQuery.RangeParameters),
     ];
 
     private Route[] OfKey(string path, Parameter[] key, string more)
@@ -39,7 +44,11 @@ internal sealed class KeyRoutes(Backend backend)
             },
             new("PUT", path, Right.Write, $"Sets a value. The ETag is its new version.{more}", PutAsync)
             {
-                Query = [.. key, Ttl], Headers = headers, Body = Binary, AnswerHeaders = [Parameter.ETag],
+                Query = [.. key, Ttl, KeepTtl], Headers = headers, Body = Binary, AnswerHeaders = [Parameter.ETag],
+            },
+            new("PATCH", path, Right.Write, $"Increments a value, changes its time to live, or both.{more}", PatchAsync)
+            {
+                Query = [.. key, Increment, Ttl, Forever], Headers = headers, Answer = typeof(Patched), AnswerHeaders = [Parameter.ETag],
             },
             new("DELETE", path, Right.Write, $"Removes a key, if it exists.{more}", DeleteAsync)
             {
@@ -68,6 +77,9 @@ internal sealed class KeyRoutes(Backend backend)
         _ => throw Refusal.BadArgument("consistency must be linearizable, lease or stale."),
     };
 
+    private static TimeSpan? TimeToLiveOf(Call call) => call.Text(Ttl.Name) is not { } text ? null
+        : Wire.TimeToLive(double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds) ? seconds : 0);
+
     private async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
@@ -82,13 +94,28 @@ internal sealed class KeyRoutes(Backend backend)
     private async Task PutAsync(Call call)
     {
         byte[] key = KeyQuery.RequireWritable(KeyOf(call));
-        TimeSpan? life = call.Text(Ttl.Name) is not { } text ? null : Wire.TimeToLive(
-            double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-                ? seconds
-                : 0);
+        (TimeSpan? life, bool keeps) = (TimeToLiveOf(call), call.Flag(KeepTtl.Name));
         StoreLimits limits = await backend.Store.GetLimitsAsync(call.Token) ?? new StoreLimits();
         ReadOnlyMemory<byte> value = await call.ReadBodyAsync(limits.MaxValueBytes);
-        call.Response.Headers.ETag = Preconditions.TagOf(await WriteAsync(call, key, put => put.Put(key, value, life)));
+        call.Response.Headers.ETag = Preconditions.TagOf((await WriteAsync(call, key, put => put.Put(key, value, life, keeps))).Versions[0]);
+    }
+
+    private async Task PatchAsync(Call call)
+    {
+        byte[] key = KeyQuery.RequireWritable(KeyOf(call));
+        (TimeSpan? life, bool isForever) = (TimeToLiveOf(call), call.Flag(Forever.Name));
+        long? amount = call.Text(Increment.Name) is not { } text ? null
+            : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number
+            : throw Refusal.BadArgument("increment must be a 64-bit integer.");
+        if (isForever ? life is not null : life is null && amount is null) throw Refusal.BadArgument("Give increment, one of ttl and forever, or both.");
+        TransactionResult result = await WriteAsync(call, key, patch =>
+        {
+            if (amount is { } by) patch.Increment(key, by);
+            if (isForever || life is not null) patch.Renew(key, life);
+        });
+        if (result.Versions[0] == 0) throw Refusal.NotFound("There is no such key.");
+        (call.Response.StatusCode, call.Response.Headers.ETag) = (StatusCodes.Status200OK, Preconditions.TagOf(result.Versions[0]));
+        await call.AnswerAsync(new Patched(result.Versions[0], result.Counters is [var counter] ? counter : null));
     }
 
     private async Task DeleteAsync(Call call)
@@ -97,7 +124,7 @@ internal sealed class KeyRoutes(Backend backend)
         await WriteAsync(call, key, delete => delete.Delete(key));
     }
 
-    private async Task<long> WriteAsync(Call call, byte[] key, Action<StoreTransaction> write)
+    private async Task<TransactionResult> WriteAsync(Call call, byte[] key, Action<StoreTransaction> write)
     {
         const int MostAttempts = 20;
         var conditions = new Preconditions(call.Request);
@@ -116,7 +143,7 @@ internal sealed class KeyRoutes(Backend backend)
                 throw Refusal.Mismatch(conflict.Version);
             if (!result.Committed) continue;
             call.Response.StatusCode = StatusCodes.Status204NoContent;
-            return result.Versions[0];
+            return result;
         }
         throw new ConflictException("The key kept changing; nothing was written.");
     }
@@ -132,6 +159,19 @@ internal sealed class KeyRoutes(Backend backend)
             row => (row.Key, row.Value.Length,
                 KeyRow.Of(row.Key, options.KeysOnly ? default(ReadOnlyMemory<byte>?) : row.Value, row.Version))));
     }
+
+    private async Task<StampedRange> RangeAsync(Call call)
+    {
+        await call.ReserveAsync(Limits.PageBytes);
+        StampedRows found = await backend.Store.ScanWithStampAsync(KeyQuery.RangeOf(call), default, call.Token);
+        call.Release(found.Rows.Sum(row => row.Key.Length + row.Value.Length));
+        return new StampedRange([.. found.Rows.Select(row => KeyRow.Of(row.Key, row.Value, row.Version))], found.Stamp);
+    }
+
+    private sealed record StampedRange(KeyRow[] Rows, string Stamp);
+
+    /// <param name="Counter">The new value after an increment.</param>
+    private sealed record Patched(long Version, long? Counter = null);
 }
 
 internal sealed record KeyRow(

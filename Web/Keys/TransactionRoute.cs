@@ -8,17 +8,17 @@ internal static class TransactionRoute
     public static Route Of(Backend backend) => new("POST", "/v1/txn", Right.Write,
         "Applies all writes if all conditions hold, and otherwise answers 412.", async call =>
         {
-            TransactionResult result =
-                await Build(await call.ReadJsonAsync<TransactionBody>(), backend.Store).CommitAsync(call.Token);
+            StoreTransaction transaction = await BuildAsync(await call.ReadJsonAsync<TransactionBody>(), backend.Store, call.Token);
+            TransactionResult result = await transaction.CommitAsync(call.Token);
             if (result.Conflict is { } conflict) throw Refusal.Mismatch(conflict.Version, conflict.Condition);
-            await call.AnswerAsync(new Committed(result.Versions));
+            await call.AnswerAsync(new Committed(result.Versions, result.Counters is [] ? null : result.Counters));
         })
     {
         Body = typeof(TransactionBody),
         Answer = typeof(Committed),
     };
 
-    public static StoreTransaction Build(TransactionBody body, IKeyValueStore store)
+    public static async Task<StoreTransaction> BuildAsync(TransactionBody body, IKeyValueStore store, CancellationToken token)
     {
         (ConditionBody?[] conditions, WriteBody?[] writes) = (body.Conditions ?? [], body.Writes ?? []);
         if (conditions.Length + writes.Length is 0 or > Limits.Operations)
@@ -26,6 +26,12 @@ internal static class TransactionRoute
         StoreTransaction transaction = store.Transaction();
         foreach (ConditionBody? condition in conditions)
         {
+            if (condition?.Stamp is { } stamp)
+            {
+                if (condition != new ConditionBody(Stamp: stamp)) throw Refusal.BadArgument("A condition with a stamp has nothing else.");
+                await transaction.RequireUnchangedAsync(stamp, token);
+                continue;
+            }
             byte[] key = KeyOf(condition?.Key, condition?.KeyBase64);
             _ = (condition!.Version, Wire.Bytes("value", condition.Value, condition.ValueBase64)) switch
             {
@@ -37,11 +43,15 @@ internal static class TransactionRoute
         foreach (WriteBody? write in writes)
         {
             byte[] key = KeyQuery.RequireWritable(KeyOf(write?.Key, write?.KeyBase64));
-            _ = (write!.Delete, Wire.Bytes("value", write.Value, write.ValueBase64), write.Ttl) switch
+            TimeSpan? life = write!.Ttl is { } seconds ? Wire.TimeToLive(seconds) : null;
+            _ = (write.Delete, write.Renew, write.Increment, Wire.Bytes("value", write.Value, write.ValueBase64), write.KeepTtl) switch
             {
-                (true, null, null) => transaction.Delete(key),
-                (false, { } value, var ttl) => transaction.Put(key, value, ttl is { } s ? Wire.TimeToLive(s) : null),
-                _ => throw Refusal.BadArgument("A write has either a value, with an optional ttl, or delete: true."),
+                (true, false, null, null, false) when life is null => transaction.Delete(key),
+                (false, true, null, null, false) => transaction.Renew(key, life),
+                (false, false, { } amount, null, _) when life is null => transaction.Increment(key, amount),
+                (false, false, null, { } value, var keeps) => transaction.Put(key, value, life, keeps),
+                _ => throw Refusal.BadArgument("A write has either a value, with an optional ttl or keepTtl, or delete: true, "
+                    + "or an increment, or renew: true with an optional ttl."),
             };
         }
         return transaction;
@@ -51,7 +61,8 @@ internal static class TransactionRoute
         Wire.Bytes("key", text, base64) ?? throw Refusal.BadArgument("Each condition and write needs a key.");
 
     /// <param name="Versions">One for each write.</param>
-    private sealed record Committed(IReadOnlyList<long> Versions);
+    /// <param name="Counters">One for each increment.</param>
+    private sealed record Committed(IReadOnlyList<long> Versions, IReadOnlyList<long>? Counters = null);
 }
 
 internal sealed record TransactionBody(ConditionBody?[]? Conditions = null, WriteBody?[]? Writes = null);
@@ -59,7 +70,8 @@ internal sealed record TransactionBody(ConditionBody?[]? Conditions = null, Writ
 /// <param name="Version">0 if the key must be missing.</param>
 internal sealed record ConditionBody(
     string? Key = null, string? KeyBase64 = null, long? Version = null, string? Value = null,
-        string? ValueBase64 = null);
+        string? ValueBase64 = null, string? Stamp = null);
 
 internal sealed record WriteBody(string? Key = null, string? KeyBase64 = null, string? Value = null,
-    string? ValueBase64 = null, double? Ttl = null, bool Delete = false);
+    string? ValueBase64 = null, double? Ttl = null, bool Delete = false, long? Increment = null, bool Renew = false,
+    bool KeepTtl = false);

@@ -54,7 +54,7 @@ internal sealed record Problem(int Status, string Code, string Detail, string Ou
 
     private static int StatusOf(KeyValueException failure) => failure switch
     {
-        { Code: "ValueTooLarge" or "BatchTooLarge" } => 413,
+        { Code: "ValueTooLarge" or "BatchTooLarge" or "RangeTooLarge" } => 413,
         KeyValueArgumentException => 400,
         AccessDeniedException => 403,
         StoreFullException => 507,

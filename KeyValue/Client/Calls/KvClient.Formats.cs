@@ -38,6 +38,24 @@ public sealed partial class KvClient
         await AwaitLevelAsync(level, what, deadline, token);
     }
 
+    /// <summary>Begins an application's call that came with <see cref="FeatureLevel.Release060"/>.</summary>
+    /// <inheritdoc cref="UseFormatsAsync"/>
+    private async Task RequireNewLevelAsync(string what, TimeSpan deadline, CancellationToken token)
+    {
+        // The known level may be out of date, or a new cluster may not know its own yet.
+        await LoadRoutesAsync(deadline, token);
+        await WaitForLevelAsync(deadline, token);
+        try
+        {
+            await UseFormatsAsync(FeatureLevel.Release060, what, token);
+        }
+        catch (AccessDeniedException)
+        {
+            throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, FeatureLevel.Release060)}, and its formats; nothing "
+                + "was sent. This client may not switch to them. Ask an administrator to run 'upgrade finish'.");
+        }
+    }
+
     /// <exception cref="UpgradeNeededException">The cluster stays below the level.</exception>
     private async Task AwaitLevelAsync(int level, string what, TimeSpan deadline, CancellationToken token)
     {

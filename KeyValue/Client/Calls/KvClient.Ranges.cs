@@ -69,7 +69,8 @@ public sealed partial class KvClient
                 if (locked is not null && new KeyRange(from, to).Contains(locked) && Now < deadline)
                 {
                     stop = locked.AsSpan().SequenceEqual(from) ? KeyRange.NextKey(from) : locked;
-                    continue;
+                    if (stop.Length <= Limits.MaxKeyBytes + 1) continue;
+                    stop = null;
                 }
             }
             OperationAnswer answer =
@@ -85,7 +86,8 @@ public sealed partial class KvClient
             if (isLocked && answer.Content.AsSpan().SequenceCompareTo(from) > 0) stop = answer.Content;
             else if (isLocked)
             {
-                if (answer.Content.AsSpan().SequenceEqual(from)) stop = KeyRange.NextKey(from);
+                // A locked range can begin with a bound that is too long for a key.
+                if (answer.Content.AsSpan().SequenceEqual(from) && from.Length <= Limits.MaxKeyBytes) stop = KeyRange.NextKey(from);
                 await WaitForLockAsync(lockWaits++, deadline);
             }
             if (Now >= deadline)

@@ -73,9 +73,9 @@ public sealed partial class KvClient
             var read = new ReadBatchReader(operation.Encoded);
             return read.MoveNext() && group.Contains(read.Key);
         }
-        var keys = new OperationKeys(ParsedOperation.Parse(operation.Encoded, Limits, out _), Limits);
+        var keys = new OperationKeys(ParsedOperation.Parse(operation.Encoded, Limits, out _));
         while (keys.MoveNext())
-            if (!group.Contains(keys.Key)) return false;
+            if (!keys.IsWithin(group)) return false;
         return true;
     }
 }

@@ -19,6 +19,11 @@ public sealed partial class KvClient
             $"The limit is {options.Limit}; it must be 0 (all) or more.");
 
         var position = new ScanPosition(start.ToArray(), end.ToArray(), options.Reverse);
+        if (options.IsForCondition && routes.Ranges.Level < FeatureLevel.Release060)
+        {
+            await RequireNewLevelAsync("A range in a transaction", deadline, cancellationToken);
+            routes = Routes!;
+        }
         int remaining = options.Limit == 0 ? int.MaxValue : options.Limit;
         byte flags = options.Reverse ? ReadBatchWriter.Reverse : (byte)0;
         // Older nodes send the values, which are then dropped here.

@@ -40,7 +40,7 @@ public sealed partial class KvClient
     {
         ArgumentNullException.ThrowIfNull(transaction);
         return transaction.FindAppliedCommit() ?? transaction.Track(EndWith(StartInTrace("Commit"), CommitAsync(
-            NextDeadline(), transaction.Conditions, transaction.Writes, cancellationToken, transaction.MayUseReserve)));
+            NextDeadline(), transaction.AllConditions, transaction.AllWrites, cancellationToken, transaction.MayUseReserve)));
     }
 
     /// <inheritdoc/>

@@ -73,14 +73,7 @@ public sealed partial class KvClient
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
-        for (int i = 0; i < conditions.Count; i++) ArgumentChecks.Check(conditions[i], routes.Limits);
-        long builtBytes = 0;
-        for (int i = 0; i < writes.Count; i++)
-        {
-            WriteOperation write = writes[i];
-            ArgumentChecks.Check(write, routes.Limits);
-            if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
-        }
+        (long builtBytes, bool hasRanges, bool hasDerived) = Check(conditions, writes, routes.Limits);
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         // Whether a transaction is too large must not depend on what its sender happens to remember.
@@ -88,9 +81,12 @@ public sealed partial class KvClient
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The transaction has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
+        TransactionContent? withRanges = hasRanges ? CopyWithRanges(encoded, conditions, routes.Limits) : null;
         GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
         int writeCount = writes.Count;
-        if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
+        if ((hasRanges || hasDerived) && routes.Ranges.Level < FeatureLevel.Release060)
+            await RequireNewLevelAsync(hasRanges ? "A range in a transaction" : "An increment, or a kept or renewed time to live,", deadline, token);
+        else if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
         if (owner is not null)
         {
             OperationAnswer answer =
@@ -98,7 +94,37 @@ public sealed partial class KvClient
             if (answer.Status != AnswerStatus.WrongRange) return ResultOf(answer, encoded, writeCount);
         }
         return await Coordinator.CommitAsync(
-            TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
+            withRanges ?? TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
+    }
+
+    private static (long BuiltBytes, bool HasRanges, bool HasDerived) Check(
+        IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, StoreLimits limits)
+    {
+        (long builtBytes, bool hasRanges, bool hasDerived) = (0, false, false);
+        for (int i = 0; i < conditions.Count; i++)
+        {
+            TransactionCondition condition = conditions[i];
+            ArgumentChecks.Check(condition, limits);
+            hasRanges |= condition.Range is not null;
+        }
+        for (int i = 0; i < writes.Count; i++)
+        {
+            WriteOperation write = writes[i];
+            ArgumentChecks.Check(write, limits);
+            hasDerived |= write.Derivation != Derivation.None;
+            if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
+        }
+        return (builtBytes, hasRanges, hasDerived);
+    }
+
+    /// <summary>The encoded transaction lacks the rows of its ranges, without which they cannot be divided among groups.</summary>
+    private static TransactionContent CopyWithRanges(byte[] encoded, IReadOnlyList<TransactionCondition> conditions, StoreLimits limits)
+    {
+        ParsedOperation.Parse(encoded, limits, out AnswerStatus status);
+        if (status != AnswerStatus.Ok) throw Refused(status);
+        var content = TransactionContent.Of(encoded, limits);
+        for (int i = 0; i < conditions.Count; i++) content.Conditions[i] = content.Conditions[i] with { Range = conditions[i].Range };
+        return content;
     }
 
     /// <summary>
@@ -124,7 +150,11 @@ public sealed partial class KvClient
     {
         GroupId owner = ranges.Find((writes.Count > 0 ? writes[0].Key : conditions[0].Key).Span).Group;
         for (int i = 0; i < conditions.Count; i++)
-            if (ranges.Find(conditions[i].Key.Span).Group != owner) return null;
+        {
+            TransactionCondition condition = conditions[i];
+            if (ranges.Find(condition.Key.Span).Group != owner) return null;
+            if (condition.Range is { } range && ranges.FindBefore(range.End.Span).Group != owner) return null;
+        }
         for (int i = 1; i < writes.Count; i++)
             if (ranges.Find(writes[i].Key.Span).Group != owner) return null;
         return owner;
@@ -159,7 +189,7 @@ public sealed partial class KvClient
         Require(answer, AnswerStatus.Committed);
         long[] versions = new long[writes];
         Array.Fill(versions, answer.Version.Version);
-        return new TransactionResult(null, versions);
+        return new TransactionResult(null, versions) { Counters = answer.Content is null ? [] : WriteResults.Read(answer.Content, versions) };
     }
 
     /// <summary>

@@ -367,8 +367,13 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (answer.Status != expected) throw Refused(answer.Status);
     }
 
-    internal static KeyValueArgumentException Refused(AnswerStatus status) =>
-        new("BadArgument", $"The group refused the operation ({status}); nothing was changed.");
+    internal static KeyValueException Refused(AnswerStatus status) => status switch
+    {
+        AnswerStatus.NotANumber or AnswerStatus.Overflow => CounterText.Refusal(isNumber: status == AnswerStatus.Overflow),
+        AnswerStatus.BatchTooLarge => new KeyValueArgumentException("BatchTooLarge",
+            "The transaction is too large with its ranges, increments and renewed values; nothing was changed. Divide it."),
+        _ => new KeyValueArgumentException("BadArgument", $"The group refused the operation ({status}); nothing was changed."),
+    };
 
     private static RequestKind KindOf(Consistency consistency) => consistency switch
     {

@@ -36,12 +36,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
             TransactionPart[] parts = TransactionPart.Divide(transaction, client.Ranges!);
             TimeSpan start = client.Now;
             await AttemptAsync(parts, new Call(deadline, patience, isFirst, mayUseReserve, token));
-            if (parts[0].HasSucceeded)
-            {
-                long[] versions = new long[transaction.Writes.Count];
-                foreach (TransactionPart part in parts) part.CopyVersionsTo(versions);
-                return new TransactionResult(null, versions);
-            }
+            if (parts[0].HasSucceeded) return TransactionPart.JoinResults(parts, transaction.Writes.Count);
             if (await FindFirstConflictAsync(transaction, parts, deadline, token) is { } conflict)
                 return new TransactionResult(conflict, []);
             foreach (TransactionPart part in parts)
@@ -71,6 +66,11 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
             identity = new Identity(new TransactionId(_firstSession, client.FirstNumber + ++_attempts), key, _abortCounter);
 
         TransactionPart[] others = parts[1..];
+        byte[] decision = TransactionStep.Decide(identity.Id, key.Span, identity.AbortCounter,
+            others.Select(static part => part.Content.FindBounds()), deciding.Content);
+        // The decision lists the bounds of all parts, and a range can have thousands.
+        if (decision.Length > client.Limits.MaxBatchBytes + client.Limits.MaxKeyBytes + TransactionStep.OverheadBytes)
+            throw KvClient.Refused(AnswerStatus.BatchTooLarge);
         bool isPrepared = false;
         try
         {
@@ -83,8 +83,6 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         if (!isPrepared) return;
 
         // If this throws, only the deciding group knows the outcome. The other groups will ask it.
-        byte[] decision = TransactionStep.Decide(identity.Id, key.Span, identity.AbortCounter,
-            others.Select(static part => part.Content.FindBounds()), deciding.Content);
         try
         {
             deciding.Answer = await client.SendWrite(
@@ -161,7 +159,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
             parts.Select(part => part.FindConflict()).OfType<TransactionConflict>()
                 .MinBy(conflict => conflict.Condition);
         if (found is null) return null;
-        int[] places = [.. parts.SelectMany(part => part.UncheckedConditions).Where(i => i < found.Condition).Order()];
+        int[] places = [.. parts.SelectMany(part => part.UncheckedConditions).Where(i => i < found.Condition).Distinct().Order()];
         if (places.Length == 0) return found;
         TransactionCondition[] earlier = Array.ConvertAll(places, i => transaction.Conditions[i]);
         try

@@ -35,9 +35,9 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         var parts = new Dictionary<GroupDescriptor, TransactionPart>(ReferenceEqualityComparer.Instance);
         for (int i = 0; i < transaction.Conditions.Count; i++)
         {
-            TransactionPart part = PartOf(transaction.Conditions[i].Key);
-            part.Content.Conditions.Add(transaction.Conditions[i]);
-            part._conditionPlaces.Add(i);
+            TransactionCondition condition = transaction.Conditions[i];
+            if (condition.Range is not { } read) Add(condition, i);
+            else foreach ((_, KeyRange piece) in ranges.Divide(new KeyRange(condition.Key, read.End))) Add(condition.CutTo(piece), i);
         }
         TransactionPart? queued = null;
         for (int i = 0; i < transaction.Writes.Count; i++)
@@ -51,6 +51,13 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         TransactionPart[] sorted = [.. parts.Values];
         Array.Sort(sorted, static (one, other) => one.Owner.Start.AsSpan().SequenceCompareTo(other.Owner.Start));
         return queued is null ? sorted : [queued, .. sorted];
+
+        void Add(TransactionCondition condition, int place)
+        {
+            TransactionPart part = PartOf(condition.Key);
+            part.Content.Conditions.Add(condition);
+            part._conditionPlaces.Add(place);
+        }
 
         TransactionPart PartOf(ReadOnlyMemory<byte> key)
         {
@@ -72,10 +79,24 @@ internal sealed class TransactionPart(GroupDescriptor owner)
         return new TransactionConflict(_conditionPlaces[place], Content.Conditions[place].Key, Answer.Version.Version);
     }
 
-    /// <summary>Copies the version of this part's writes to their positions in the transaction's result.</summary>
-    public void CopyVersionsTo(long[] versions)
+    /// <summary>Joins the answers of a committed transaction's parts.</summary>
+    public static TransactionResult JoinResults(TransactionPart[] parts, int writeCount)
     {
-        foreach (int place in _writePlaces) versions[place] = Answer.Version.Version;
+        long[] versions = new long[writeCount];
+        SortedList<int, long>? counters = null;
+        foreach (TransactionPart part in parts)
+        {
+            foreach (int place in part._writePlaces) versions[place] = part.Answer.Version.Version;
+            if (part.Answer.Content is not { } results) continue;
+            long[] own = [.. part._writePlaces.Select(place => versions[place])];
+            var found = new Queue<long>(WriteResults.Read(results, own));
+            foreach ((int index, int place) in part._writePlaces.Index())
+            {
+                versions[place] = own[index];
+                if (part.Content.Writes[index].Derivation == Derivation.Increment) (counters ??= [])[place] = found.Dequeue();
+            }
+        }
+        return new TransactionResult(null, versions) { Counters = counters is null ? [] : [.. counters.Values] };
     }
 }
 

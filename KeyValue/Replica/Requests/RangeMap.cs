@@ -53,15 +53,20 @@ public sealed class RangeMap
     internal (GroupDescriptor Owner, GroupDescriptor? Other) OwnersOf(ReadOnlySpan<byte> operation, StoreLimits limits)
     {
         ParsedOperation parsed = ParsedOperation.Parse(operation, limits, out _);
-        var keys = new OperationKeys(in parsed, limits);
+        var keys = new OperationKeys(in parsed);
         keys.MoveNext();
         GroupDescriptor owner = Find(keys.Key);
-        while (keys.MoveNext())
+        do
+        {
+            if (keys.IsWithin(owner)) continue;
             if (Find(keys.Key) is var other && other.Group != owner.Group) return (owner, other);
+            if (keys.IsRange && FindBefore(keys.End) is var last && last.Group != owner.Group) return (owner, last);
+        }
+        while (keys.MoveNext());
         return (owner, null);
     }
 
-    /// <summary>Divides a range among the groups that own its keys. The range must have an upper bound.</summary>
+    /// <summary>Divides a range among the groups that own its keys.</summary>
     internal IEnumerable<(GroupDescriptor Owner, KeyRange Range)> Divide(KeyRange range)
     {
         GroupDescriptor owner = Find(range.Start.Span);

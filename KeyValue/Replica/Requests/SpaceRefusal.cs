@@ -53,11 +53,9 @@ internal static class SpaceRefusal
         ParsedOperation operation = ParsedOperation.Parse(bytes, limits, out _);
         if (Operation.IsLoad(operation.Kind)) return true;
         if (operation.Kind != OperationKind.Batch && !Operation.HasContent(operation.Kind)) return operation.HasValue;
-        var writes = new ByteReader(operation.Writes);
-        ParsedOperation write = default;
-        for (long i = 0; i < operation.Number && !write.HasValue; i++)
-            ParsedOperation.TryReadTransactionWrite(ref writes, limits, ref write);
-        return write.HasValue;
+        foreach (ParsedWrite write in operation.Writes)
+            if (write.HasValue) return true;
+        return false;
     }
 
     private static List<bool> Divide(ReadOnlySpan<byte> batch, StoreLimits limits, CommandBatchWriter passing)

@@ -49,7 +49,8 @@ internal static class ArgumentChecks
     public static void Check(in TransactionCondition condition, StoreLimits limits)
     {
         CheckKey(condition.Key, condition.Family, limits);
-        if (condition.Version is null) CheckValue(condition.Value, limits);
+        if (condition.Range is { } range) CheckEnd(range.End, limits);
+        else if (condition.Version is null) CheckValue(condition.Value, limits);
         else if (condition.Version < 0)
             throw new KeyValueArgumentException("BadArgument",
                 $"The version is {condition.Version}; it must be 0 (missing) or more.");

@@ -250,6 +250,9 @@ public readonly record struct ScanOptions(
 
     /// <summary>Whether to give each value's <see cref="KeyValueEntry.Version"/>.</summary>
     public bool WithVersions { get; init; }
+
+    /// <summary>Whether the rows become a transaction's condition, so that they must have their versions.</summary>
+    internal bool IsForCondition { get; init; }
 }
 
 /// <summary>A key and its value.</summary>
@@ -297,6 +300,12 @@ public readonly record struct WriteOperation(
 
     /// <summary>Whether the value is a patch, from which the replicas build the value of a transaction's put.</summary>
     internal bool IsPatch { get; init; }
+
+    /// <summary>An increment or a renewal has an empty value.</summary>
+    internal Derivation Derivation { get; init; }
+
+    /// <summary>What an increment adds.</summary>
+    internal long Amount { get; init; }
 }
 
 /// <summary>The result of a compare-and-set.</summary>

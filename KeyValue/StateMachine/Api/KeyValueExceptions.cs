@@ -12,7 +12,7 @@ public abstract class KeyValueException : Exception
 }
 
 /// <summary>A key, value or option outside its limits; nothing was sent. Codes: <c>EmptyKey</c>, <c>KeyTooLarge</c>,
-/// <c>ValueTooLarge</c>, <c>BatchTooLarge</c>, <c>BadArgument</c>.</summary>
+/// <c>ValueTooLarge</c>, <c>BatchTooLarge</c>, <c>RangeTooLarge</c>, <c>BadArgument</c>.</summary>
 public sealed class KeyValueArgumentException(string code, string message) : KeyValueException(code, message);
 
 /// <summary>The keys of a batch lie in several groups, and some node still runs version 0.1.0, which cannot apply such
@@ -54,6 +54,9 @@ public sealed class UpgradeNeededException(string message) : KeyValueException("
 
 /// <summary>The append would make the value larger than the limit; nothing was applied.</summary>
 public sealed class ValueLimitException(string message) : KeyValueException("ValueTooLarge", message);
+
+/// <summary>A value could not be incremented; nothing was changed. Codes: <c>NotANumber</c>, <c>Overflow</c>.</summary>
+public sealed class CounterException(string code, string message) : KeyValueException(code, message);
 
 /// <summary>The cluster refused an administrator's request; nothing was changed.</summary>
 public sealed class AdministrationRefusedException(string message) : KeyValueException("Refused", message);

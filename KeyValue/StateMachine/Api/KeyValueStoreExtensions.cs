@@ -83,6 +83,29 @@ public static class KeyValueStoreExtensions
         return store.ScanAsync(range.Start, range.End, options, cancellationToken);
     }
 
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, at most once, and returns the new value. A missing key counts as 0.
+    /// The key keeps its time to live.
+    /// </summary>
+    /// <exception cref="CounterException">The value is no such integer, or would overflow; nothing was changed.</exception>
+    public static async Task<long> IncrementAsync(
+        this IKeyValueStore store, StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
+        (await store.CommitAsync(store.Transaction().Increment(key, by), cancellationToken)).Counters[0];
+
+    /// <summary>Gives a key a new time to live and a new version, and keeps its value.</summary>
+    /// <param name="timeToLive">Null if the key should never expire.</param>
+    /// <returns>False if the key is missing.</returns>
+    public static async Task<bool> RenewAsync(
+        this IKeyValueStore store, StoreBytes key, TimeSpan? timeToLive, CancellationToken cancellationToken = default) =>
+        (await store.Transaction().Renew(key, timeToLive).CommitAsync(cancellationToken)).Versions[0] != 0;
+
+    /// <summary>
+    /// Reads a range as <see cref="StoreTransaction.ScanAsync"/> does, with the same limits. A later transaction can
+    /// require by the stamp that the range has not changed.
+    /// </summary>
+    public static Task<StampedRows> ScanWithStampAsync(this IKeyValueStore store, KeyRange range, ScanOptions options = default,
+        CancellationToken cancellationToken = default) => store.Transaction().ScanWithStampAsync(range, options, cancellationToken);
+
     // The low priorities keep `default`, `null` and `[]` as arguments from becoming ambiguous.
 
     /// <inheritdoc cref="GetManyAsync(IKeyValueStore, IEnumerable{ReadOnlyMemory{byte}}, ReadOptions, CancellationToken)"/>

@@ -83,6 +83,6 @@ public sealed partial class StoreTransaction
     {
         var reads = new StoreTransaction(store);
         lock (_lock) reads._conditions.AddRange(_conditions);
-        return reads._conditions.Count < 2 || (await reads.CommitAsync(token)).Committed;
+        return (reads._conditions.Count < 2 && !_hasRanges) || (await reads.CommitAsync(token)).Committed;
     }
 }

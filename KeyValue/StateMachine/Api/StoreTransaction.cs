@@ -13,15 +13,22 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
     private readonly Lock _lock = new();
     private readonly List<TransactionCondition> _conditions = [];
     private readonly List<WriteOperation> _writes = new(capacity: 1);
+    private bool _hasDerived;
 
     // The result that ReadAsync gives for each key. Null until the first read.
     private Dictionary<(ColumnFamily Family, ReadOnlyMemory<byte> Key), VersionedValue?>? _known;
 
     /// <summary>The conditions so far, including those that reads have added.</summary>
-    public IReadOnlyList<TransactionCondition> Conditions => _conditions;
+    /// <exception cref="NotSupportedException">The transaction has read a range.</exception>
+    public IReadOnlyList<TransactionCondition> Conditions => _hasRanges ? throw NotListed() : _conditions;
 
     /// <summary>The writes so far, in the order in which they will be applied.</summary>
-    public IReadOnlyList<WriteOperation> Writes => _writes;
+    /// <exception cref="NotSupportedException">A write is an increment, or keeps or renews a time to live.</exception>
+    public IReadOnlyList<WriteOperation> Writes => _hasDerived ? throw NotListed() : _writes;
+
+    internal IReadOnlyList<TransactionCondition> AllConditions => _conditions;
+
+    internal IReadOnlyList<WriteOperation> AllWrites => _writes;
 
     /// <summary>Whether <see cref="UseReserve"/> was called.</summary>
     internal bool MayUseReserve { get; private set; }
@@ -80,13 +87,7 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
     /// <summary>Sets a key's value.</summary>
     /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     public StoreTransaction Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, TimeSpan? timeToLive = null,
-        ColumnFamily family = ColumnFamily.Default)
-    {
-        if (timeToLive <= TimeSpan.Zero)
-            throw new KeyValueArgumentException(
-                "BadArgument", $"The time to live is {timeToLive}; it must be positive.");
-        return Add(new WriteOperation(key, value, family) { TimeToLive = timeToLive });
-    }
+        ColumnFamily family = ColumnFamily.Default) => Add(new WriteOperation(key, value, family) { TimeToLive = Checked(timeToLive) });
 
     /// <summary>Sets a key's value, with an optional time to live. A null array is refused.</summary>
     public StoreTransaction Put<TByte>(ReadOnlyMemory<byte> key, TByte[]? value, TimeSpan? timeToLive = null,
@@ -96,6 +97,19 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
     /// <summary>Sets a key to a text, stored as UTF-8, with an optional time to live.</summary>
     public StoreTransaction Put(string key, string value, TimeSpan? timeToLive = null) =>
         Put(Text.Encode(key), Text.Encode(value), timeToLive);
+
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, and keeps its time to live. A missing key counts as 0. The new value
+    /// is in <see cref="TransactionResult.Counters"/>. Unlike a read and a put, this causes no conflict.
+    /// </summary>
+    /// <remarks>The commit throws <see cref="CounterException"/> for any other value, or an overflow.</remarks>
+    public StoreTransaction Increment(StoreBytes key, long by = 1, ColumnFamily family = ColumnFamily.Default) =>
+        Add(new WriteOperation(key.Required, ReadOnlyMemory<byte>.Empty, family) { Derivation = Derivation.Increment, Amount = by });
+
+    /// <summary>Gives a key a new time to live and a new version, and keeps its value. A missing key stays missing.</summary>
+    /// <param name="timeToLive">Null if the key should never expire.</param>
+    public StoreTransaction Renew(StoreBytes key, TimeSpan? timeToLive, ColumnFamily family = ColumnFamily.Default) =>
+        Add(new WriteOperation(key.Required, ReadOnlyMemory<byte>.Empty, family) { Derivation = Derivation.Renew, TimeToLive = Checked(timeToLive) });
 
     /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public StoreTransaction Delete(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default) =>
@@ -116,7 +130,7 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
         {
             if (_known is null)
             {
-                _known = new(KeyComparer.Instance);
+                _known = new(RowKeyComparer.Instance);
                 foreach (WriteOperation write in _writes) Note(write);
             }
             if (_known.TryGetValue((family, key), out VersionedValue? known)) return known;
@@ -125,10 +139,13 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
         lock (_lock)
         {
             // Another read of the same key may have finished first. Both must return the same answer.
-            if (!_known.TryAdd((family, key), found)) return _known[(family, key)];
+            if (_known.TryGetValue((family, key), out VersionedValue? known)) return known;
             RequireVersion(key, found?.Version ?? 0, family);
+            // Only derived writes can have left the key unknown.
+            for (int i = 0; _hasDerived && i < _writes.Count; i++)
+                if (_writes[i].Family == family && _writes[i].Key.Span.SequenceEqual(key.Span)) found = After(_writes[i], found);
+            return _known[(family, key)] = found;
         }
-        return found;
     }
 
     /// <summary>
@@ -151,24 +168,50 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
         lock (_lock)
         {
             RequireUncommitted();
-            _writes.Add(write);
             if (_known is not null) Note(write);
+            _writes.Add(write);
+            _hasDerived |= write.Derivation != Derivation.None;
         }
         return this;
     }
 
-    private void Note(in WriteOperation write) => _known![(write.Family, write.Key)] =
-        write.Value is { } value ? new VersionedValue(value, Version: 0, write.TimeToLive) : null;
+    /// <summary>An implementation of the store that predates such items would take them for plain ones.</summary>
+    private static NotSupportedException NotListed() => new("This transaction has a range, an increment, or a kept or renewed "
+        + "time to live, which these lists cannot describe. Pass it to the store's own client.");
 
-    private sealed class KeyComparer : IEqualityComparer<(ColumnFamily Family, ReadOnlyMemory<byte> Key)>
+    private static TimeSpan? Checked(TimeSpan? timeToLive) => timeToLive <= TimeSpan.Zero
+        ? throw new KeyValueArgumentException("BadArgument", $"The time to live is {timeToLive}; it must be positive.")
+        : timeToLive;
+
+    /// <summary>What a read finds after a pending write.</summary>
+    private static VersionedValue? After(in WriteOperation write, VersionedValue? old)
     {
-        public static readonly KeyComparer Instance = new();
-
-        public bool Equals(
-            (ColumnFamily Family, ReadOnlyMemory<byte> Key) x, (ColumnFamily Family, ReadOnlyMemory<byte> Key) y) =>
-            x.Family == y.Family && x.Key.Span.SequenceEqual(y.Key.Span);
-
-        public int GetHashCode((ColumnFamily Family, ReadOnlyMemory<byte> Key) obj) =>
-            BytesComparer.Instance.GetHashCode(obj.Key);
+        if (write.Value is not { } value) return null;
+        if (write.Derivation == Derivation.None) return new VersionedValue(value, Version: 0, write.TimeToLive);
+        if (write.Derivation == Derivation.Renew) return old is null ? null : new VersionedValue(old.Value, Version: 0, write.TimeToLive);
+        if (write.Derivation == Derivation.Increment)
+        {
+            ReadOnlySpan<byte> text = old is null ? CounterText.Missing : old.Value.Span;
+            if (!CounterText.TryAdd(text, write.Amount, out long sum)) throw CounterText.Refusal(CounterText.IsNumber(text));
+            value = CounterText.Format(sum, stackalloc byte[CounterText.MaxBytes]).ToArray();
+        }
+        return new VersionedValue(value, Version: 0, old?.TimeLeft);
     }
+
+    private void Note(in WriteOperation write)
+    {
+        if (_known!.TryGetValue((write.Family, write.Key), out VersionedValue? old) || write.Derivation == Derivation.None)
+            _known[(write.Family, write.Key)] = After(write, old);
+    }
+}
+
+/// <summary>Compares the column families and the bytes of keys.</summary>
+internal sealed class RowKeyComparer : IEqualityComparer<(ColumnFamily Family, ReadOnlyMemory<byte> Key)>
+{
+    public static readonly RowKeyComparer Instance = new();
+
+    public bool Equals((ColumnFamily Family, ReadOnlyMemory<byte> Key) x, (ColumnFamily Family, ReadOnlyMemory<byte> Key) y) =>
+        x.Family == y.Family && x.Key.Span.SequenceEqual(y.Key.Span);
+
+    public int GetHashCode((ColumnFamily Family, ReadOnlyMemory<byte> Key) obj) => BytesComparer.Instance.GetHashCode(obj.Key);
 }

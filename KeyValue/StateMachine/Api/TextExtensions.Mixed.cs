@@ -16,10 +16,11 @@ public static partial class TextExtensions
     /// <summary>Sets a key's value.</summary>
     /// <param name="timeToLive">How long the key lives unless it is written again; null if it never expires.</param>
     /// <param name="ifVersion">The version that the key must have; 0 if it must be missing, and null for any.</param>
+    /// <param name="keepTimeToLive">Whether the key expires when it would have without this write.</param>
     public static Task<WriteResult> PutAsync(this IKeyValueStore store, StoreBytes key, StoreBytes value,
-        TimeSpan? timeToLive = null, long? ifVersion = null, CancellationToken cancellationToken = default)
+        TimeSpan? timeToLive = null, long? ifVersion = null, bool keepTimeToLive = false, CancellationToken cancellationToken = default)
     {
-        StoreTransaction transaction = store.Transaction().Put(key, value, timeToLive);
+        StoreTransaction transaction = store.Transaction().Put(key, value, timeToLive, keepTimeToLive);
         if (ifVersion is { } version) transaction.RequireVersion(key.Required, version);
         return KeyValueStoreExtensions.WriteAsync(transaction, cancellationToken);
     }
@@ -29,11 +30,11 @@ public static partial class TextExtensions
         store.PutAsync(key, JsonValues.Write(value, json: null), cancellationToken);
 
     /// <summary>Sets a key's value to an object as JSON.</summary>
-    /// <inheritdoc cref="PutAsync(IKeyValueStore, StoreBytes, StoreBytes, TimeSpan?, long?, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync(IKeyValueStore, StoreBytes, StoreBytes, TimeSpan?, long?, bool, CancellationToken)"/>
     public static Task<WriteResult> PutJsonAsync<T>(this IKeyValueStore store, StoreBytes key, T value,
-        TimeSpan? timeToLive = null, JsonSerializerOptions? json = null, long? ifVersion = null,
+        TimeSpan? timeToLive = null, JsonSerializerOptions? json = null, long? ifVersion = null, bool keepTimeToLive = false,
         CancellationToken cancellationToken = default) =>
-        store.PutAsync(key, JsonValues.Write(value, json), timeToLive, ifVersion, cancellationToken);
+        store.PutAsync(key, JsonValues.Write(value, json), timeToLive, ifVersion, keepTimeToLive, cancellationToken);
 
     /// <summary>Adds to the end of a key's value; a missing key counts as empty.</summary>
     public static Task AppendAsync(
@@ -82,13 +83,17 @@ public static partial class TextExtensions
         (await store.GetAsync(key, cancellationToken)).AsJson<T>();
 
     /// <summary>Sets a key's value, with an optional time to live.</summary>
-    public static StoreTransaction Put(this StoreTransaction transaction, StoreBytes key, StoreBytes value, TimeSpan? timeToLive = null) =>
-        transaction.Put(key.Required, value.Required, timeToLive);
+    /// <param name="keepTimeToLive">Whether the key expires when it would have without this write.</param>
+    public static StoreTransaction Put(this StoreTransaction transaction, StoreBytes key, StoreBytes value,
+        TimeSpan? timeToLive = null, bool keepTimeToLive = false, ColumnFamily family = ColumnFamily.Default) =>
+        !keepTimeToLive ? transaction.Put(key.Required, value.Required, timeToLive, family)
+        : timeToLive is null ? transaction.Add(new(key.Required, value.Required, family) { Derivation = Derivation.KeepDeadline })
+        : throw new KeyValueArgumentException("BadArgument", "A put cannot both keep a time to live and set one; nothing was sent.");
 
     /// <summary>Sets a key's value to an object as JSON, with an optional time to live.</summary>
     public static StoreTransaction PutJson<T>(this StoreTransaction transaction, StoreBytes key, T value,
-        TimeSpan? timeToLive = null, JsonSerializerOptions? json = null) =>
-        transaction.Put(key, JsonValues.Write(value, json), timeToLive);
+        TimeSpan? timeToLive = null, JsonSerializerOptions? json = null, bool keepTimeToLive = false) =>
+        transaction.Put(key, JsonValues.Write(value, json), timeToLive, keepTimeToLive);
 
     /// <summary>Requires that a key has the given value.</summary>
     public static StoreTransaction RequireValue(this StoreTransaction transaction, StoreBytes key, StoreBytes value) =>

@@ -4,16 +4,21 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Conflict">
 /// The first condition that failed, in which case nothing was written. Null if the transaction committed.
 /// </param>
-/// <param name="Versions">The version assigned to each write, in order; empty if nothing was written.</param>
+/// <param name="Versions">The version assigned to each write, in order; empty if nothing was written. It is 0 for the
+/// renewal of a missing key.</param>
 public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyList<long> Versions)
 {
     /// <summary>Whether all conditions held and all writes were applied.</summary>
     public bool Committed => Conflict is null;
+
+    /// <summary>The new value of each increment, in order; empty if nothing was written.</summary>
+    public IReadOnlyList<long> Counters { get; init; } = [];
 }
 
 /// <summary>A condition that did not hold.</summary>
 /// <param name="Condition">The condition's index in <see cref="StoreTransaction.Conditions"/>.</param>
-/// <param name="Version">The version that the key had; 0 if the key was missing.</param>
+/// <param name="Key">For a range, the start of a part that has changed.</param>
+/// <param name="Version">The version that the key had; 0 if the key was missing, and for a range.</param>
 public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version);
 
 /// <summary>The result of a conditional write.</summary>

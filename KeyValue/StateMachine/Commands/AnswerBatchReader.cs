@@ -103,7 +103,7 @@ public ref struct AnswerBatchReader
         if (!_reader.TryByte(out byte status)) return false;
         Status = (AnswerStatus)status;
         _content = default;
-        HasValue = Status is AnswerStatus.Value or AnswerStatus.Row;
+        HasValue = Status is AnswerStatus.Value or AnswerStatus.Row or AnswerStatus.Computed;
         switch (Status)
         {
             case AnswerStatus.Value:
@@ -119,6 +119,8 @@ public ref struct AnswerBatchReader
                 return TryReadPage();
             case AnswerStatus.Committed or AnswerStatus.Aborted:
                 return TryReadVersion();
+            case AnswerStatus.Computed:
+                return TryReadVersion() && _reader.TryBlock(out _content) && WriteResults.IsWellFormed(_content);
             case AnswerStatus.Conflict:
                 return TryReadVersion() && _reader.TryPositive(out _detail) && _detail <= int.MaxValue;
             case AnswerStatus.Counted:

@@ -69,11 +69,12 @@ public sealed class AnswerBatchWriter
         Count++;
     }
 
-    /// <summary>Adds <see cref="AnswerStatus.Committed"/>.</summary>
-    internal void AddCommitted(FoundVersion made)
+    /// <summary>Adds <see cref="AnswerStatus.Committed"/> or, with <see cref="WriteResults"/>, <see cref="AnswerStatus.Computed"/>.</summary>
+    internal void AddCommitted(FoundVersion made, ReadOnlySpan<byte> results = default)
     {
-        _buffer.Byte((byte)AnswerStatus.Committed);
+        _buffer.Byte((byte)(results.IsEmpty ? AnswerStatus.Committed : AnswerStatus.Computed));
         _buffer.Varint((ulong)made.Version);
+        if (!results.IsEmpty) _buffer.Block(results);
         Count++;
     }
 
@@ -166,5 +167,6 @@ public sealed class AnswerBatchWriter
     private int PageBytes => _buffer.Length - _page - 9;
 
     internal static bool IsPlain(AnswerStatus status) => status is AnswerStatus.Ok or AnswerStatus.NotFound
+        or AnswerStatus.NotANumber or AnswerStatus.Overflow
         or (>= AnswerStatus.SessionExpired and <= AnswerStatus.Refused and not AnswerStatus.WrongRange);
 }

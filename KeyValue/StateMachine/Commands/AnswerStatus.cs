@@ -102,4 +102,13 @@ public enum AnswerStatus : byte
     /// it also carries the key at which to go on.
     /// </summary>
     Counted = 22,
+
+    /// <summary>An increment has found a value that is not a decimal integer; nothing changed.</summary>
+    NotANumber = 23,
+
+    /// <summary>An increment would leave the range of a 64-bit integer; nothing changed.</summary>
+    Overflow = 24,
+
+    /// <summary>Like <see cref="Committed"/>, and also carries the results of increments and renewals.</summary>
+    Computed = 25,
 }

@@ -9,6 +9,12 @@ public static partial class Operation
     /// <summary>Marks a condition on a key's value.</summary>
     internal const byte HasValue = 2;
 
+    /// <summary>Marks a condition on the keys and versions of a range.</summary>
+    internal const byte HasRange = 3;
+
+    /// <summary>This plus a <see cref="Derivation"/> marks a write that depends on its row.</summary>
+    internal const byte Derived = 0x20;
+
     /// <summary>Marks a put with a time to live inside a transaction.</summary>
     internal const byte PutForTime = 0x80 | (byte)OperationKind.Put;
 
@@ -82,10 +88,16 @@ public static partial class Operation
 
     private static void Write(ByteBuffer buffer, in TransactionCondition condition)
     {
-        buffer.Byte(condition.Version is null ? HasValue : HasVersion);
+        buffer.Byte(condition.Range is not null ? HasRange : condition.Version is null ? HasValue : HasVersion);
         buffer.Byte((byte)condition.Family);
         buffer.Block(condition.Key.Span);
-        if (condition.Version is { } version) buffer.Varint((ulong)version);
+        if (condition.Range is { } range)
+        {
+            buffer.Block(range.End.Span);
+            buffer.Varint((ulong)range.Count);
+            buffer.Bytes(range.Digest.Span);
+        }
+        else if (condition.Version is { } version) buffer.Varint((ulong)version);
         else buffer.Block(condition.Value.Span);
     }
 
@@ -93,11 +105,14 @@ public static partial class Operation
     {
         TimeSpan? timeToLive = write.Value is null ? null : write.TimeToLive;
         buffer.Byte(write.Value is null ? (byte)OperationKind.Delete
+            : write.Derivation != Derivation.None ? (byte)(Derived + (byte)write.Derivation)
             : write.Enqueues ? (byte)OperationKind.Enqueue
             : (byte)((timeToLive is null ? (byte)OperationKind.Put : PutForTime) | (write.IsPatch ? Patched : 0)));
         buffer.Byte((byte)write.Family);
         buffer.Block(write.Key.Span);
-        if (write.Value is { } value) buffer.Block(value.Span);
+        if (write.Derivation == Derivation.Increment) buffer.UInt64((ulong)write.Amount);
+        else if (write.Derivation == Derivation.Renew) timeToLive ??= TimeSpan.Zero;
+        else if (write.Value is { } value) buffer.Block(value.Span);
         // Round up to whole milliseconds, so that no row expires early.
         if (timeToLive is { } time) buffer.Varint((ulong)Math.Ceiling(time.TotalMilliseconds));
     }

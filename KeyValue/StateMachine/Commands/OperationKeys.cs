@@ -1,44 +1,53 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Enumerates the keys of a well-formed write, whether it has one key or many.</summary>
+/// <summary>Enumerates the keys of a well-formed write, whether it has one key or many. A range counts as its start.</summary>
 internal ref struct OperationKeys
 {
-    private readonly StoreLimits _limits;
-    private ParsedOperation _operation;
-    private ParsedOperation _part;
-    private ByteReader _reader;
-    private long _conditionsLeft;
-    private long _writesLeft;
+    private ParsedItems<ParsedCondition> _conditions;
+    private ParsedItems<ParsedWrite> _writes;
+    private bool _hasOwnKey;
 
-    public OperationKeys(scoped in ParsedOperation operation, StoreLimits limits)
+    public OperationKeys(scoped in ParsedOperation operation)
     {
-        _limits = limits;
-        _operation = operation;
-        _part = operation;
-        bool isTransaction = Operation.HasContent(operation.Kind);
-        _conditionsLeft = isTransaction ? operation.ConditionCount : 0;
-        _writesLeft = isTransaction || operation.Kind == OperationKind.Batch ? operation.Number : 1;
-        _reader = new ByteReader(_conditionsLeft > 0 ? operation.Conditions : operation.Writes);
+        _conditions = operation.Conditions;
+        _writes = operation.Writes;
+        _hasOwnKey = operation.Kind != OperationKind.Batch && !Operation.HasContent(operation.Kind);
+        Key = operation.Key;
+        Family = operation.Family;
     }
 
-    public readonly ReadOnlySpan<byte> Key => _part.Key;
+    public ReadOnlySpan<byte> Key { get; private set; }
 
-    public readonly ColumnFamily Family => _part.Family;
+    public ColumnFamily Family { get; private set; }
+
+    /// <summary>Whether the key is the start of a condition's range.</summary>
+    public bool IsRange { get; private set; }
+
+    /// <summary>The end of that range; empty if it is open.</summary>
+    public readonly ReadOnlySpan<byte> End => _conditions.Current.End;
+
+    /// <summary>Whether a group owns the key, or the whole range.</summary>
+    public readonly bool IsWithin(GroupDescriptor group) => IsRange ? group.ContainsRange(Key, End) : group.Contains(Key);
 
     /// <summary>Goes to the next key; false at the end.</summary>
     public bool MoveNext()
     {
-        if (_conditionsLeft > 0)
+        if (_hasOwnKey)
         {
-            ParsedOperation.TryReadCondition(ref _reader, _limits, ref _part);
-            if (--_conditionsLeft == 0) _reader = new ByteReader(_operation.Writes);
+            _hasOwnKey = false;
             return true;
         }
-        if (_writesLeft == 0) return false;
-        _writesLeft--;
-        if (_operation.Kind == OperationKind.Batch) ParsedOperation.TryReadWrite(ref _reader, _limits, ref _part);
-        else if (Operation.HasContent(_operation.Kind))
-            ParsedOperation.TryReadTransactionWrite(ref _reader, _limits, ref _part);
+        if (_conditions.MoveNext())
+        {
+            ParsedCondition condition = _conditions.Current;
+            Key = condition.Key;
+            (Family, IsRange) = (condition.Family, condition.IsRange);
+            return true;
+        }
+        if (!_writes.MoveNext()) return false;
+        ParsedWrite write = _writes.Current;
+        Key = write.Key;
+        (Family, IsRange) = (write.Family, false);
         return true;
     }
 }

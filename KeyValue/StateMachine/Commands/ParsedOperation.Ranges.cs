@@ -3,17 +3,15 @@ namespace Orleans.Raft.KeyValue;
 /// <content>The write that removes a range.</content>
 internal ref partial struct ParsedOperation
 {
-    /// <summary>
-    /// Puts the range into <see cref="Key"/> and <see cref="End"/>, and the most listed rows into <see cref="Number"/>.
-    /// </summary>
     private static AnswerStatus ReadRange(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
+        long most = 0;
         bool read = reader.TryByte(out byte family) && family <= (byte)ColumnFamily.Write
             && reader.TryBlock(out operation.Key) && reader.TryBlock(out operation.End)
-            && reader.TryPositive(out operation.Number) && operation.Number <= Operation.MostListedRows;
+            && reader.TryPositive(out most) && most <= Operation.MostListedRows;
         if (!read || (!operation.End.IsEmpty && operation.Key.SequenceCompareTo(operation.End) >= 0))
             return AnswerStatus.Malformed;
-        operation.Family = (ColumnFamily)family;
+        (operation.Family, operation.MaxRows) = ((ColumnFamily)family, (int)most);
         // A bound may follow a key of the greatest length.
         return Math.Max(operation.Key.Length, operation.End.Length) > limits.MaxKeyBytes + 1
             ? AnswerStatus.KeyTooLarge

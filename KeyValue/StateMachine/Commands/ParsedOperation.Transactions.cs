@@ -1,98 +1,75 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <content>Transactions, and the expiry of rows.</content>
+/// <content>Batches, transactions, and the expiry of rows.</content>
 internal ref partial struct ParsedOperation
 {
-    /// <summary>Reads one condition of a transaction: a key with a version in <see cref="Number"/>, or with an expected
-    /// value.</summary>
-    public static AnswerStatus TryReadCondition(
-        ref ByteReader reader, StoreLimits limits, ref ParsedOperation condition)
-    {
-        if (!reader.TryByte(out byte kind) || kind is not (Operation.HasVersion or Operation.HasValue))
-            return AnswerStatus.Malformed;
-        condition.HasExpected = kind == Operation.HasValue;
-        AnswerStatus status = ReadKey(ref reader, limits, ref condition);
-        if (status != AnswerStatus.Ok) return status;
-        if (condition.HasExpected) return ReadValue(ref reader, limits, ref condition.Expected);
-        return reader.TryPositive(out condition.Number) ? AnswerStatus.Ok : AnswerStatus.Malformed;
-    }
+    public readonly ParsedItems<ParsedCondition> Conditions => new(_conditions, _limits);
 
-    /// <summary>
-    /// Reads one write of a transaction; a time to live is in <see cref="Number"/>, 0 if there is none.
-    /// </summary>
-    public static AnswerStatus TryReadTransactionWrite(
-        ref ByteReader reader, StoreLimits limits, ref ParsedOperation write)
-    {
-        write.Number = 0;
-        write.HasPatch = false;
-        if (reader.IsAtEnd || reader.Rest[0] is (byte)OperationKind.Put or (byte)OperationKind.Delete)
-            return TryReadWrite(ref reader, limits, ref write);
-        reader.TryByte(out byte mark);
-        write.Kind = mark == (byte)OperationKind.Enqueue ? OperationKind.Enqueue : OperationKind.Put;
-        if (write.Kind == OperationKind.Enqueue) return ReadEnqueue(ref reader, limits, ref write);
-        int put = mark & ~Operation.Patched;
-        if (put is not ((byte)OperationKind.Put or Operation.PutForTime)) return AnswerStatus.Malformed;
-        write.HasPatch = put != mark;
-        AnswerStatus status = ReadKeyAndValue(ref reader, limits, ref write);
-        if (status == AnswerStatus.Ok && write.HasPatch) status = CheckPatch(in write, limits);
-        if (status != AnswerStatus.Ok || put != Operation.PutForTime) return status;
-        bool read =
-            reader.TryPositive(out write.Number) && write.Number > 0 && write.Number <= FoundVersion.MaxMilliseconds;
-        return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
-    }
+    /// <summary>The writes of a batch or transaction.</summary>
+    public readonly ParsedItems<ParsedWrite> Writes => new(WriteCount > 0 ? EncodedWrites : default, _limits);
 
-    /// <summary>Whether a group needs a higher <see cref="FeatureLevel"/> for this operation.</summary>
-    public readonly bool NeedsMoreThan(int level, StoreLimits limits)
-    {
-        if (Operation.LevelOf(Kind) > level || (HasPatch && level < FeatureLevel.Patches)) return true;
-        if (level >= FeatureLevel.EnqueueInTransaction || !Operation.HasContent(Kind)) return false;
-        var writes = new ByteReader(Writes);
-        ParsedOperation write = default;
-        for (bool isRead = true; isRead && write.Kind != OperationKind.Enqueue;)
-            isRead = TryReadTransactionWrite(ref writes, limits, ref write) == AnswerStatus.Ok;
-        return write.Kind == OperationKind.Enqueue;
-    }
+    /// <summary>The <see cref="FeatureLevel"/> that a group needs for this operation.</summary>
+    public readonly int Level => Math.Max(Operation.LevelOf(Kind), _contentLevel);
 
-    private static AnswerStatus CheckPatch(in ParsedOperation write, StoreLimits limits) =>
-        !RowPatch.TryRead(write.Key, write.Value, out RowPatch patch) ? AnswerStatus.Malformed
-        : patch.BaseKey.Length > limits.MaxKeyBytes ? AnswerStatus.KeyTooLarge
-        : patch.Length > limits.MaxValueBytes ? AnswerStatus.ValueTooLarge
-        : AnswerStatus.Ok;
-
-    private static AnswerStatus ReadTransaction(
-        ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
+    private static AnswerStatus ReadBatch(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
-        if (!reader.TryPositive(out operation.ConditionCount)) return AnswerStatus.Malformed;
-        ReadOnlySpan<byte> conditions = reader.Rest;
-        ParsedOperation part = default;
-        for (long i = 0; i < operation.ConditionCount; i++)
+        if (!reader.TryPositive(out operation.WriteCount) || operation.WriteCount == 0) return AnswerStatus.Malformed;
+        operation.EncodedWrites = reader.Rest;
+        for (long i = 0; i < operation.WriteCount; i++)
         {
-            AnswerStatus status = TryReadCondition(ref reader, limits, ref part);
-            if (status != AnswerStatus.Ok) return status;
-        }
-        operation.Conditions = conditions[..^reader.Rest.Length];
-        if (!reader.TryPositive(out operation.Number) || operation.ConditionCount + operation.Number == 0)
-            return AnswerStatus.Malformed;
-        operation.Writes = reader.Rest;
-        for (long i = 0; i < operation.Number; i++)
-        {
-            AnswerStatus status = TryReadTransactionWrite(ref reader, limits, ref part);
-            operation.HasPatch |= part.HasPatch;
-            operation.HasTimeToLive |= part.Number > 0;
-            if (status != AnswerStatus.Ok) return status;
-            // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
-            if (part.Kind == OperationKind.Enqueue && operation.Kind == OperationKind.Prepare) return AnswerStatus.Malformed;
+            if (reader.Rest is not [(byte)OperationKind.Put or (byte)OperationKind.Delete, ..]) return AnswerStatus.Malformed;
+            if (default(ParsedWrite).Read(ref reader, limits) is not AnswerStatus.Ok and var status) return status;
         }
         return AnswerStatus.Ok;
+    }
+
+    private static AnswerStatus ReadTransaction(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
+    {
+        long contentBytes = reader.Rest.Length, rows = 0;
+        if (!reader.TryPositive(out long count)) return AnswerStatus.Malformed;
+        ReadOnlySpan<byte> conditions = reader.Rest;
+        for (long i = 0; i < count; i++)
+        {
+            ParsedCondition condition = default;
+            if (condition.Read(ref reader, limits) is not AnswerStatus.Ok and var status) return status;
+            if (!condition.IsRange) continue;
+            operation._contentLevel = FeatureLevel.Release060;
+            // A prepared part must still be valid after a split has cut its ranges.
+            contentBytes += condition.GrowthBytes(limits);
+            if (contentBytes > limits.MaxBatchBytes || (rows += condition.RowCount) > RangeRead.MaxRows) return AnswerStatus.BatchTooLarge;
+        }
+        operation._conditions = conditions[..^reader.Rest.Length];
+        if (!reader.TryPositive(out operation.WriteCount) || count + operation.WriteCount == 0) return AnswerStatus.Malformed;
+        return ReadWrites(ref reader, limits, ref operation);
+    }
+
+    private static AnswerStatus ReadWrites(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
+    {
+        operation.EncodedWrites = reader.Rest;
+        for (long i = 0; i < operation.WriteCount; i++)
+        {
+            ParsedWrite write = default;
+            if (write.Read(ref reader, limits) is not AnswerStatus.Ok and var status) return status;
+            // A row of a queue must be visible as soon as it has its place, so it cannot be prepared.
+            if (write.Kind == OperationKind.Enqueue && operation.Kind == OperationKind.Prepare) return AnswerStatus.Malformed;
+            operation.HasPatch |= write.IsPatch;
+            operation.HasTimeToLive |= write.TimeToLiveMilliseconds > 0;
+            if (write.Derivation != Derivation.None) operation.DerivedCount++;
+            operation._contentLevel = Math.Max(operation._contentLevel, write.Derivation != Derivation.None ? FeatureLevel.Release060
+                : write.IsPatch ? FeatureLevel.Patches
+                : write.Kind == OperationKind.Enqueue ? FeatureLevel.EnqueueInTransaction : 0);
+        }
+        return operation is { HasPatch: true, DerivedCount: > 0 } ? AnswerStatus.Malformed : AnswerStatus.Ok;
     }
 
     private static AnswerStatus ReadStep(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
         TransactionStep step = default;
-        if (!step.TryRead(operation.Kind, ref reader) || !KeyBounds.TryReadAll(step.Parts, limits, found: null))
+        if (!step.TryRead(operation.Kind, ref reader) || !KeyBounds.TryReadAll(step.Parts, limits, found: null, out bool hasRange))
             return AnswerStatus.Malformed;
         if (step.Key.Length > limits.MaxKeyBytes) return AnswerStatus.KeyTooLarge;
         operation.Key = step.Key;
+        if (hasRange || (operation.Kind == OperationKind.Finish && step.End.IsEmpty)) operation._contentLevel = FeatureLevel.Release060;
         return Operation.HasContent(operation.Kind)
             ? ReadTransaction(ref reader, limits, ref operation)
             : AnswerStatus.Ok;
@@ -100,8 +77,9 @@ internal ref partial struct ParsedOperation
 
     private static AnswerStatus ReadExpire(ref ByteReader reader, ref ParsedOperation operation)
     {
-        bool read = reader.TryPositive(out operation.Number) && reader.TryPositive(out operation.Total.Bytes)
-            && operation.Total.Bytes is > 0 and <= int.MaxValue;
-        return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
+        if (!reader.TryPositive(out operation.Milliseconds) || !reader.TryPositive(out long most) || most is 0 or > int.MaxValue)
+            return AnswerStatus.Malformed;
+        operation.MaxRows = (int)most;
+        return AnswerStatus.Ok;
     }
 }

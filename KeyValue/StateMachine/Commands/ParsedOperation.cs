@@ -2,69 +2,61 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>A parsed operation. All spans point into the encoded operation.</summary>
+/// <summary>
+/// A parsed operation. All spans point into the encoded operation. The rarer kinds are only checked here, and have types
+/// of their own: <see cref="ParsedSplit"/>, <see cref="ParsedMerge"/>, <see cref="TransactionStep"/>, <see cref="ReplicaNote"/>
+/// and <see cref="RowFill"/>.
+/// </summary>
 internal ref partial struct ParsedOperation
 {
-    /// <summary>The maximum number of replicas in a split.</summary>
-    private const int MaxReplicas = 64;
-
     public OperationKind Kind;
     public ColumnFamily Family;
+
+    /// <summary>The key, or the start of the range.</summary>
     public ReadOnlySpan<byte> Key;
 
-    /// <summary>Put and Append: the value. CompareAndSet: the replacement.</summary>
+    /// <summary>The end of the range; empty if it is open.</summary>
+    public ReadOnlySpan<byte> End;
+
+    /// <summary>Put, Append and Enqueue: the value. CompareAndSet: the replacement.</summary>
     public ReadOnlySpan<byte> Value;
     public bool HasValue;
-
-    /// <summary>Whether the value of this write, or of any write of this transaction, is a <see cref="RowPatch"/>.</summary>
-    public bool HasPatch;
-
-    /// <summary>Whether any write of this transaction has a time to live.</summary>
-    public bool HasTimeToLive;
     public ReadOnlySpan<byte> Expected;
     public bool HasExpected;
 
-    /// <summary>
-    /// OpenSession: the timeout. AdvanceTime and Expire: the time. Batch and Transaction: the number of writes. Split:
-    /// the number of replicas.
-    /// </summary>
-    public long Number;
+    /// <summary>A session's timeout, or the group time of AdvanceTime and Expire.</summary>
+    public long Milliseconds;
 
-    /// <summary>The writes of a Batch or Transaction, already checked; read them with <see cref="TryReadWrite"/> or
-    /// <see cref="TryReadTransactionWrite"/>.</summary>
-    public ReadOnlySpan<byte> Writes;
+    /// <summary>How many rows Expire removes at most, or DeleteRange lists.</summary>
+    public int MaxRows;
 
-    /// <summary>A transaction's conditions, already checked; read them with <see cref="TryReadCondition"/>.</summary>
-    public ReadOnlySpan<byte> Conditions;
-    public long ConditionCount;
+    /// <summary>The base version of a restore.</summary>
+    public long BaseVersion;
 
-    /// <summary>Split and Freeze: the version that the group must have. Absorb: the source's version.</summary>
-    public (ulong Range, ulong Config) Versions;
+    public long WriteCount;
 
-    /// <summary>
-    /// Freeze: the target. Absorb: the source. Split: the new group, whose distinct, non-zero replica ids are varints
-    /// in <see cref="Replicas"/>.
-    /// </summary>
-    public GroupId Group;
-    public ReadOnlySpan<byte> Replicas;
+    /// <summary>The writes of a batch or transaction, or the rows of a restore.</summary>
+    public ReadOnlySpan<byte> EncodedWrites;
 
-    /// <summary>The merge that a merge step belongs to; never 0.</summary>
-    public MergeId Merge;
+    /// <summary>Whether any write is a <see cref="RowPatch"/>.</summary>
+    public bool HasPatch;
 
-    /// <summary>
-    /// Absorb: this field and the following ones hold the source's range, and the length and checksum of its whole
-    /// content. <see cref="Value"/> holds the chunk, and <see cref="Number"/> is the chunk's offset in the content.
-    /// </summary>
-    public ReadOnlySpan<byte> Start;
-    public ReadOnlySpan<byte> End;
-    /// <remarks>Expire uses the bytes for the maximum number of rows.</remarks>
-    public (long Bytes, uint Checksum) Total;
+    /// <summary>Whether any write has a time to live.</summary>
+    public bool HasTimeToLive;
+
+    /// <summary>How many writes have a <see cref="Derivation"/>.</summary>
+    public int DerivedCount;
+
+    private ReadOnlySpan<byte> _conditions;
+    private StoreLimits _limits;
+    private int _contentLevel;
 
     /// <summary>Parses an operation and checks it against the limits. Never throws.</summary>
     /// <param name="status"><see cref="AnswerStatus.Ok"/>, or the error status for rejecting the operation.</param>
     public static ParsedOperation Parse(ReadOnlySpan<byte> bytes, StoreLimits limits, out AnswerStatus status)
     {
         ParsedOperation operation = default;
+        operation._limits = limits;
         var reader = new ByteReader(bytes);
         status = bytes.Length > limits.MaxBatchBytes && !MayExceedBatch(bytes, limits)
             ? AnswerStatus.BatchTooLarge
@@ -92,16 +84,13 @@ internal ref partial struct ParsedOperation
                 ReadKeyAndValue(ref reader, limits, ref operation),
             OperationKind.CompareAndSet => ReadCompareAndSet(ref reader, limits, ref operation),
             OperationKind.Batch => ReadBatch(ref reader, limits, ref operation),
-            OperationKind.OpenSession => reader.TryPositive(out operation.Number) && operation.Number > 0
-                && operation.Number <= limits.SessionTimeoutMilliseconds ? AnswerStatus.Ok : AnswerStatus.Malformed,
-            OperationKind.AdvanceTime => reader.TryPositive(out operation.Number)
+            OperationKind.OpenSession => reader.TryPositive(out operation.Milliseconds) && operation.Milliseconds > 0
+                && operation.Milliseconds <= limits.SessionTimeoutMilliseconds ? AnswerStatus.Ok : AnswerStatus.Malformed,
+            OperationKind.AdvanceTime => reader.TryPositive(out operation.Milliseconds)
                 ? AnswerStatus.Ok
                 : AnswerStatus.Malformed,
-            OperationKind.Split => ReadSplit(ref reader, limits, ref operation),
-            OperationKind.Freeze => ReadFreeze(ref reader, ref operation),
-            OperationKind.Absorb => ReadAbsorb(ref reader, limits, ref operation),
-            OperationKind.TakeOver or OperationKind.Abandon or OperationKind.Thaw =>
-                ReadMerge(ref reader, ref operation),
+            OperationKind.Split => default(ParsedSplit).Read(ref reader, limits),
+            >= OperationKind.Freeze and <= OperationKind.Thaw => default(ParsedMerge).Read(operation.Kind, ref reader, limits),
             OperationKind.Transaction => ReadTransaction(ref reader, limits, ref operation),
             OperationKind.Note => ReplicaNote.TryRead(ref reader, out _) ? AnswerStatus.Ok : AnswerStatus.Malformed,
             OperationKind.Load or OperationKind.LoadUnlessEnded or OperationKind.RaiseVersions =>
@@ -116,30 +105,43 @@ internal ref partial struct ParsedOperation
     }
 
     /// <summary>The operation's first or only key.</summary>
-    public readonly ReadOnlySpan<byte> FirstKey(StoreLimits limits)
+    public readonly ReadOnlySpan<byte> FirstKey()
     {
-        var keys = new OperationKeys(in this, limits);
+        var keys = new OperationKeys(in this);
         keys.MoveNext();
         return keys.Key;
     }
 
-    /// <summary>Reads one Put or Delete of a batch.</summary>
-    public static AnswerStatus TryReadWrite(ref ByteReader reader, StoreLimits limits, ref ParsedOperation write)
+    public static AnswerStatus ReadKey(
+        scoped ref ByteReader reader, StoreLimits limits, out ColumnFamily family, out ReadOnlySpan<byte> key)
     {
-        if (!reader.TryByte(out byte kind)) return AnswerStatus.Malformed;
-        write.Kind = (OperationKind)kind;
-        return write.Kind is OperationKind.Put or OperationKind.Delete
-            ? ReadKeyAndValue(ref reader, limits, ref write)
-            : AnswerStatus.Malformed;
+        key = default;
+        bool read = reader.TryByte(out byte number) && number <= (byte)ColumnFamily.Write && reader.TryBlock(out key);
+        family = (ColumnFamily)number;
+        return !read || key.IsEmpty ? AnswerStatus.Malformed : key.Length > limits.MaxKeyBytes ? AnswerStatus.KeyTooLarge : AnswerStatus.Ok;
+    }
+
+    public static AnswerStatus ReadValue(scoped ref ByteReader reader, StoreLimits limits, out ReadOnlySpan<byte> value)
+    {
+        if (!reader.TryBlock(out value)) return AnswerStatus.Malformed;
+        return value.Length > limits.MaxValueBytes ? AnswerStatus.ValueTooLarge : AnswerStatus.Ok;
+    }
+
+    /// <summary>Reads a group id other than 0, since the meta group owns no keys.</summary>
+    public static bool TryGroup(scoped ref ByteReader reader, out GroupId group)
+    {
+        bool read = reader.TryVarint(out ulong number) && number is > 0 and <= uint.MaxValue;
+        group = new GroupId(read ? (uint)number : 0);
+        return read;
     }
 
     private static AnswerStatus ReadKeyAndValue(
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
-        AnswerStatus status = ReadKey(ref reader, limits, ref operation);
+        AnswerStatus status = ReadKey(ref reader, limits, out operation.Family, out operation.Key);
         operation.HasValue = operation.Kind != OperationKind.Delete;
         if (status != AnswerStatus.Ok || !operation.HasValue) return status;
-        return ReadValue(ref reader, limits, ref operation.Value);
+        return ReadValue(ref reader, limits, out operation.Value);
     }
 
     private static AnswerStatus ReadEnqueue(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
@@ -148,63 +150,17 @@ internal ref partial struct ParsedOperation
         return status == AnswerStatus.Ok && !QueueKeys.IsLast(operation.Key) ? AnswerStatus.Malformed : status;
     }
 
-    private static AnswerStatus ReadKey(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
-    {
-        if (!reader.TryByte(out byte family) || family > (byte)ColumnFamily.Write) return AnswerStatus.Malformed;
-        operation.Family = (ColumnFamily)family;
-        if (!reader.TryBlock(out operation.Key) || operation.Key.IsEmpty) return AnswerStatus.Malformed;
-        return operation.Key.Length > limits.MaxKeyBytes ? AnswerStatus.KeyTooLarge : AnswerStatus.Ok;
-    }
-
-    private static AnswerStatus ReadValue(ref ByteReader reader, StoreLimits limits, ref ReadOnlySpan<byte> value)
-    {
-        if (!reader.TryBlock(out value)) return AnswerStatus.Malformed;
-        return value.Length > limits.MaxValueBytes ? AnswerStatus.ValueTooLarge : AnswerStatus.Ok;
-    }
-
     private static AnswerStatus ReadCompareAndSet(
         ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
     {
-        AnswerStatus status = ReadKey(ref reader, limits, ref operation);
+        AnswerStatus status = ReadKey(ref reader, limits, out operation.Family, out operation.Key);
         if (status != AnswerStatus.Ok) return status;
         if (!reader.TryByte(out byte flags) || flags > (Operation.HasExpected | Operation.HasReplacement))
             return AnswerStatus.Malformed;
         operation.HasExpected = (flags & Operation.HasExpected) != 0;
         operation.HasValue = (flags & Operation.HasReplacement) != 0;
-        if (operation.HasExpected) status = ReadValue(ref reader, limits, ref operation.Expected);
+        if (operation.HasExpected) status = ReadValue(ref reader, limits, out operation.Expected);
         if (status != AnswerStatus.Ok || !operation.HasValue) return status;
-        return ReadValue(ref reader, limits, ref operation.Value);
-    }
-
-    private static AnswerStatus ReadBatch(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
-    {
-        if (!reader.TryPositive(out operation.Number) || operation.Number == 0) return AnswerStatus.Malformed;
-        operation.Writes = reader.Rest;
-        ParsedOperation write = default;
-        for (long i = 0; i < operation.Number; i++)
-        {
-            AnswerStatus status = TryReadWrite(ref reader, limits, ref write);
-            if (status != AnswerStatus.Ok) return status;
-        }
-        return AnswerStatus.Ok;
-    }
-
-    private static AnswerStatus ReadSplit(ref ByteReader reader, StoreLimits limits, ref ParsedOperation operation)
-    {
-        bool read = reader.TryVarint(out operation.Versions.Range) && reader.TryVarint(out operation.Versions.Config);
-        read = read && reader.TryBlock(out operation.Key) && !operation.Key.IsEmpty;
-        if (!read) return AnswerStatus.Malformed;
-        if (operation.Key.Length > limits.MaxKeyBytes) return AnswerStatus.KeyTooLarge;
-        read = TryGroup(ref reader, out operation.Group) && reader.TryPositive(out operation.Number)
-            && operation.Number is > 0 and <= MaxReplicas;
-        if (!read) return AnswerStatus.Malformed;
-        operation.Replicas = reader.Rest;
-        Span<ulong> ids = stackalloc ulong[MaxReplicas];
-        for (int i = 0; i < operation.Number; i++)
-        {
-            if (!reader.TryVarint(out ids[i]) || ids[i] == 0 || ids[..i].Contains(ids[i]))
-                return AnswerStatus.Malformed;
-        }
-        return AnswerStatus.Ok;
+        return ReadValue(ref reader, limits, out operation.Value);
     }
 }

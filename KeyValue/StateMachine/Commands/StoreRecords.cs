@@ -6,11 +6,11 @@ internal static class StoreRecords
     public static ReadOnlySpan<byte> Prefix => "~orleans/backup/"u8;
 
     /// <summary>Whether a well-formed operation is a transaction on such rows alone.</summary>
-    public static bool IsWriteOf(in ParsedOperation operation, StoreLimits limits)
+    public static bool IsWriteOf(in ParsedOperation operation)
     {
         if (operation.Kind != OperationKind.Transaction) return false;
-        for (var keys = new OperationKeys(in operation, limits); keys.MoveNext();)
-            if (!keys.Key.StartsWith(Prefix)) return false;
+        for (var keys = new OperationKeys(in operation); keys.MoveNext();)
+            if (keys.IsRange || !keys.Key.StartsWith(Prefix)) return false;
         return true;
     }
 
@@ -23,7 +23,7 @@ internal static class StoreRecords
         {
             ParsedOperation operation = ParsedOperation.Parse(commands.Operation, limits, out AnswerStatus status);
             if (status != AnswerStatus.Ok) return false;
-            if (operation.Kind != OperationKind.OpenSession && !IsWriteOf(in operation, limits)) return false;
+            if (operation.Kind != OperationKind.OpenSession && !IsWriteOf(in operation)) return false;
         }
         return true;
     }

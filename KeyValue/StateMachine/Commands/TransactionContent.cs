@@ -15,26 +15,26 @@ internal sealed class TransactionContent
     public static TransactionContent Of(byte[] operation, StoreLimits limits)
     {
         var content = new TransactionContent();
-        ParsedOperation whole = ParsedOperation.Parse(operation, limits, out _), item = default;
-        var reader = new ByteReader(whole.Conditions);
-        for (long i = 0; i < whole.ConditionCount; i++)
+        ParsedOperation whole = ParsedOperation.Parse(operation, limits, out _);
+        foreach (ParsedCondition item in whole.Conditions)
         {
-            ParsedOperation.TryReadCondition(ref reader, limits, ref item);
-            content.Conditions.Add(item.HasExpected
+            content.Conditions.Add(item.Mark == Operation.HasValue
                 ? new TransactionCondition(Slice(item.Key), null, Slice(item.Expected), item.Family)
-                : new TransactionCondition(Slice(item.Key), item.Number, Family: item.Family));
+                : new TransactionCondition(Slice(item.Key), item.Version, Family: item.Family)
+                {
+                    Range = item.IsRange ? new RangeRead(Slice(item.End), (int)item.RowCount, Slice(item.Expected)) : null,
+                });
         }
-        reader = new ByteReader(whole.Writes);
-        for (long i = 0; i < whole.Number; i++)
+        foreach (ParsedWrite item in whole.Writes)
         {
-            ParsedOperation.TryReadTransactionWrite(ref reader, limits, ref item);
             ReadOnlyMemory<byte>? value = item.HasValue ? Slice(item.Value) : default(ReadOnlyMemory<byte>?);
-            TimeSpan? timeToLive = item.Number == 0 ? null : TimeSpan.FromMilliseconds(item.Number);
             content.Writes.Add(new WriteOperation(Slice(item.Key), value, item.Family)
             {
-                TimeToLive = timeToLive,
+                TimeToLive = item.TimeToLiveMilliseconds == 0 ? null : TimeSpan.FromMilliseconds(item.TimeToLiveMilliseconds),
                 Enqueues = item.Kind == OperationKind.Enqueue,
-                IsPatch = item.HasPatch,
+                IsPatch = item.IsPatch,
+                Derivation = item.Derivation,
+                Amount = item.Amount,
             });
         }
         return content;
@@ -43,11 +43,13 @@ internal sealed class TransactionContent
             operation.AsSpan().Overlaps(part, out int start) ? operation.AsMemory(start, part.Length) : default;
     }
 
-    /// <summary>The conditions and writes whose keys a group owns.</summary>
+    /// <summary>The conditions and writes whose keys a group owns. Ranges are cut to the group.</summary>
     public TransactionContent Within(GroupDescriptor group)
     {
         var part = new TransactionContent();
-        part.Conditions.AddRange(Conditions.Where(condition => group.Contains(condition.Key.Span)));
+        part.Conditions.AddRange(Conditions
+            .Where(condition => condition.Range is { } range ? group.Overlaps(condition.Key.Span, range.End.Span) : group.Contains(condition.Key.Span))
+            .Select(condition => condition.CutTo(new KeyRange(group.Start, group.End))));
         part.Writes.AddRange(Writes.Where(write => group.Contains(write.Key.Span)));
         return part;
     }
@@ -57,7 +59,8 @@ internal sealed class TransactionContent
     {
         ReadOnlyMemory<byte> any = Writes.Count > 0 ? Writes[0].Key : Conditions[0].Key;
         var bounds = new KeyBounds(any, any);
-        foreach (TransactionCondition condition in Conditions) bounds = bounds.With(condition.Key);
+        foreach (TransactionCondition condition in Conditions)
+            bounds = condition.Range is { } range ? bounds.With(condition.Key).WithRangeEnd(range.End) : bounds.With(condition.Key);
         foreach (WriteOperation write in Writes) bounds = bounds.With(write.Key);
         return bounds;
     }

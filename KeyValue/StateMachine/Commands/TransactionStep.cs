@@ -30,7 +30,7 @@ internal ref struct TransactionStep
     /// <summary>In a decision: the <see cref="KeyBounds"/> of the prepared parts.</summary>
     public ReadOnlySpan<byte> Parts;
 
-    /// <summary>In a finish: the end of the range, exclusive.</summary>
+    /// <summary>In a finish: the end of the range, exclusive; empty if it is open.</summary>
     public ReadOnlySpan<byte> End;
 
     /// <summary>In a finish: whether the writes are applied or dropped.</summary>
@@ -102,7 +102,7 @@ internal ref struct TransactionStep
         {
             if (!reader.TryBlock(out End) || !reader.TryByte(out byte committed)) return false;
             IsCommitted = committed == 1;
-            return committed <= 1 && Key.SequenceCompareTo(End) < 0;
+            return committed <= 1 && (End.IsEmpty || Key.SequenceCompareTo(End) < 0);
         }
         // The abort counter must leave room to be incremented.
         if (!reader.TryPositive(out AbortCounter) || AbortCounter == long.MaxValue) return false;

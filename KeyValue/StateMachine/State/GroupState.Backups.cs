@@ -36,7 +36,7 @@ public sealed partial class GroupState
     private AnswerStatus RaiseVersions(in ParsedOperation raise)
     {
         if (!Descriptor.ContainsRange(raise.Key, raise.End)) return AnswerStatus.WrongRange;
-        Raise(Level, (ulong)raise.Number);
+        Raise(Level, (ulong)raise.BaseVersion);
         _changes?.BeginsRestore = true;
         return AnswerStatus.Ok;
     }
@@ -45,8 +45,8 @@ public sealed partial class GroupState
     [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Too few calls to be optimised otherwise.
     private AnswerStatus Load(in ParsedOperation load)
     {
-        if (load.Kind == OperationKind.LoadUnlessEnded && HasRestoreEnded(load.Number)) return AnswerStatus.Mismatch;
-        var rows = new ByteReader(load.Writes);
+        if (load.Kind == OperationKind.LoadUnlessEnded && HasRestoreEnded(load.BaseVersion)) return AnswerStatus.Mismatch;
+        var rows = new ByteReader(load.EncodedWrites);
         // Find the lowest and highest key. The parser has set load.Key to the key of the first row.
         ReadOnlySpan<byte> lowest = load.Key, highest = load.Key;
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
@@ -58,13 +58,13 @@ public sealed partial class GroupState
         if (!Owns(lowest) || !Owns(highest)) return AnswerStatus.WrongRange;
         // Usually all these keys sort after the last stored key, so there are no existing rows to look up.
         bool areNew = lowest.SequenceCompareTo(FindLastKey()) > 0;
-        LoadedBytes += load.Writes.Length;
+        LoadedBytes += load.EncodedWrites.Length;
         _changes?.AreRestored = true;
-        ulong baseVersion = (ulong)load.Number;
+        ulong baseVersion = (ulong)load.BaseVersion;
         Raise(Level, baseVersion);
         ulong taken = TakeVersion();
         AnswerStatus status = AnswerStatus.Ok;
-        rows = new ByteReader(load.Writes);
+        rows = new ByteReader(load.EncodedWrites);
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
             if (!areNew && Rows.TryGet(row.Family, row.Key, out _, out RowHeader old)

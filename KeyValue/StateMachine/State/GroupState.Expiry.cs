@@ -97,12 +97,12 @@ public sealed partial class GroupState
 
     private void Expire(in ParsedOperation expire)
     {
-        AdvanceTime(expire.Number);
-        int most = (int)expire.Total.Bytes;
+        AdvanceTime(expire.Milliseconds);
+        int most = expire.MaxRows;
         ulong version = 0;
         for (int i = 0; i < IRows.Families && most > 0; i++)
         {
-            List<byte[]> due = FindRemovable((ColumnFamily)i, expire.Number, most);
+            List<byte[]> due = FindRemovable((ColumnFamily)i, expire.Milliseconds, most);
             most -= due.Count;
             foreach (byte[] key in due)
             {

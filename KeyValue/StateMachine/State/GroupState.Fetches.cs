@@ -60,12 +60,11 @@ public sealed partial class GroupState
         for (var commands = new CommandBatchReader(batch); commands.MoveNext();)
         {
             ParsedOperation operation = ParsedOperation.Parse(commands.Operation, Limits, out _);
-            ParsedOperation write = default;
+            if (!operation.HasPatch) continue;
             ReadOnlySpan<byte> last = [];
-            for (var writes = new ByteReader(operation.Writes); operation.HasPatch && !writes.IsAtEnd;)
+            foreach (ParsedWrite write in operation.Writes)
             {
-                ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref write);
-                ReadOnlySpan<byte> key = write.HasPatch ? RowPatch.Of(write.Key, write.Value).BaseKey : last;
+                ReadOnlySpan<byte> key = write.IsPatch ? RowPatch.Of(write.Key, write.Value).BaseKey : last;
                 // A state and its history have the same base.
                 if (!key.SequenceEqual(last)) fetch.AddKey(ColumnFamily.Default, last = key);
             }
@@ -79,9 +78,9 @@ public sealed partial class GroupState
         ParsedOperation expire = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
         for (int i = 0; i < IRows.Families && status == AnswerStatus.Ok; i++)
         {
-            int most = WithLocked((int)expire.Total.Bytes);
-            if (!Rows.OnDisk!.KnowsDue((ColumnFamily)i, expire.Number, most))
-                return Rows.OnDisk.PrepareDueAsync((ColumnFamily)i, expire.Number, most);
+            int most = WithLocked(expire.MaxRows);
+            if (!Rows.OnDisk!.KnowsDue((ColumnFamily)i, expire.Milliseconds, most))
+                return Rows.OnDisk.PrepareDueAsync((ColumnFamily)i, expire.Milliseconds, most);
         }
         return null;
     }
@@ -96,15 +95,19 @@ public sealed partial class GroupState
                 fetch.AddKey(operation.Family, operation.Key);
                 break;
             case OperationKind.Batch or OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide:
-                for (var keys = new OperationKeys(in operation, Limits); keys.MoveNext();)
-                    fetch.AddKey(keys.Family, keys.Key);
+                foreach (ParsedCondition item in operation.Conditions)
+                {
+                    if (!item.IsRange) fetch.AddKey(item.Family, item.Key);
+                    else fetch.AddScan(item.Family, item.Key, item.End, isReverse: false, (int)item.RowCount + 1, Limits.MaxBatchBytes);
+                }
+                foreach (ParsedWrite item in operation.Writes) fetch.AddKey(item.Family, item.Key);
                 break;
             case OperationKind.Finish:
                 foreach (PreparedPart part in Transactions.PartsOf(TransactionStep.Of(bytes).Id))
                     foreach (WriteOperation write in part.Content.Writes) fetch.AddKey(write.Family, write.Key.Span);
                 break;
             case OperationKind.Load or OperationKind.LoadUnlessEnded:
-                for (var rows = new ByteReader(operation.Writes); EncodedRow.TryRead(ref rows, out EncodedRow row);)
+                for (var rows = new ByteReader(operation.EncodedWrites); EncodedRow.TryRead(ref rows, out EncodedRow row);)
                     fetch.AddKey(row.Family, row.Key);
                 // A load looks for the group's last key.
                 for (int i = 0; i < IRows.Families; i++)
@@ -113,12 +116,12 @@ public sealed partial class GroupState
             case OperationKind.Expire:
                 for (int i = 0; i < IRows.Families; i++)
                 {
-                    List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Number, (int)operation.Total.Bytes);
+                    List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Milliseconds, operation.MaxRows);
                     foreach (byte[] key in due) fetch.AddKey((ColumnFamily)i, key);
                 }
                 break;
-            case OperationKind.Split when CanSplitAt(operation.Key):
-                fetch.AddCut(operation.Key);
+            case OperationKind.Split when ParsedSplit.Of(bytes, Limits).Key is var splitKey && CanSplitAt(splitKey):
+                fetch.AddCut(splitKey);
                 break;
         }
     }

@@ -121,12 +121,13 @@ public sealed partial class GroupState
         ParsedOperation operation = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
         if (status == AnswerStatus.Ok)
         {
+            var step = ParsedMerge.Of(bytes, Limits);
             MergeRefusal = operation.Kind switch
             {
-                OperationKind.Freeze => Freeze(in operation),
-                OperationKind.Absorb => Absorb(in operation),
-                OperationKind.TakeOver => TakeOver(operation.Merge),
-                _ => Abandon(operation.Merge),
+                OperationKind.Freeze => Freeze(in step),
+                OperationKind.Absorb => Absorb(in step),
+                OperationKind.TakeOver => TakeOver(step.Id),
+                _ => Abandon(step.Id),
             };
             if (MergeRefusal is not null) status = AnswerStatus.Refused;
         }
@@ -134,26 +135,26 @@ public sealed partial class GroupState
         return new EntryEffects(1, MergeStep: ReferenceEquals(Merges, before) ? null : operation.Kind);
     }
 
-    private string? Freeze(in ParsedOperation freeze)
+    private string? Freeze(in ParsedMerge freeze)
     {
-        if (Merges.Frozen?.Merge == freeze.Merge) return null;
-        if (WhyNotFreeze(freeze.Merge, freeze.Group, freeze.Versions.Range) is { } why) return why;
-        Merges = Merges with { Frozen = new FrozenMerge(freeze.Merge, freeze.Group) };
+        if (Merges.Frozen?.Merge == freeze.Id) return null;
+        if (WhyNotFreeze(freeze.Id, freeze.Other, freeze.RangeVersion) is { } why) return why;
+        Merges = Merges with { Frozen = new FrozenMerge(freeze.Id, freeze.Other) };
         return null;
     }
 
-    private string? Absorb(in ParsedOperation absorb)
+    private string? Absorb(in ParsedMerge absorb)
     {
         var source =
-            new GroupDescriptor(absorb.Group, absorb.Start.ToArray(), absorb.End.ToArray(), absorb.Versions.Range,
+            new GroupDescriptor(absorb.Other, absorb.Start.ToArray(), absorb.End.ToArray(), absorb.RangeVersion,
             0, []);
-        var chunk = new MergeChunk(absorb.Merge, source, absorb.Number, absorb.Total.Bytes, absorb.Total.Checksum, default);
+        var chunk = new MergeChunk(absorb.Id, source, absorb.OffsetBytes, absorb.TotalBytes, absorb.Checksum, default);
         if (WhyNotAbsorb(chunk) is { } why) return why;
         IncomingMerge incoming = Merges.Incoming
-            ?? new IncomingMerge(absorb.Merge, source, absorb.Total.Bytes, absorb.Total.Checksum, []);
+            ?? new IncomingMerge(absorb.Id, source, absorb.TotalBytes, absorb.Checksum, []);
         // Ignore a duplicate chunk.
         if (chunk.OffsetBytes < incoming.NextOffsetBytes) return null;
-        Merges = Merges with { Incoming = incoming.With(absorb.Value) };
+        Merges = Merges with { Incoming = incoming.With(absorb.Chunk) };
         Decoder.CatchUp(Merges.Incoming);
         return null;
     }

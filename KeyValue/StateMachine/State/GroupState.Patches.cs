@@ -39,20 +39,17 @@ public sealed partial class GroupState
 
     private AnswerStatus MakeWhole(in ParsedOperation transaction, ReadOnlySpan<byte> bytes, ByteBuffer whole)
     {
-        whole.Bytes(bytes[..^transaction.Writes.Length]);
-        ParsedOperation write = default;
-        for (var writes = new ByteReader(transaction.Writes); !writes.IsAtEnd;)
+        whole.Bytes(bytes[..^transaction.EncodedWrites.Length]);
+        foreach (ParsedWrite write in transaction.Writes)
         {
-            ReadOnlySpan<byte> encoded = writes.Rest;
-            ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref write);
-            if (!write.HasPatch) whole.Bytes(encoded[..^writes.Rest.Length]);
+            if (!write.IsPatch) whole.Bytes(write.Encoded);
             else if (AddWholePut(in write, whole) is not AnswerStatus.Ok and var status) return status;
             if (whole.Length > Limits.MaxBatchBytes) return AnswerStatus.Mismatch;
         }
         return AnswerStatus.Ok;
     }
 
-    private AnswerStatus AddWholePut(in ParsedOperation put, ByteBuffer whole)
+    private AnswerStatus AddWholePut(in ParsedWrite put, ByteBuffer whole)
     {
         var patch = RowPatch.Of(put.Key, put.Value);
         if (patch.Verdict == PatchVerdict.Deferred) return AnswerStatus.Busy;
@@ -62,12 +59,12 @@ public sealed partial class GroupState
             // The other replicas apply this write, so refusing it here would lose it.
             return Faults.Has(FaultPoint.ReplicaJudgesPatch) ? AnswerStatus.Mismatch : throw new DivergedRowException(patch.BaseKey.ToArray());
         }
-        whole.Byte(put.Number == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
+        whole.Byte(put.TimeToLiveMilliseconds == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
         whole.Byte((byte)put.Family);
         whole.Block(put.Key);
         whole.Varint((ulong)patch.Length);
         patch.Build(old, whole);
-        if (put.Number != 0) whole.Varint((ulong)put.Number);
+        if (put.TimeToLiveMilliseconds != 0) whole.Varint((ulong)put.TimeToLiveMilliseconds);
         return AnswerStatus.Ok;
     }
 }

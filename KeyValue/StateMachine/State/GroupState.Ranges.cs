@@ -10,7 +10,7 @@ public sealed partial class GroupState
         if (FindRangeRefusal(in delete) is { } refusal) return refusal;
         KeyRange range = RowsToDelete(in delete);
         List<byte[]> listed = [];
-        long count = Rows.RemoveRange(delete.Family, range, (int)delete.Number, listed);
+        long count = Rows.RemoveRange(delete.Family, range, delete.MaxRows, listed);
         if (count > 0)
         {
             ulong version = TakeVersion();
@@ -53,7 +53,7 @@ public sealed partial class GroupState
         bool isNew = _sessions.Find(command.Session) is { } session && command.Sequence >= session.First
             && !session.TryGetKept(command.Sequence, out _);
         if (status == AnswerStatus.Ok && isNew && !IsFrozen && FindRangeRefusal(in delete) is null)
-            fetch.AddRemoval(delete.Family, RowsToDelete(in delete), (int)delete.Number);
+            fetch.AddRemoval(delete.Family, RowsToDelete(in delete), delete.MaxRows);
     }
 
     /// <summary>Whether the group's totals answer a count, without a look at any row.</summary>

@@ -16,7 +16,7 @@ public sealed partial class GroupState
 
     /// <summary>A transaction that has committed is still finished, and the store's own records are still written.</summary>
     private bool RefusesSealed(in ParsedOperation operation) => !Faults.Has(FaultPoint.WriteAfterSeal)
-        && !Operation.IsResolving(operation.Kind) && !StoreRecords.IsWriteOf(in operation, Limits);
+        && !Operation.IsResolving(operation.Kind) && !StoreRecords.IsWriteOf(in operation);
 
     /// <summary>The standby may have newer rows by now, and the caller's silo may not know that yet.</summary>
     private bool RefusesSealed(in ReadBatchReader read) => !Faults.Has(FaultPoint.ReadAfterSeal) && !StoreRecords.IsReadOf(in read);

@@ -27,10 +27,10 @@ public sealed partial class GroupState
         if (sequence < session.First) return AnswerStatus.SequenceTooOld;
         if (sequence - session.First >= (ulong)Limits.SessionWindow) return AnswerStatus.WindowExceeded;
         if (session.TryGetKept(sequence, out Outcome kept) && !Faults.Has(FaultPoint.RetryAppliedTwice)) return kept;
-        Outcome outcome = Write(operation);
-        // It is still safe to answer Busy. Only a mismatch carries a value, and a mismatch has changed nothing.
-        if (outcome.Value is not null && session.KeptBytes + outcome.Value.Length > Limits.SessionAnswerBytes)
-            return AnswerStatus.Busy;
+        long answerRoomBytes = Limits.SessionAnswerBytes - session.KeptBytes;
+        Outcome outcome = Write(operation, answerRoomBytes);
+        // It is still safe to answer Busy, because a mismatch has changed nothing.
+        if (outcome.Status == AnswerStatus.Mismatch && outcome.Value?.Length > answerRoomBytes) return AnswerStatus.Busy;
         if (outcome.IsRecorded) session.Keep(sequence, outcome);
         return outcome;
     }
@@ -40,10 +40,10 @@ public sealed partial class GroupState
         ParsedOperation operation = Parse(bytes, out AnswerStatus status);
         if (status == AnswerStatus.Ok && operation.Kind == OperationKind.OpenSession)
         {
-            OpenSession(operation.Number, answers);
+            OpenSession(operation.Milliseconds, answers);
             return;
         }
-        if (status == AnswerStatus.Ok && operation.Kind == OperationKind.AdvanceTime) AdvanceTime(operation.Number);
+        if (status == AnswerStatus.Ok && operation.Kind == OperationKind.AdvanceTime) AdvanceTime(operation.Milliseconds);
         else if (status == AnswerStatus.Ok && operation.Kind == OperationKind.Expire) Expire(in operation);
         else if (status == AnswerStatus.Ok && Operation.IsResolving(operation.Kind))
             status = ApplyStep(in operation, bytes).Status;

@@ -19,15 +19,16 @@ public sealed partial class GroupState
 
     private GroupStateSnapshot? ApplySplit(ReadOnlySpan<byte> bytes, AnswerBatchWriter? answers)
     {
-        ParsedOperation split = ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
-        if (status != AnswerStatus.Ok || split.Group == Descriptor.Group)
+        ParsedOperation.Parse(bytes, Limits, out AnswerStatus status);
+        ParsedSplit split = status == AnswerStatus.Ok ? ParsedSplit.Of(bytes, Limits) : default;
+        if (status != AnswerStatus.Ok || split.Child == Descriptor.Group)
         {
             answers?.Add(status == AnswerStatus.Ok ? AnswerStatus.Malformed : status);
             return null;
         }
         // Check when applying, not when proposing: another split or a change of members may come earlier in the log.
-        bool isAsExpected = Merges.Incoming is null && Descriptor.RangeVersion == split.Versions.Range
-            && Descriptor.ConfigVersion == split.Versions.Config && split.Number == Descriptor.Replicas.Count
+        bool isAsExpected = Merges.Incoming is null && Descriptor.RangeVersion == split.RangeVersion
+            && Descriptor.ConfigVersion == split.ConfigVersion && split.ReplicaCount == Descriptor.Replicas.Count
             && Descriptor.Replicas.All(replica => replica.Role is ReplicaRole.Voter or ReplicaRole.Learner);
         if (!isAsExpected || !CanSplitAt(split.Key))
         {
@@ -39,7 +40,7 @@ public sealed partial class GroupState
         return child;
     }
 
-    private GroupStateSnapshot CutFrom(in ParsedOperation split)
+    private GroupStateSnapshot CutFrom(in ParsedSplit split)
     {
         byte[] key = split.Key.ToArray();
         var replicas = new ReplicaPlacement[Descriptor.Replicas.Count];
@@ -50,7 +51,7 @@ public sealed partial class GroupState
             replicas[i] = Descriptor.Replicas[i] with { Id = new ReplicaId(id) };
         }
         ulong version = Descriptor.RangeVersion + 1;
-        var descriptor = new GroupDescriptor(split.Group, key, Descriptor.End, version, 1, replicas);
+        var descriptor = new GroupDescriptor(split.Child, key, Descriptor.End, version, 1, replicas);
         Session[] sessions = Faults.Has(FaultPoint.SessionsLostInSplit) ? [] : [.. _sessions.All];
         IRowView rows = Rows.CutFrom(key);
         long memoryBytes = _sessions.MemoryBytes + rows.MemoryBytes;

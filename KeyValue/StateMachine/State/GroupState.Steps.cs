@@ -29,7 +29,7 @@ public sealed partial class GroupState
         if (FindRefusal(in prepare) is { } refusal) return refusal;
         // The version can be assigned now. The keys stay locked until the rows are written, so no other write can give
         // them a higher version in between.
-        ulong version = prepare.Number > 0 ? TakeVersion() : _lastVersion;
+        ulong version = prepare.WriteCount > 0 ? TakeVersion() : _lastVersion;
         Transactions.Add(PreparedPart.Of(bytes.ToArray(), Limits, version, GroupTimeMilliseconds));
         return new Outcome(AnswerStatus.Committed, Version: new((long)version));
     }

@@ -5,19 +5,22 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Applies transactions: conditional writes that take effect together or not at all.</content>
 public sealed partial class GroupState
 {
+    /// <summary>Once an entry has checked so many bytes of ranges, its further transactions with ranges come with the next.</summary>
+    private const int MaxCheckedBytes = 4 << 20;
+
+    /// <summary>Checking a row costs as much as checking so many bytes.</summary>
+    private const int CheckedRowBytes = 400;
+
     private Outcome Transact(in ParsedOperation transaction)
     {
         if (FindRefusal(in transaction) is { } refusal) return refusal;
-        ParsedOperation part = default;
         // A transaction without writes changes nothing, so it does not use up a version.
-        ulong taken = transaction.Number > 0 ? TakeVersion() : _lastVersion;
-        var writes = new ByteReader(transaction.Writes);
-        for (long i = 0; i < transaction.Number; i++)
+        ulong taken = transaction.WriteCount > 0 ? TakeVersion() : _lastVersion;
+        foreach (ParsedWrite write in transaction.Writes)
         {
-            ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
-            long deadline = part.Number == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, part.Number);
-            if (part.Kind == OperationKind.Enqueue) Enqueue(in part);
-            else Store(in part, new RowHeader(taken, deadline));
+            long deadline = write.TimeToLiveMilliseconds == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, write.TimeToLiveMilliseconds);
+            if (write.Kind == OperationKind.Enqueue) Enqueue(write.Family, write.Key, write.Value);
+            else Store(in write, new RowHeader(taken, deadline));
         }
         return new Outcome(AnswerStatus.Committed, Version: new((long)taken));
     }
@@ -25,41 +28,45 @@ public sealed partial class GroupState
     /// <summary>Why a transaction or a part of one cannot be applied now; null if it can.</summary>
     private Outcome? FindRefusal(in ParsedOperation transaction)
     {
-        ParsedOperation part = default;
-        if (FindKeyRefusal(in transaction, ref part) is { } refusal) return refusal;
-        var conditions = new ByteReader(transaction.Conditions);
-        for (long i = 0; i < transaction.ConditionCount; i++)
+        bool isPrepare = transaction.Kind == OperationKind.Prepare;
+        if (FindKeyRefusal(in transaction, isPrepare) is { } refusal) return refusal;
+        long index = 0, rangeBytes = 0;
+        for (ParsedItems<ParsedCondition> conditions = transaction.Conditions; conditions.MoveNext(); index++)
         {
-            ParsedOperation.TryReadCondition(ref conditions, Limits, ref part);
-            bool isIgnored = i == transaction.ConditionCount - 1 && Faults.Has(FaultPoint.LastConditionIgnored);
-            if (!Holds(in part, out ulong version) && !isIgnored)
-                return new Outcome(AnswerStatus.Conflict, Version: new((long)version, i));
+            ParsedCondition condition = conditions.Current;
+            ulong version = 0;
+            AnswerStatus status = condition.IsRange ? CheckRange(in condition, isPrepare, ref rangeBytes)
+                : Holds(in condition, out version) ? AnswerStatus.Ok : AnswerStatus.Conflict;
+            if (status == AnswerStatus.Ok || (conditions.IsAtLast && Faults.Has(FaultPoint.LastConditionIgnored))) continue;
+            return status == AnswerStatus.Conflict ? new Outcome(status, Version: new((long)version, index)) : status;
         }
         return null;
     }
 
-    private AnswerStatus? FindKeyRefusal(in ParsedOperation transaction, ref ParsedOperation part)
+    private AnswerStatus? FindKeyRefusal(in ParsedOperation transaction, bool isPrepare)
     {
-        var conditions = new ByteReader(transaction.Conditions);
-        for (long i = 0; i < transaction.ConditionCount; i++)
+        foreach (ParsedCondition condition in transaction.Conditions)
         {
-            ParsedOperation.TryReadCondition(ref conditions, Limits, ref part);
-            if (!Owns(part.Key)) return AnswerStatus.WrongRange;
-            if (IsLocked(transaction.Kind, in part, isWrite: false)) return LockedAnswer.Status;
+            if (!condition.IsRange)
+            {
+                if (!Owns(condition.Key)) return AnswerStatus.WrongRange;
+                if (IsLocked(isPrepare, condition.Family, condition.Key, isWrite: false)) return LockedAnswer.Status;
+            }
+            else if (!Descriptor.ContainsRange(condition.Key, condition.End)) return AnswerStatus.WrongRange;
+            else if (Transactions.Locks.BlocksRange(condition.Family, condition.Key, condition.End, isPrepare)) return LockedAnswer.Status;
+            else if (Transactions.CheckedBytes >= MaxCheckedBytes) return AnswerStatus.Busy;
         }
-        var writes = new ByteReader(transaction.Writes);
-        for (long i = 0; i < transaction.Number; i++)
+        foreach (ParsedWrite write in transaction.Writes)
         {
-            ParsedOperation.TryReadTransactionWrite(ref writes, Limits, ref part);
-            if (!Owns(part.Key)) return AnswerStatus.WrongRange;
-            if (part.Kind != OperationKind.Enqueue)
+            if (!Owns(write.Key)) return AnswerStatus.WrongRange;
+            if (write.Kind == OperationKind.Enqueue)
             {
-                if (IsLocked(transaction.Kind, in part, isWrite: true)) return LockedAnswer.Status;
+                if (FindEnqueueRefusal(write.Family, write.Key) is { } refusal) return refusal;
             }
-            else if (FindEnqueueRefusal(in part) is { } refusal)
-            {
-                return refusal;
-            }
+            // A row that is due has no time left to keep, so a derived write waits until it is removed.
+            else if (IsLocked(isPrepare, write.Family, write.Key, isWrite: true)
+                || (write.Derivation != Derivation.None && IsDue(write.Family, write.Key, GroupTimeMilliseconds)))
+                return LockedAnswer.Status;
         }
         return null;
     }
@@ -68,18 +75,38 @@ public sealed partial class GroupState
     /// Whether a key is unavailable to a transaction. A prepare may not lock a row that is due to expire, because a
     /// stream of prepares would keep the row alive.
     /// </summary>
-    private bool IsLocked(OperationKind kind, in ParsedOperation part, bool isWrite) => kind == OperationKind.Prepare
-        ? Transactions.Locks.BlocksPrepare(part.Family, part.Key, isWrite)
-            || IsDue(part.Family, part.Key, GroupTimeMilliseconds)
-        : Transactions.Locks.Blocks(part.Family, part.Key, isWrite);
+    private bool IsLocked(bool isPrepare, ColumnFamily family, ReadOnlySpan<byte> key, bool isWrite) => isPrepare
+        ? Transactions.Locks.BlocksPrepare(family, key, isWrite) || IsDue(family, key, GroupTimeMilliseconds)
+        : Transactions.Locks.Blocks(family, key, isWrite);
 
     /// <param name="version">The key's current version; 0 if it is missing.</param>
-    private bool Holds(in ParsedOperation condition, out ulong version)
+    private bool Holds(in ParsedCondition condition, out ulong version)
     {
         bool found = Rows.TryGet(condition.Family, condition.Key, out ReadOnlySpan<byte> value, out RowHeader header);
         version = found ? VersionOf(header) : 0;
-        return condition.HasExpected
+        return condition.Mark == Operation.HasValue
             ? found && condition.Expected.SequenceEqual(value)
-            : version == (ulong)condition.Number;
+            : version == (ulong)condition.Version;
+    }
+
+    /// <summary>Checks that a range has the rows that the client read. It never reads much more than a client may.</summary>
+    /// <param name="bytes">The size of the rows in the transaction's ranges so far.</param>
+    private AnswerStatus CheckRange(in ParsedCondition range, bool isPrepare, ref long bytes)
+    {
+        using var digest = new RangeDigest();
+        using IRowCursor cursor = Rows.Cursor(range.Family);
+        long rows = 0;
+        Transactions.CheckedBytes += CheckedRowBytes;
+        for (bool found = cursor.SeekAtOrAfter(range.Key);
+            found && (range.End.IsEmpty || cursor.Key.Span.SequenceCompareTo(range.End) < 0); found = cursor.MoveNext())
+        {
+            int size = cursor.Key.Length + cursor.Value.Length;
+            Transactions.CheckedBytes += CheckedRowBytes + size;
+            if (++rows > range.RowCount || (bytes += size) > Limits.MaxBatchBytes) return AnswerStatus.Conflict;
+            if (isPrepare && IsDue(cursor.Header, GroupTimeMilliseconds)) return LockedAnswer.Status;
+            digest.Add(cursor.Key.Span, VersionOf(cursor.Header));
+        }
+        bool isSame = rows == range.RowCount && (range.Expected.SequenceEqual(digest.Finish()) || Faults.Has(FaultPoint.RangeCheckedByCount));
+        return isSame ? AnswerStatus.Ok : AnswerStatus.Conflict;
     }
 }

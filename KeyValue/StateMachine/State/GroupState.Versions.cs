@@ -52,7 +52,7 @@ public sealed partial class GroupState
     {
         ParsedOperation operation = ParsedOperation.Parse(bytes, Limits, out status);
         if (operation.Kind < OperationKind.Transaction) return operation;
-        if (operation.NeedsMoreThan(Level.Number, Limits)) status = AnswerStatus.Malformed;
+        if (operation.Level > Level.Number) status = AnswerStatus.Malformed;
         else if (operation.Kind > Operation.LastKind)
         {
             Invariant.Fail($"{Descriptor.Group}: the log holds a command of kind {(byte)operation.Kind}, which version "

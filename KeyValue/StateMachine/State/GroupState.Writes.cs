@@ -5,12 +5,14 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Applies each operation to the keys. Everything is checked before anything is changed.</content>
 public sealed partial class GroupState
 {
-    private Outcome Write(ReadOnlySpan<byte> bytes)
+    /// <param name="answerRoomBytes">How many more bytes of answers the session can keep.</param>
+    private Outcome Write(ReadOnlySpan<byte> bytes, long answerRoomBytes = 0)
     {
         ParsedOperation operation = Parse(bytes, out AnswerStatus status);
         if (status != AnswerStatus.Ok) return status;
         if (IsSealed && RefusesSealed(in operation)) return AnswerStatus.Frozen;
         if (operation.HasPatch) return WritePatched(in operation, bytes);
+        if (operation.DerivedCount > 0) return WriteDerived(in operation, bytes, answerRoomBytes);
         switch (operation.Kind)
         {
             case OperationKind.Batch:
@@ -26,11 +28,11 @@ public sealed partial class GroupState
             case OperationKind.DeleteRange:
                 return DeleteRange(in operation);
             case OperationKind.Enqueue:
-                return FindEnqueueRefusal(in operation) is { } noPlace ? noPlace : Enqueue(in operation);
+                return FindEnqueueRefusal(operation.Family, operation.Key) ?? Enqueue(operation.Family, operation.Key, operation.Value);
             case >= OperationKind.Prepare:
                 return ApplyStep(in operation, bytes);
         }
-        if (FindWriteRefusal(in operation) is { } refusal) return refusal;
+        if (FindWriteRefusal(operation.Family, operation.Key) is { } refusal) return refusal;
         switch (operation.Kind)
         {
             case OperationKind.Append:
@@ -46,10 +48,10 @@ public sealed partial class GroupState
     private bool Owns(ReadOnlySpan<byte> key) =>
         Descriptor.Contains(key) || Faults.Has(FaultPoint.RangeCheckedWhenProposed);
 
-    private AnswerStatus? FindWriteRefusal(in ParsedOperation write)
+    private AnswerStatus? FindWriteRefusal(ColumnFamily family, ReadOnlySpan<byte> key)
     {
-        if (!Owns(write.Key)) return AnswerStatus.WrongRange;
-        bool isLocked = Transactions.Locks.Blocks(write.Family, write.Key, isWrite: true);
+        if (!Owns(key)) return AnswerStatus.WrongRange;
+        bool isLocked = Transactions.Locks.Blocks(family, key, isWrite: true);
         return isLocked && !Faults.Has(FaultPoint.WritePassesLock) ? LockedAnswer.Status : null;
     }
 
@@ -58,6 +60,12 @@ public sealed partial class GroupState
     {
         if (operation.HasValue) Put(operation.Family, operation.Key, operation.Value, header);
         else Delete(operation.Family, operation.Key, header.Version);
+    }
+
+    private void Store(in ParsedWrite write, RowHeader header)
+    {
+        if (write.HasValue) Put(write.Family, write.Key, write.Value, header);
+        else Delete(write.Family, write.Key, header.Version);
     }
 
     private void Put(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
@@ -82,28 +90,30 @@ public sealed partial class GroupState
         return AnswerStatus.Ok;
     }
 
-    private AnswerStatus? FindEnqueueRefusal(in ParsedOperation operation)
+    private AnswerStatus? FindEnqueueRefusal(ColumnFamily family, ReadOnlySpan<byte> lastKey)
     {
-        if (!Owns(operation.Key)) return AnswerStatus.WrongRange;
+        if (!Owns(lastKey)) return AnswerStatus.WrongRange;
+        byte[] next = QueueKeys.Of(lastKey[..^QueueKeys.Digits], (long)_lastVersion + 1);
         // Only a split at a key that no row of the queue had can come between these two keys.
-        return Owns(QueueKeys.Of(operation.Key[..^QueueKeys.Digits], (long)_lastVersion + 1)) ? null : AnswerStatus.Malformed;
+        if (!Owns(next)) return AnswerStatus.Malformed;
+        return Transactions.Locks.Ranges.FirstLocked(family, next, lastKey) is null ? null : LockedAnswer.Status;
     }
 
     /// <summary>
     /// Versions rise across splits and merges, and the row is visible at once. So no row of the queue can appear later
     /// with a lower key.
     /// </summary>
-    private Outcome Enqueue(in ParsedOperation operation)
+    private Outcome Enqueue(ColumnFamily family, ReadOnlySpan<byte> lastKey, ReadOnlySpan<byte> value)
     {
-        ReadOnlySpan<byte> prefix = operation.Key[..^QueueKeys.Digits];
+        ReadOnlySpan<byte> prefix = lastKey[..^QueueKeys.Digits];
         ulong version = TakeVersion();
         byte[] key = QueueKeys.Of(prefix, (long)version);
         // Another kind of write may have taken the key.
-        while (Rows.TryGet(operation.Family, key, out _, out _)
-            || Transactions.Locks.Blocks(operation.Family, key, isWrite: true))
+        while (Rows.TryGet(family, key, out _, out _)
+            || Transactions.Locks.Blocks(family, key, isWrite: true))
             key = QueueKeys.Of(prefix, (long)(version = TakeVersion()));
-        Rows.Add(operation.Family, key, operation.Value, new RowHeader(version));
-        _changes?.AddPut(operation.Family, key, operation.Value, version, version);
+        Rows.Add(family, key, value, new RowHeader(version));
+        _changes?.AddPut(family, key, value, version, version);
         return new Outcome(AnswerStatus.Committed, Version: new((long)version));
     }
 
@@ -118,20 +128,10 @@ public sealed partial class GroupState
 
     private AnswerStatus WriteBatch(in ParsedOperation batch)
     {
-        ParsedOperation write = default;
-        var check = new ByteReader(batch.Writes);
-        for (long i = 0; i < batch.Number; i++)
-        {
-            ParsedOperation.TryReadWrite(ref check, Limits, ref write);
-            if (FindWriteRefusal(in write) is { } refusal) return refusal;
-        }
+        foreach (ParsedWrite write in batch.Writes)
+            if (FindWriteRefusal(write.Family, write.Key) is { } refusal) return refusal;
         var header = new RowHeader(TakeVersion());
-        var writes = new ByteReader(batch.Writes);
-        for (long i = 0; i < batch.Number; i++)
-        {
-            ParsedOperation.TryReadWrite(ref writes, Limits, ref write);
-            Store(in write, header);
-        }
+        foreach (ParsedWrite write in batch.Writes) Store(in write, header);
         return AnswerStatus.Ok;
     }
 }

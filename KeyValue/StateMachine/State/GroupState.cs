@@ -103,7 +103,8 @@ public sealed partial class GroupState : IDisposable
         EntryEffects effects = default;
         changes?.Begin(entry.Payload);
         _changes = changes;
-        Transactions.Locks.BeginEntry();
+        Transactions.BeginEntry();
+        if (Faults.Has(FaultPoint.RangeNotLocked)) Transactions.Locks.Ranges.Clear();
         if (entry.Kind == EntryKind.Command) effects = ApplyBatch(entry.Payload.Span, answers);
         else if (entry.Kind == EntryKind.Configuration) ApplyConfiguration(entry);
         else if (entry.Kind == EntryKind.Level) ApplyLevel(entry);
@@ -219,7 +220,7 @@ public sealed partial class GroupState : IDisposable
     {
         if (answers is null) return;
         if (outcome.Status == AnswerStatus.WrongRange) answers.AddWrongRange(_encodedDescriptor);
-        else if (outcome.Status == AnswerStatus.Committed) answers.AddCommitted(outcome.Version);
+        else if (outcome.Status == AnswerStatus.Committed) answers.AddCommitted(outcome.Version, outcome.Value);
         else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version);
         else if (outcome.Status == AnswerStatus.Aborted) answers.AddAborted(outcome.Version.Version);
         else if (outcome.Status == AnswerStatus.Counted) answers.AddCounted(outcome.Version.Version, next: []);

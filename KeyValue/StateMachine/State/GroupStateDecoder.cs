@@ -221,7 +221,8 @@ public sealed partial class GroupStateDecoder
                 && (_format.HasVersions || outcome.Status is not (AnswerStatus.Committed or AnswerStatus.Conflict));
         bool valid =
             isKnown && outcome.IsRecorded && offset > _lastKept && offset < (uint)_limits.SessionWindow && hasValue <= 1
-            && (hasValue == 0 ? length == 0 : outcome.Status == AnswerStatus.Mismatch)
+            && (hasValue == 0 ? length == 0 : outcome.Status == AnswerStatus.Mismatch
+                || (outcome.Status == AnswerStatus.Committed && length > 0 && length % WriteResults.ResultBytes == 0))
             && length <= (uint)_limits.MaxValueBytes
             && _session!.KeptBytes + length <= _limits.SessionAnswerBytes
             && offset <= ulong.MaxValue - _session.First && detail <= int.MaxValue;

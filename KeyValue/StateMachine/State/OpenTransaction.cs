@@ -56,8 +56,8 @@ internal sealed record PreparedPart(
     public static PreparedPart? Read(ByteReader reader, StoreLimits limits)
     {
         if (!reader.TryUInt64(out ulong version) || !reader.TryUInt64(out ulong time)) return null;
-        OperationKind kind = ParsedOperation.Parse(reader.Rest, limits, out AnswerStatus status).Kind;
-        return kind == OperationKind.Prepare && status == AnswerStatus.Ok
+        ParsedOperation prepare = ParsedOperation.Parse(reader.Rest, limits, out AnswerStatus status);
+        return prepare is { Kind: OperationKind.Prepare, DerivedCount: 0 } && status == AnswerStatus.Ok
             ? Of(reader.Rest.ToArray(), limits, version, (long)time)
             : null;
     }
@@ -72,8 +72,7 @@ internal sealed record PreparedPart(
 
     public override OpenTransaction? Within(GroupDescriptor group, StoreLimits limits)
     {
-        KeyBounds bounds = Content.FindBounds();
-        if (group.Contains(bounds.First.Span) && group.Contains(bounds.Last.Span)) return this;
+        if (Content.FindBounds().IsWithin(group)) return this;
         TransactionContent share = Content.Within(group);
         if (share.IsEmpty) return null;
         var step = TransactionStep.Of(Prepare);

@@ -26,6 +26,16 @@ internal sealed class OpenTransactions
     /// <summary>The bytes that the parts and records take in a snapshot.</summary>
     public long EncodedBytes { get; private set; }
 
+    /// <summary>The work that the present entry has spent on checking ranges, in bytes.</summary>
+    public long CheckedBytes { get; set; }
+
+    /// <summary>Call it before each entry is applied.</summary>
+    public void BeginEntry()
+    {
+        CheckedBytes = 0;
+        Locks.BeginEntry();
+    }
+
     public void RaiseAbortCounter(long abortCounter) => AbortCounter = Math.Max(AbortCounter, abortCounter);
 
     public bool HasCommitted(TransactionId id) => _commits.ContainsKey(id);

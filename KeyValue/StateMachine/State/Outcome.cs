@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The result of applying a write, before it is encoded as an answer.</summary>
-/// <param name="Value">For a mismatch, a copy of the value found; else null.</param>
+/// <param name="Value">For a mismatch, a copy of the value found. For a commit, its <see cref="WriteResults"/>, if any.</param>
 /// <param name="Version">The version in a transaction's answer, or the number of rows of a range delete.</param>
 internal readonly record struct Outcome(AnswerStatus Status, byte[]? Value = null, FoundVersion Version = default)
 {
@@ -12,7 +12,8 @@ internal readonly record struct Outcome(AnswerStatus Status, byte[]? Value = nul
     /// </summary>
     public bool IsRecorded => Status is AnswerStatus.Ok or AnswerStatus.Mismatch or AnswerStatus.WrongRange
         or AnswerStatus.ValueTooLarge or AnswerStatus.KeyTooLarge or AnswerStatus.BatchTooLarge
-        or AnswerStatus.Malformed or AnswerStatus.Committed or AnswerStatus.Conflict or AnswerStatus.Counted;
+        or AnswerStatus.Malformed or AnswerStatus.Committed or AnswerStatus.Conflict or AnswerStatus.Counted
+        or AnswerStatus.NotANumber or AnswerStatus.Overflow;
 
     public static implicit operator Outcome(AnswerStatus status) => new(status);
 }

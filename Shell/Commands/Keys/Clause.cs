@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>A part of a <c>batch</c> or <c>txn</c>: a verb, a key and, unless the verb is <c>del</c>, one more
+/// <summary>A part of a <c>batch</c> or <c>txn</c>: a verb, a key or stamp and, for most verbs, one more
 /// word.</summary>
 internal readonly record struct Clause(string Verb, Word Key, Word Value)
 {
@@ -10,12 +10,14 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
     public const string Delete = "del";
     public const string If = "if";
     public const string IfVersion = "if-version";
+    public const string IfUnchanged = "if-unchanged";
+    public const string Increment = "incr";
 
     /// <summary>Whether the next word is a verb, because the given ones are whole clauses.</summary>
     public static bool BeginsAfter(IReadOnlyList<Word> arguments)
     {
         int index = 0;
-        while (index < arguments.Count) index += Ascii.Equals(arguments[index].Bytes.Span, Delete) ? 2 : 3;
+        while (index < arguments.Count) index += LengthAfter(arguments[index]);
         return index == arguments.Count;
     }
 
@@ -35,12 +37,13 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
                 throw new ShellException("BadArgument", $"argument {index + 1} is {word.Quoted} where "
                     + $"{string.Join(", ", verbs[..^1])} or {verbs[^1]} is expected; usage: {example}");
             }
-            int length = verb == Delete ? 2 : 3;
+            int length = LengthAfter(word);
             if (index + length > arguments.Count)
             {
                 string needed = verb switch
                 {
                     Delete => "its key",
+                    IfUnchanged => "its stamp",
                     IfVersion => "its key or version",
                     _ => "its key or value",
                 };
@@ -51,4 +54,6 @@ internal readonly record struct Clause(string Verb, Word Key, Word Value)
             index += length;
         }
     }
+
+    private static int LengthAfter(Word verb) => Ascii.Equals(verb.Bytes.Span, Delete) || Ascii.Equals(verb.Bytes.Span, IfUnchanged) ? 2 : 3;
 }

@@ -4,12 +4,9 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class PutCommand : ShellCommand
 {
-    private const double MinSeconds = 0.001;
-    private const double MaxSeconds = 1_000_000_000;
-
     public override string Name => "put";
 
-    public override string Usage => "put K V|--file FILE [--ttl SECONDS] [--if-version N] [--cf CF]";
+    public override string Usage => "put K V|--file FILE [--ttl SECONDS|--keep-ttl] [--if-version N] [--cf CF]";
 
     public override string Summary => "Sets a key's value: OK, or MISMATCH and the version if it is not N.";
 
@@ -17,11 +14,13 @@ internal sealed class PutCommand : ShellCommand
         --file stores the bytes of a file. --file - stores standard input up to its end. If the commands come from
         standard input, too, that is everything after this line.
         --ttl removes the key after SECONDS, or a time such as 5m, unless it is written again before.
+        --keep-ttl lets the key expire when it would have without this write.
         --if-version writes only if the key has the version that stat prints; 0: only if the key is missing.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [OptionSpec.Family, OptionSpec.IfVersion, new("file", TakesValue: true, IsPath: true), new("ttl", TakesValue: true)];
+        [OptionSpec.Family, OptionSpec.IfVersion, new("file", TakesValue: true, IsPath: true), OptionSpec.TimeToLive,
+            new("keep-ttl", TakesValue: false)];
 
     public override (int Min, int Max) ArgumentCount => (1, 2);
 
@@ -37,20 +36,19 @@ internal sealed class PutCommand : ShellCommand
         }
         ColumnFamily family = arguments.Family;
         long? version = arguments.IfVersion;
-        TimeSpan? timeToLive =
-            arguments.Has("ttl") ? arguments.Seconds("ttl", MinSeconds, MaxSeconds, absent: 0) : null;
+        (TimeSpan? timeToLive, bool keeps) = (arguments.TimeToLive, arguments.Has("keep-ttl"));
         ReadOnlyMemory<byte> key = arguments[0].Bytes;
         ReadOnlyMemory<byte> value = file is { } word
             ? await ValueFile.ReadAsync(context, word, cancellationToken)
             : arguments[1].Bytes;
         context.WarnIfReserved(key);
-        if (version is null && timeToLive is null)
+        if (version is null && timeToLive is null && !keeps)
         {
             await context.Store.PutAsync(key, value, family, cancellationToken);
             context.Output.Ok();
             return;
         }
-        StoreTransaction put = context.Store.Transaction().Put(key, value, timeToLive, family);
+        StoreTransaction put = context.Store.Transaction().Put(key, value, timeToLive, keeps, family);
         if (version is { } required) put.RequireVersion(key, required, family);
         await context.CommitAsync(put, conflict => $"version={conflict.Version}", cancellationToken);
     }

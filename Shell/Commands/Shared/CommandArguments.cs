@@ -16,6 +16,7 @@ internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices
     public static readonly OptionSpec Consistency =
         new("consistency", TakesValue: true, Choices.Of("linearizable", "lease", "stale"));
     public static readonly OptionSpec IfVersion = new("if-version", TakesValue: true);
+    public static readonly OptionSpec TimeToLive = new("ttl", TakesValue: true);
     public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true, IsPath: true);
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
 }
@@ -51,6 +52,9 @@ internal sealed class CommandArguments
     /// <summary>The version that <c>--if-version</c> requires; null if the option is absent.</summary>
     public long? IfVersion =>
         Has("if-version") ? Integer("if-version", min: 0, max: long.MaxValue, absent: 0) : null;
+
+    /// <summary>The time that <c>--ttl</c> names; null if the option is absent.</summary>
+    public TimeSpan? TimeToLive => Has("ttl") ? Seconds("ttl", min: 0.001, max: 1_000_000_000, absent: 0) : null;
 
     /// <summary>The moment that <c>--at</c> names; null if the option is absent.</summary>
     public DateTimeOffset? At(TimeProvider clock) => Option("at") is not { } time ? null

@@ -61,6 +61,8 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
         if (result.Conflict is not { } conflict) Output.Ok();
         else if (Output.Json is not { } json) Output.Mismatch(describe(conflict));
         else json.Flag("ok", false).Bytes("key", conflict.Key.Span).Number("version", conflict.Version);
+        if (result.Counters.Count > 0) Output.Json?.List("counters", result.Counters, value => Output.Json.Number("value", value));
+        foreach (long value in Output.Json is null ? result.Counters : []) Output.Line(FormattableString.Invariant($"{value}"));
     }
 
     /// <summary>Sends a request to the cluster's controller.</summary>

@@ -211,32 +211,37 @@ internal sealed class OperationTarget : FuzzTarget
             OperationKind.Delete => Operation.Delete(read.Family, read.Key),
             OperationKind.CompareAndSet => Operation.CompareAndSet(read.Family, read.Key,
                 read.HasExpected ? read.Expected.ToArray() : null, read.HasValue ? read.Value.ToArray() : null),
-            OperationKind.OpenSession => Operation.OpenSession(read.Number),
-            OperationKind.Split => Operation.Split(ApplyTarget.Descriptor with
-                { RangeVersion = read.Versions.Range, ConfigVersion = read.Versions.Config }, read.Key, read.Group, Replicas(read)),
-            OperationKind.Freeze => Operation.Freeze(read.Merge, read.Group, read.Versions.Range),
-            OperationKind.Absorb => Operation.Absorb(new MergeChunk(read.Merge, new GroupDescriptor(read.Group,
-                read.Start.ToArray(), read.End.ToArray(), read.Versions.Range, 0, []), read.Number, read.Total.Bytes,
-                read.Total.Checksum, read.Value.ToArray())),
-            OperationKind.TakeOver => Operation.TakeOver(read.Merge),
-            OperationKind.Abandon => Operation.Abandon(read.Merge),
-            OperationKind.Thaw => Operation.Thaw(read.Merge),
+            OperationKind.OpenSession => Operation.OpenSession(read.Milliseconds),
+            OperationKind.Split => Written(ParsedSplit.Of(bytes, FuzzBatches.Limits)),
+            >= OperationKind.Freeze and <= OperationKind.Thaw => Written(read.Kind, ParsedMerge.Of(bytes, FuzzBatches.Limits)),
             OperationKind.Enqueue => Operation.Enqueue(read.Family, read.Key, read.Value),
             OperationKind.DeleteRange =>
-                Operation.DeleteRange(read.Family, new KeyRange(read.Key.ToArray(), read.End.ToArray()), (int)read.Number),
+                Operation.DeleteRange(read.Family, new KeyRange(read.Key.ToArray(), read.End.ToArray()), read.MaxRows),
             OperationKind.Batch or OperationKind.Transaction or >= OperationKind.Prepare =>
                 FuzzSteps.Written(bytes.ToArray()),
-            OperationKind.Expire => Operation.Expire(read.Number, (int)read.Total.Bytes),
-            _ => Operation.AdvanceTime(read.Number),
+            OperationKind.Expire => Operation.Expire(read.Milliseconds, read.MaxRows),
+            _ => Operation.AdvanceTime(read.Milliseconds),
         };
     }
 
-    private static List<ReplicaId> Replicas(in ParsedOperation read)
+    private static byte[] Written(OperationKind kind, in ParsedMerge read) => kind switch
+    {
+        OperationKind.Freeze => Operation.Freeze(read.Id, read.Other, read.RangeVersion),
+        OperationKind.Absorb => Operation.Absorb(new MergeChunk(read.Id,
+            new GroupDescriptor(read.Other, read.Start.ToArray(), read.End.ToArray(), read.RangeVersion, 0, []),
+            read.OffsetBytes, read.TotalBytes, read.Checksum, read.Chunk.ToArray())),
+        OperationKind.TakeOver => Operation.TakeOver(read.Id),
+        OperationKind.Abandon => Operation.Abandon(read.Id),
+        _ => Operation.Thaw(read.Id),
+    };
+
+    private static byte[] Written(in ParsedSplit read)
     {
         var replicas = new List<ReplicaId>();
         var reader = new ByteReader(read.Replicas);
         while (reader.TryVarint(out ulong replica)) replicas.Add(new ReplicaId(replica));
-        return replicas;
+        return Operation.Split(ApplyTarget.Descriptor with { RangeVersion = read.RangeVersion, ConfigVersion = read.ConfigVersion },
+            read.Key, read.Child, replicas);
     }
 }
 
@@ -405,6 +410,7 @@ internal sealed class AnswerBatchTarget : FuzzTarget
                 case AnswerStatus.SessionOpened: writer.AddSessionOpened(reader.Session); break;
                 case AnswerStatus.WrongRange: writer.AddWrongRange(reader.Descriptor.Encode()); break;
                 case AnswerStatus.Committed: writer.AddCommitted(reader.Version); break;
+                case AnswerStatus.Computed: writer.AddCommitted(reader.Version, reader.Value); break;
                 case AnswerStatus.Conflict: writer.AddConflict(reader.Version); break;
                 case AnswerStatus.Aborted: writer.AddAborted(reader.Version.Version); break;
                 case AnswerStatus.Counted: writer.AddCounted(reader.CountedRows, reader.NextKey); break;

@@ -26,10 +26,10 @@ internal static class FuzzMaintenance
             return note.Encode();
         if (RowFill.Decode(bytes) is { } fill) return fill.Encode();
         if (read.Kind == OperationKind.RaiseVersions)
-            return Operation.RaiseVersions(read.Number, new KeyRange(read.Key.ToArray(), read.End.ToArray()));
+            return Operation.RaiseVersions(read.BaseVersion, new KeyRange(read.Key.ToArray(), read.End.ToArray()));
         List<BackupRow> rows = [];
-        for (ReadOnlyMemory<byte> rest = read.Writes.ToArray(); !rest.IsEmpty;) rows.Add(BackupRow.Take(ref rest));
-        return Operation.Load(read.Number, [.. rows], new ByteBuffer(), read.Kind);
+        for (ReadOnlyMemory<byte> rest = read.EncodedWrites.ToArray(); !rest.IsEmpty;) rows.Add(BackupRow.Take(ref rest));
+        return Operation.Load(read.BaseVersion, [.. rows], new ByteBuffer(), read.Kind);
     }
 
     private static BackupRow Row(FuzzRandom random) => new(FuzzBatches.Family(random), FuzzBatches.Key(random),

@@ -66,6 +66,11 @@ internal static class FuzzSteps
             content.Conditions.Add(new TransactionCondition(FuzzBatches.Key(random),
                 random.OneIn(3) ? null : random.Below(8), FuzzBatches.Value(random), FuzzBatches.Family(random)));
         }
+        if (random.OneIn(4))
+        {
+            byte[] start = FuzzBatches.Key(random);
+            content.Conditions.Add(new(start, 0) { Range = RangeRead.Of(random.OneIn(2) ? default : KeyRange.Prefix(start).End, []) });
+        }
         for (int left = 1 + random.Below(3); left > 0; left--)
         {
             byte[]? value = random.OneIn(3) ? null : FuzzBatches.Value(random);
@@ -73,6 +78,14 @@ internal static class FuzzSteps
             {
                 TimeToLive = random.OneIn(2) ? TimeSpan.FromMilliseconds(1 + random.Below(2000)) : null,
             });
+            if (value is null || !random.OneIn(3)) continue;
+            var derivation = (Derivation)(1 + random.Below(3));
+            content.Writes[^1] = content.Writes[^1] with
+            {
+                Derivation = derivation,
+                Amount = (long)random.Number(),
+                TimeToLive = derivation == Derivation.Renew ? content.Writes[^1].TimeToLive : null,
+            };
         }
         if (mayEnqueue && random.OneIn(4))
             content.Writes.Add(new(QueueKeys.Last(FuzzBatches.Key(random)), FuzzBatches.Value(random)) { Enqueues = true });

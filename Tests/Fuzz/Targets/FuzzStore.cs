@@ -62,12 +62,12 @@ internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFault
     /// <summary>Every condition holds, except one that requires a missing key.</summary>
     public async Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken)
     {
-        foreach (TransactionCondition condition in transaction.Conditions) await Taken(condition.Key);
-        foreach (WriteOperation write in transaction.Writes) await Taken(write.Key);
-        int place = transaction.Conditions.ToList().FindIndex(condition => condition.Version == 0);
+        foreach (TransactionCondition condition in transaction.AllConditions) await Taken(condition.Key);
+        foreach (WriteOperation write in transaction.AllWrites) await Taken(write.Key);
+        int place = transaction.AllConditions.ToList().FindIndex(condition => condition.Version == 0);
         return place < 0
-            ? new TransactionResult(null, [.. transaction.Writes.Select(_ => 1L)])
-            : new TransactionResult(new TransactionConflict(place, transaction.Conditions[place].Key, 1), []);
+            ? new TransactionResult(null, [.. transaction.AllWrites.Select(_ => 1L)]) { Counters = [1] }
+            : new TransactionResult(new TransactionConflict(place, transaction.AllConditions[place].Key, 1), []);
     }
 
     /// <summary>Ends after one change of each kind.</summary>

@@ -33,7 +33,7 @@ internal sealed class HttpInputTarget : FuzzTarget
                 0 => Wire.Unescape(text),
                 1 => Wire.FromBase64("key", text).Length,
                 2 => new Preconditions(new DefaultHttpContext { Request = { Headers = { IfMatch = text } } }.Request),
-                3 => TransactionRoute.Build(Wire.Parse<TransactionBody>(bytes), new FuzzStore()),
+                3 => TransactionRoute.BuildAsync(Wire.Parse<TransactionBody>(bytes), new FuzzStore(), default).GetAwaiter().GetResult(),
                 _ => IndexRoutes.Parse("equals", bytes),
             });
         }
@@ -48,7 +48,7 @@ internal sealed class HttpInputTarget : FuzzTarget
         if (reading.Content is byte[] key)
             RequireSame(key, Wire.Unescape(string.Concat(key.Select(one => $"%{one:x2}"))));
         if (reading.Content is StoreTransaction built
-            && built.Writes.Any(one => one.Key.Span.StartsWith("~orleans/"u8)))
+            && built.AllWrites.Any(one => one.Key.Span.StartsWith("~orleans/"u8)))
             throw new FindingException("a transaction writes a reserved key");
         if (reading.Content is Preconditions { OnlyVersion: { } only } conditions
             && (!conditions.Allow(only) || conditions.Allow(only ^ 1)))

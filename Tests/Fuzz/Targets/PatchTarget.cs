@@ -41,12 +41,15 @@ internal sealed class PatchTarget : FuzzTarget
         patch = default;
         var reader = new ByteReader(input);
         if (!reader.TryBlock(out old)) return false;
-        ParsedOperation transaction = ParsedOperation.Parse(reader.Rest, s_limits, out AnswerStatus status), write = default;
-        if (status != AnswerStatus.Ok || !transaction.HasPatch) return false;
-        for (var writes = new ByteReader(transaction.Writes); !write.HasPatch;)
-            ParsedOperation.TryReadTransactionWrite(ref writes, s_limits, ref write);
-        patch = RowPatch.Of(write.Key, write.Value);
-        return true;
+        ParsedOperation transaction = ParsedOperation.Parse(reader.Rest, s_limits, out AnswerStatus status);
+        if (status != AnswerStatus.Ok) return false;
+        foreach (ParsedWrite write in transaction.Writes)
+        {
+            if (!write.IsPatch) continue;
+            patch = RowPatch.Of(write.Key, write.Value);
+            return true;
+        }
+        return false;
     }
 
     private static void RequireRoundTrip(ReadOnlySpan<byte> old, ReadOnlySpan<byte> value)

@@ -80,9 +80,10 @@ public sealed class EncodingTests
     public void A_split_round_trips_and_an_invalid_one_is_malformed()
     {
         byte[] operation = SplitOf(8, 4, 300);
-        ParsedOperation split = ParsedOperation.Parse(operation, Limits, out AnswerStatus status);
+        ParsedOperation.Parse(operation, Limits, out AnswerStatus status);
+        var split = ParsedSplit.Of(operation, Limits);
         Assert.Equal((AnswerStatus.Ok, 3UL, 4UL, 8U, 2L),
-            (status, split.Versions.Range, split.Versions.Config, split.Group.Value, split.Number));
+            (status, split.RangeVersion, split.ConfigVersion, split.Child.Value, split.ReplicaCount));
         Assert.Equal("key"u8, split.Key.ToArray());
         Assert.Equal([4, 0xAC, 0x02], split.Replicas.ToArray());
         var batch = new CommandBatchWriter();
@@ -108,15 +109,13 @@ public sealed class EncodingTests
         var merge = new MergeId(300);
         var source = new GroupDescriptor(new GroupId(8), "a"u8.ToArray(), "b"u8.ToArray(), 9, 0, []);
         var chunk = new MergeChunk(merge, source, 7, 10, 5, "xyz"u8.ToArray());
-        ParsedOperation read = Parse(Operation.Freeze(merge, new GroupId(4), 6));
-        Assert.Equal((OperationKind.Freeze, merge, 4U, 6UL), (read.Kind, read.Merge, read.Group.Value, read.Versions.Range));
+        ParsedMerge read = Parse(Operation.Freeze(merge, new GroupId(4), 6));
+        Assert.Equal((merge, 4U, 6UL), (read.Id, read.Other.Value, read.RangeVersion));
         read = Parse(Operation.Absorb(chunk));
-        Assert.Equal((OperationKind.Absorb, merge, 8U, 9UL), (read.Kind, read.Merge, read.Group.Value, read.Versions.Range));
-        Assert.Equal((7L, 10L, 5U), (read.Number, read.Total.Bytes, read.Total.Checksum));
-        Assert.Equal("a b xyz", $"{Bytes.Text(read.Start)} {Bytes.Text(read.End)} {Bytes.Text(read.Value)}");
-        Assert.Equal((OperationKind.TakeOver, merge), (Parse(Operation.TakeOver(merge)).Kind, read.Merge));
-        Assert.Equal((OperationKind.Abandon, merge), (Parse(Operation.Abandon(merge)).Kind, read.Merge));
-        Assert.Equal((OperationKind.Thaw, merge), (Parse(Operation.Thaw(merge)).Kind, read.Merge));
+        Assert.Equal((merge, 8U, 9UL), (read.Id, read.Other.Value, read.RangeVersion));
+        Assert.Equal((7L, 10L, 5U), (read.OffsetBytes, read.TotalBytes, read.Checksum));
+        Assert.Equal("a b xyz", $"{Bytes.Text(read.Start)} {Bytes.Text(read.End)} {Bytes.Text(read.Chunk)}");
+        Assert.All([Operation.TakeOver(merge), Operation.Abandon(merge), Operation.Thaw(merge)], step => Assert.Equal(merge, Parse(step).Id));
         // This operation is longer than clients may send.
         Parse(Operation.Absorb(chunk with { OffsetBytes = 0, TotalBytes = 5000, Data = new byte[5000] }));
         foreach (byte[] wrong in new[]
@@ -138,11 +137,11 @@ public sealed class EncodingTests
             out AnswerStatus tooLarge);
         Assert.Equal(AnswerStatus.KeyTooLarge, tooLarge);
 
-        static ParsedOperation Parse(byte[] operation)
+        static ParsedMerge Parse(byte[] operation)
         {
-            ParsedOperation read = ParsedOperation.Parse(operation, Limits, out AnswerStatus status);
+            ParsedOperation.Parse(operation, Limits, out AnswerStatus status);
             Assert.Equal(AnswerStatus.Ok, status);
-            return read;
+            return ParsedMerge.Of(operation, Limits);
         }
     }
 

@@ -131,6 +131,14 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public void An_increment_is_refused_beside_older_nodes_and_then_ends_the_wait()
+    {
+        Assert.Contains("version 0.6.0", Assert.Throws<UpgradeNeededException>(() => _cluster.Run(() => _client.IncrementAsync("a"))).Message);
+        RestartAll(options => options);
+        Assert.Equal((2, "0.6.0"), (_cluster.Run(() => _client.IncrementAsync("a")), Formats));
+    }
+
+    [Fact]
     public void The_tool_of_version_0_5_0_leaves_the_way_back_to_it_open()
     {
         RestartAll(options => options);

@@ -40,7 +40,11 @@ internal sealed class HeldCommit
     /// Begins a commit and runs until the given step is about to be sent. By default the commit sets all three keys to
     /// 1.
     /// </summary>
-    public HeldCommit StopBefore(OperationKind step, Func<StoreTransaction, StoreTransaction>? fill = null)
+    public HeldCommit StopBefore(OperationKind step, Func<StoreTransaction, StoreTransaction>? fill = null) => StopBefore(step,
+        transaction => Task.FromResult(fill?.Invoke(transaction) ?? transaction.Put("A", "1").Put("m", "1").Put("z", "1")));
+
+    /// <inheritdoc cref="StopBefore(OperationKind, Func{StoreTransaction, StoreTransaction})"/>
+    public HeldCommit StopBefore(OperationKind step, Func<StoreTransaction, Task<StoreTransaction>> fill)
     {
         bool isHeld = false;
         var connection = new WrappedConnection(Cluster);
@@ -51,8 +55,7 @@ internal sealed class HeldCommit
             return await send();
         };
         var client = new KvClient(connection, Cluster.Time, Cluster.Scheduler, new() { Timeout = Seconds(60) }, 1);
-        fill ??= transaction => transaction.Put("A", "1").Put("m", "1").Put("z", "1");
-        _commit = Cluster.Begin(() => fill(client.Transaction()).CommitAsync());
+        _commit = Cluster.Begin(async () => await (await fill(client.Transaction())).CommitAsync());
         Cluster.RunUntil(() => isHeld, Seconds(20), $"the client sends {step}");
         return this;
     }

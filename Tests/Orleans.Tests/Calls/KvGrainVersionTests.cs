@@ -54,6 +54,33 @@ public class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Increments_count_every_caller_and_keep_the_time_to_live_until_it_is_renewed()
+    {
+        Assert.False(await Kv.Renew(Low, TimeSpan.FromHours(1)));
+        await Kv.Put(Low, "0", TimeSpan.FromHours(1));
+        long[] values = await Task.WhenAll(Enumerable.Range(0, 256).Select(_ => Kv.Increment(Low)));
+        Assert.Equal(Enumerable.Range(1, 256).Select(i => (long)i), values.Order());
+        KvTransactionResult both = await Kv.Commit(new KvTransaction().Increment(High, -2).Increment(Low));
+        Assert.Equal([-2, 257], both.Counters);
+        await Kv.Put(Low, "text", keepTimeToLive: true);
+        Assert.NotNull((await Kv.Read(Low))!.TimeLeft);
+        Assert.True(await Kv.Renew(Low, null));
+        Assert.True(await Kv.Read(Low) is { Text: "text", TimeLeft: null });
+        Assert.Equal(KvErrorCodes.NotANumber, (await Assert.ThrowsAsync<KvGrainException>(() => Kv.Increment(Low))).Code);
+        Assert.Equal(KvErrorCodes.EmptyKey, (await Assert.ThrowsAsync<KvGrainException>(() => Kv.Increment(""))).Code);
+    }
+
+    [Fact]
+    public async Task Transact_books_no_more_seats_than_a_range_may_hold()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(seat => Kv.Transact([], async (_, transaction) =>
+        {
+            if ((await Kv.Scan(KvRange.Prefix("seats/"), transaction)).Length < 3) transaction.Put($"seats/{seat}", "taken");
+        })));
+        Assert.Equal(3, await Kv.Count(KvRange.Prefix("seats/")));
+    }
+
+    [Fact]
     public async Task Transact_awaits_its_callback_and_refuses_a_commit_inside_it()
     {
         await Kv.Transact([Low], async (_, transaction) => transaction.Put(Low, await Kv.GetText(High) ?? "1"));

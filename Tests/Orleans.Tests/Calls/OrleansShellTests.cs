@@ -7,6 +7,16 @@ namespace Orleans.Raft.Orleans.Tests;
 [Collection(nameof(SharedCluster))]
 public sealed class OrleansShellTests(RaftTestCluster cluster) : ShellContract
 {
+    [Fact]
+    public async Task Counters_times_to_live_and_ranges_work_in_the_shell()
+    {
+        await ExpectAsync(["incr n", "incr n -3", "renew m --forever", "renew n --ttl 1h", "put n 5 --keep-ttl", "incr n 2 --json"],
+            "1", "-2", "(nil)", "OK", "OK", """{"value":7}""");
+        Assert.Contains("expires_in=", Assert.Single(await LinesAsync("stat n")), StringComparison.Ordinal);
+        string stamp = (await LinesAsync("scan --prefix n --stamp"))[0]["stamp ".Length..];
+        await ExpectAsync([$"txn if-unchanged {stamp} incr n 1", $"txn if-unchanged {stamp} incr n 1", "get n"], "OK", "8", "MISMATCH n", "8");
+    }
+
     protected override async Task<ShellHost> StartHostAsync()
     {
         await cluster.Store.EmptyAsync();

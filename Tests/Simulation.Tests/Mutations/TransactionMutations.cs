@@ -45,4 +45,16 @@ public sealed class TransactionMutations
     [Fact]
     public void Detects_a_locked_row_that_expires() => Mutation.IsFound(
         FaultPoint.LockedRowExpires, "changed while it was locked", InterruptedCommitTests.ExpireLockedRow);
+
+    [Fact]
+    public void Detects_write_skew_over_two_groups() => Mutation.IsFound(
+        FaultPoint.RangeNotLocked, "write skew", RangeConditionTests.Book);
+
+    [Fact]
+    public void Detects_a_range_that_is_only_counted() => Mutation.IsFound(
+        FaultPoint.RangeCheckedByCount, "the change was missed", faults => RangeConditionTests.ChangeAfterRead(faults, change: 5));
+
+    [Fact]
+    public void Detects_an_increment_that_drops_the_deadline() => Mutation.IsFound(
+        FaultPoint.DeadlineNotKept, "the rows are", IncrementTests.KeepDeadline);
 }

@@ -5,7 +5,7 @@ using Orleans.Raft.Linearizability;
 namespace Orleans.Raft.Histories;
 
 /// <summary>
-/// Uses transactions, batches, versions, times to live and a watch on any store, and checks all answers. The store must
+/// Uses transactions, batches, ranges, counters, versions, times to live and a watch on any store, and checks all answers. The store must
 /// hold none of its keys yet. Any thread may call it. It stays on the caller's scheduler, so simulations stay
 /// deterministic.
 /// </summary>
@@ -21,6 +21,8 @@ public sealed class TransactionLoad
     // Batches use separate accounts. A batch overwrites all balances, which would hide a wrong sum left by a transfer.
     private readonly AccountWorkload _batches;
     private readonly ExpiryWorkload _expiry;
+    private readonly SeatWorkload _seats;
+    private readonly CounterWorkload _counters;
     private readonly WatchRecorder _watch;
     private readonly CallKind[] _mix;
     private readonly ConcurrentDictionary<string, int> _successes = new();
@@ -35,6 +37,9 @@ public sealed class TransactionLoad
         _transfers = new AccountWorkload(keys.Range("account", 0, 5), _rows);
         _batches = new AccountWorkload(keys.Range("batch", 1, 3), _rows);
         _expiry = new ExpiryWorkload(keys, _rows);
+        string[] seats = [.. keys.Range("seat", 0, prefixes.Count).Take(3).Select(key => $"{key}/")];
+        _seats = new SeatWorkload(Array.ConvertAll(seats, KeyRange.Prefix), seats);
+        _counters = new CounterWorkload(keys.Range("counter", 0, 2), keys.Of("note", 2), _rows);
         _watch = new WatchRecorder(_rows, time);
         CallKind[] kinds =
         [
@@ -45,6 +50,9 @@ public sealed class TransactionLoad
             new("transfer-audits", 1, (store, _) => _transfers.AuditAsync(store)),
             new("batches", 1, _batches.OverwriteAsync),
             new("batch-audits", 1, (store, _) => _batches.AuditAsync(store)),
+            new("bookings", 3, _seats.BookAsync),
+            new("increments", 2, _counters.IncrementAsync),
+            new("renewals", 1, _counters.RenewAsync),
             new("expiring-writes", 1, _expiry.PutAsync),
             new("expired-rows", 5, (store, _) => _expiry.ReadAsync(store)),
         ];
@@ -77,6 +85,9 @@ public sealed class TransactionLoad
         ?? await RequireAsync(() => _lists.ReadAllAsync(store), "the lists cannot be read")
         ?? await RequireAsync(() => _transfers.AuditAsync(store), "the accounts of transfers cannot be read")
         ?? await RequireAsync(() => _batches.AuditAsync(store), "the accounts of batches cannot be read")
+        ?? await RequireAsync(() => _counters.ReadAllAsync(store), "the counters cannot be read")
+        ?? _counters.FindAnomaly()
+        ?? _seats.FindAnomaly()
         ?? _lists.FindAnomaly()
         ?? _transfers.FindAnomaly()
         ?? _batches.FindAnomaly()

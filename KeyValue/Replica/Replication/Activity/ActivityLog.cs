@@ -38,7 +38,7 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
                 while (commands.MoveNext())
                 {
                     if (slice.Writes.Wants() && !commands.Session.IsNone
-                        && ParsedOperation.Parse(commands.Operation, limits, out _).FirstKey(limits) is [_, ..] key)
+                        && ParsedOperation.Parse(commands.Operation, limits, out _).FirstKey() is [_, ..] key)
                         slice.Writes.Keep(key);
                 }
                 return;

@@ -39,7 +39,7 @@ internal sealed class KeySample
         {
             int times = Draw(GroupLoad.Weigh(1, commands.Operation.Length));
             if (times == 0 || commands.Session.IsNone) continue;
-            var keys = new OperationKeys(ParsedOperation.Parse(commands.Operation, limits, out _), limits);
+            var keys = new OperationKeys(ParsedOperation.Parse(commands.Operation, limits, out _));
             if (!keys.MoveNext()) continue;
             ReadOnlySpan<byte> key = keys.Key, first = key, last = key;
             while (keys.MoveNext())

@@ -20,8 +20,8 @@ internal static class DeleteCounting
             Answer(replica, request, CountAheadStatus.Ready);
         else if (state.FirstLockedIn(in delete) is { } locked)
             Answer(replica, request, CountAheadStatus.Locked, locked);
-        else if (rows.CountAhead(delete.Family, state.RowsToDelete(in delete), (int)delete.Number) is { } count)
-            _ = AnswerLaterAsync(replica, request, EndAsync(replica, rows, count, delete.Family, (int)delete.Number));
+        else if (rows.CountAhead(delete.Family, state.RowsToDelete(in delete), delete.MaxRows) is { } count)
+            _ = AnswerLaterAsync(replica, request, EndAsync(replica, rows, count, delete.Family, delete.MaxRows));
         else Answer(replica, request, CountAheadStatus.Ready);
     }
 

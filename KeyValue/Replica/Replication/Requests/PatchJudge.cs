@@ -33,15 +33,14 @@ internal sealed class PatchJudge(Replica replica)
         bool knowsRows = kind != RequestKind.Restore && !MayRestore;
         byte[]? judged = null;
         long built = 0;
-        ParsedOperation write = default;
         for (var commands = new CommandBatchReader(batch.Span); commands.MoveNext();)
         {
             ParsedOperation operation = ParsedOperation.Parse(commands.Operation, State.Limits, out _);
             long before = built;
-            for (var writes = new ByteReader(operation.Writes); operation.HasPatch && !writes.IsAtEnd;)
+            if (!operation.HasPatch) continue;
+            foreach (ParsedWrite write in operation.Writes)
             {
-                ParsedOperation.TryReadTransactionWrite(ref writes, State.Limits, ref write);
-                if (!write.HasPatch) continue;
+                if (!write.IsPatch) continue;
                 var patch = RowPatch.Of(write.Key, write.Value);
                 PatchVerdict verdict = before >= MostBuiltBytes ? PatchVerdict.Deferred
                     : knowsRows && built - before <= State.Limits.MaxBatchBytes && Fits(patch, ref built) ? PatchVerdict.Fits

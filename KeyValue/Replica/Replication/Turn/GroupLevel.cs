@@ -46,11 +46,11 @@ internal sealed class GroupLevel(Replica replica)
     /// </summary>
     public bool IsTooLowFor(ReadOnlySpan<byte> batch, BatchNeeds needs)
     {
-        if (Number >= FeatureLevel.Release040) return needs.Verdicts && Number < FeatureLevel.Patches;
+        if (Number >= FeatureLevel.Release040) return Number < needs.Level;
         var commands = new CommandBatchReader(batch);
         StoreLimits limits = replica.State.Limits;
         while (commands.MoveNext())
-            if (ParsedOperation.Parse(commands.Operation, limits, out _).NeedsMoreThan(Number, limits)) return true;
+            if (ParsedOperation.Parse(commands.Operation, limits, out _).Level > Number) return true;
         return false;
     }
 }

@@ -1,0 +1,96 @@
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <content>
+/// Turns a transaction with increments, renewals or kept deadlines into one with plain puts, and applies that. So
+/// prepared parts, watches and snapshots never hold a derived write.
+/// </content>
+public sealed partial class GroupState
+{
+    private Outcome WriteDerived(in ParsedOperation transaction, ReadOnlySpan<byte> bytes, long answerRoomBytes)
+    {
+        long checkedBytes = Transactions.CheckedBytes, resultBytes = (long)transaction.DerivedCount * WriteResults.ResultBytes;
+        if (FindRefusal(in transaction) is { } refusal) return refusal;
+        // The plain transaction checks the ranges again, and must not be postponed for the work of this check.
+        Transactions.CheckedBytes = checkedBytes;
+        // The session must be able to keep the results, and only now can the transaction still be refused.
+        if (resultBytes > Limits.MaxValueBytes) return AnswerStatus.BatchTooLarge;
+        if (resultBytes > answerRoomBytes) return AnswerStatus.Busy;
+        ByteBuffer plain = Interlocked.Exchange(ref s_spareBuffer, null) ?? new ByteBuffer();
+        byte[] results = new byte[resultBytes];
+        Span<byte> unused = results;
+        plain.Bytes(bytes[..^transaction.EncodedWrites.Length]);
+        AnswerStatus status = AddPlainWrites(in transaction, plain, ref unused);
+        _written.Built += plain.Length;
+        Outcome outcome = status == AnswerStatus.Ok ? Write(plain.Written) : status;
+        plain.Clear();
+        Volatile.Write(ref s_spareBuffer, plain);
+        return outcome.Status != AnswerStatus.Committed || unused.Length == results.Length
+            ? outcome
+            : outcome with { Value = unused.IsEmpty ? results : results[..^unused.Length] };
+    }
+
+    private AnswerStatus AddPlainWrites(in ParsedOperation transaction, ByteBuffer plain, scoped ref Span<byte> results)
+    {
+        // A write builds on the transaction's last write of its key, which begins at this offset of the buffer.
+        Dictionary<(ColumnFamily, ReadOnlyMemory<byte>), int>? offsets = transaction.WriteCount > 1 ? new(RowKeyComparer.Instance) : null;
+        int index = 0;
+        foreach (ParsedWrite write in transaction.Writes)
+        {
+            int offset = plain.Length;
+            (ColumnFamily, ReadOnlyMemory<byte>) key = offsets is null ? default : (write.Family, write.Key.ToArray());
+            if (write.Derivation == Derivation.None) plain.Bytes(write.Encoded);
+            else
+            {
+                ParsedWrite old = offsets?.TryGetValue(key, out int last) == true ? WriteAt(plain.Written[last..]) : AsWrite(write.Family, write.Key);
+                if (AddPlainWrite(in write, in old, plain, out long? counter) is not AnswerStatus.Ok and var status) return status;
+                if (counter is not null || (write.Derivation == Derivation.Renew && !old.HasValue)) WriteResults.Add(ref results, index, counter);
+            }
+            if (plain.Length > Limits.MaxBatchBytes + Limits.MaxKeyBytes + TransactionStep.OverheadBytes) return AnswerStatus.BatchTooLarge;
+            offsets?[key] = offset;
+            index++;
+        }
+        return AnswerStatus.Ok;
+    }
+
+    private AnswerStatus AddPlainWrite(in ParsedWrite write, in ParsedWrite old, ByteBuffer plain, out long? counter)
+    {
+        counter = null;
+        scoped ReadOnlySpan<byte> value = write.Derivation == Derivation.Renew ? old.Value : write.Value;
+        if (write.Derivation == Derivation.Increment)
+        {
+            if (!CounterText.TryAdd(old.HasValue ? old.Value : CounterText.Missing, write.Amount, out long sum))
+                return CounterText.IsNumber(old.Value) ? AnswerStatus.Overflow : AnswerStatus.NotANumber;
+            counter = sum;
+            value = CounterText.Format(sum, stackalloc byte[CounterText.MaxBytes]);
+        }
+        long timeToLive = write.Derivation == Derivation.Renew ? write.TimeToLiveMilliseconds
+            : Faults.Has(FaultPoint.DeadlineNotKept) ? 0 : old.TimeToLiveMilliseconds;
+        // The delete of a missing key changes nothing, but a prepare still locks the key.
+        bool staysMissing = write.Derivation == Derivation.Renew && !old.HasValue;
+        plain.Byte(staysMissing ? (byte)OperationKind.Delete : timeToLive == 0 ? (byte)OperationKind.Put : Operation.PutForTime);
+        plain.Byte((byte)write.Family);
+        plain.Block(write.Key);
+        if (!staysMissing) plain.Block(value);
+        if (!staysMissing && timeToLive != 0) plain.Varint((ulong)timeToLive);
+        return value.Length > Limits.MaxValueBytes ? AnswerStatus.ValueTooLarge : AnswerStatus.Ok;
+    }
+
+    private ParsedWrite WriteAt(ReadOnlySpan<byte> bytes)
+    {
+        var writes = new ParsedItems<ParsedWrite>(bytes, Limits);
+        writes.MoveNext();
+        return writes.Current;
+    }
+
+    /// <summary>The write that would give a key its present value and deadline. The row must not be due.</summary>
+    private ParsedWrite AsWrite(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        !Rows.TryGet(family, key, out ReadOnlySpan<byte> value, out RowHeader header) ? new() { Kind = OperationKind.Delete } : new()
+        {
+            Kind = OperationKind.Put,
+            Value = value,
+            TimeToLiveMilliseconds = header.DeadlineMilliseconds == 0
+                ? 0 : Math.Min(header.DeadlineMilliseconds - GroupTimeMilliseconds, FoundVersion.MaxMilliseconds),
+        };
+}
