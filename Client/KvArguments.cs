@@ -58,8 +58,7 @@ internal sealed class KvArguments
                 result.AddError(
                     $"There is no option {unknown.Split('=', ':')[0]}. A command's own options come after its name.");
         });
-        Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos. Options come before the "
-            + "command.")
+        Root = new RootCommand("kv: the shell of Orleans.Raft over a cluster of silos.")
         {
             _gateways, _database, _clusterId, _connectWithin, _timeout, _noColor, _verbose, _command,
         };
@@ -72,7 +71,7 @@ internal sealed class KvArguments
 
     /// <summary>
     /// Inserts <c>--</c> before the shell command, so that later options, as in <c>bench --clients 8</c>, are passed to
-    /// the command instead of being parsed by the tool.
+    /// the command instead of being parsed by the tool. The tool's own options among them move before it.
     /// </summary>
     public string[] Split(string[] arguments)
     {
@@ -82,7 +81,20 @@ internal sealed class KvArguments
             if (arguments[at] == "--") return arguments;
             at += TakesValue(arguments[at]) ? 2 : 1;
         }
-        return at >= arguments.Length ? arguments : [.. arguments[..at], "--", .. arguments[at..]];
+        if (at >= arguments.Length) return arguments;
+        List<string> own = [.. arguments[..at]], words = [arguments[at]];
+        OptionSpec[] ofCommand = [.. CommandTable.All.Where(command => command.Name == words[0]).SelectMany(command => command.AllOptions)];
+        for (at++; at < arguments.Length && arguments[at] != "--";)
+        {
+            string word = arguments[at], name = word.Split('=')[0];
+            bool isOwn = !Array.Exists(ofCommand, option => $"--{option.Name}" == name)
+                && Root.Options.Any(option => option.Name == name && option.Action is null);
+            bool hasValue = isOwn ? TakesValue(word) : Array.Exists(ofCommand, option => $"--{option.Name}" == word && option.TakesValue);
+            // Without its value, the tool's option would take the separator for one.
+            if (hasValue && at + 1 == arguments.Length) break;
+            (isOwn ? own : words).AddRange(arguments[at..(at += hasValue ? 2 : 1)]);
+        }
+        return [.. own, "--", .. words, .. arguments[at..]];
     }
 
     public bool StartsShell(ParseResult parsed) => parsed.GetValue(_command) is null or [];

@@ -88,7 +88,7 @@ internal sealed class ClientSecurity : IDisposable
             && failure is IOException or OperationCanceledException)
         {
             throw Fail(connection, "the connection ended after the TLS handshake, which happens if the client's "
-                + "certificate is missing or not trusted", isRefusal: false);
+                + "certificate is missing or not trusted, or if this port is not the silo's gateway", isRefusal: false);
         }
         finally
         {

@@ -57,7 +57,7 @@ internal static class GatewayGreeting
         ReadResult read = await input.ReadAtLeastAsync(count, cancellationToken);
         return read.Buffer.Length >= count && !read.IsCanceled
             ? read.Buffer.Slice(0, count)
-            : throw new EndOfStreamException("The connection was closed before its first message. "
-                + "Check that both sides have the same TLS settings, and see the other side's log.");
+            : throw new EndOfStreamException("The connection was closed before its first message. A client must connect to a "
+                + "silo's gateway port, by default 30000, not to its silo port or seed port. See the other side's log.");
     }
 }

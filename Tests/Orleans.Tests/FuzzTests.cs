@@ -326,13 +326,17 @@ public sealed class FuzzTests(ITestOutputHelper output)
             0 => [],
             1 => ["put", "@a", random.Text(3)],
             2 => ["scan", "", "", "--limit=5", "--raw"],
-            _ => ["bench", "put", "--clients", "8", "--verbose", "--", "-x"],
+            _ => ["bench", "put", "--clients", "8", "--json", "--", "--verbose"],
         };
 
         // kv never takes the word after a flag as the flag's value, because that word might start the command.
         protected override bool FlagsTakeWords => false;
 
         protected override string[] Arrange(string[] arguments) => _arguments.Split(arguments);
+
+        // Options of kv may follow the command. ConnectionTextTests checks which of them move.
+        public override void Check(byte[] input, Reading reading) =>
+            base.Check(FuzzArguments.Encode(Arrange(FuzzArguments.Decode(input))), reading);
 
         protected override object Meaning(ParseResult parsed) => _arguments.Read(parsed);
 

@@ -48,6 +48,23 @@ public sealed class OperatorTests : IDisposable
     [InlineData("state del tally 1\n", false)]
     public void Only_yes_confirms(string keys, bool confirms) => Assert.Equal(confirms, Confirmation.Ask(new ScriptedTerminal(keys), "Sure?"));
 
+    [Theory]
+    [InlineData("groups", @"\AAll groups have a leader: \d+ groups?, .*\n\nGROUP +START +KEYS +SIZE +OPS/S +LEADER +REPLICAS\ng1 ")]
+    [InlineData("nodes", @"\A3 of 3 nodes up and in use, .*\n\nNODE +STATE +LEADERS +REPLICAS +SIZE +OPS/S +ZONE\nnode-1 +up ")]
+    [InlineData("balance status", @"\ABalancing is on: nothing is under way\.\n")]
+    public async Task The_tools_for_scaling_give_a_verdict_and_a_table(string line, string expected) => Assert.Matches(expected, await RunAsync(line));
+
+    [Fact]
+    public void The_latest_steps_of_balancing_have_their_times()
+    {
+        ScalingViews.PrintBalance(Output, new(IsOn: false, ["g1 moves"], ["g2 is busy", .. Enumerable.Range(0, 14).Select(i => $"step {i}")])
+        {
+            Ages = [.. Enumerable.Range(0, 14).Select(i => TimeSpan.FromSeconds(5 + (200 * i)))],
+        });
+        Assert.Matches(@"\ABalancing is off: 1 change under way.*\ng2 is busy\n\nWHEN +STEP\nnow +g1 moves\n5 s ago +step 0\n3 min ago +step 1\n(.*\n){10}.* 2 earlier steps",
+            _screen.ToString().ReplaceLineEndings("\n"));
+    }
+
     private async Task<string> RunAsync(string line)
     {
         _screen.GetStringBuilder().Clear();

@@ -39,7 +39,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             cluster.CountReplicas(node.Node),
             cluster.Status.Groups.Count(group => group.Leader == node.Node), node.LogBytes, node.MemoryBytes,
             known?.Bytes, known?.Zone is [_, ..] zone ? zone : null, node.Silo, node.Problem, node.Health,
-            cluster.WhyNoDrain(node.Node));
+            cluster.WhyNoDrain(node.Node), cluster.Groups?.Where(group => group.Leader == node.Node).Sum(group => group.OperationsPerSecond));
     }
 
     private async Task<ClusterRow> ClusterAsync(Call call)
@@ -112,9 +112,10 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         string State, string? Follows = null, DateTimeOffset? Moment = null, long? BehindSeconds = null, string? Problem = null);
 
     /// <param name="WhyNoDrain">Missing if the other nodes can take its replicas.</param>
+    /// <param name="OperationsPerSecond">Of the groups that it leads.</param>
     private sealed record NodeRow(string Name, string State, int Replicas, int Leaders, long LogBytes, long MemoryBytes,
         long? Bytes = null, string? Zone = null, string? Silo = null, string? Problem = null,
-        NodeHealth? Health = null, string? WhyNoDrain = null);
+        NodeHealth? Health = null, string? WhyNoDrain = null, double? OperationsPerSecond = null);
 
     private sealed record GroupList(int Total, GroupRow[] Rows);
 

@@ -13,6 +13,7 @@ import { address, card, code, columns, link, quiet, row, table, tabs } from "./p
 const BANDS = 48;
 const MOST_LABELS = 24;
 const SHADES = 10;
+const MOST_GROUPS = 1000;
 const HOTTEST = 10;
 const SPELLING_MILLISECONDS = 60000;
 const GRAINS = "~orleans/grains/";
@@ -168,8 +169,21 @@ function cut(items, most) {
   return Array.from({ length: count }, (_, part) => items.slice(edge(part), edge(part + 1)));
 }
 
+/** The groups in key order; none while they are unknown, or too many to draw. */
+function groupStarts() {
+  /** @type {{answer?: {total: number, rows: Group[]}}} */
+  const { answer } = lately("groups", { limit: MOST_GROUPS });
+  const rows = answer && answer.total <= MOST_GROUPS ? answer.rows : [];
+  return rows.map((group) => ({ id: group.id, start: bytesOf(group, "start") }));
+}
+
 /** @param {Band[][]} labels @param {string} kind @param {number} milliseconds */
 function map(labels, kind, milliseconds) {
+  const groups = groupStarts();
+  const ownerOf = (/** @type {string} */ key) => groups.findLast((group) => group.start <= key)?.id;
+  /** @type {Element[]} */
+  const boundaries = [];
+  let above = ownerOf(labels[0][0].first);
   const top = Math.max(...labels.flat().flatMap((band) => band.cells));
   const shades = new Array(SHADES + 1).fill("");
   // A label needs the height of two bands.
@@ -181,6 +195,11 @@ function map(labels, kind, milliseconds) {
       band.cells.forEach((load, x) => {
         shades[Math.ceil(SHADES * (load / top) ** 0.7)] += `M${x},${y}h1v${height}h-1z`;
       });
+      const [first, last] = [ownerOf(band.first), ownerOf(band.last)];
+      const lines = [...(first === above ? [] : [y]), ...(first === last ? [] : [y + height / 2])];
+      boundaries.push(...lines.map((at) => svg("line", { x2: SLICES, y1: at, y2: at })));
+      const owners = first ? ` in ${[...new Set([first, last])].join(" to ")}` : "";
+      above = last;
       y += height;
       return svg(
         "rect",
@@ -188,7 +207,7 @@ function map(labels, kind, milliseconds) {
         svg(
           "title",
           {},
-          `${show(band.first)} to ${show(band.last)}: up to ${number(Math.max(...band.cells))} per second`,
+          `${show(band.first)} to ${show(band.last)}${owners}: up to ${number(Math.max(...band.cells))} per second`,
         ),
       );
     }),
@@ -208,9 +227,10 @@ function map(labels, kind, milliseconds) {
     ),
     drawing(`The ${kind} by key and time. The tables below name the hottest.`, `0 0 ${SLICES} ${y}`, `heat ${kind}`, [
       cells,
+      boundaries,
       titles,
     ]),
     timeAxis(milliseconds),
-    h("figcaption", {}, `Full colour is ${number(top)} per second.`),
+    h("figcaption", {}, `Full colour is ${number(top)} per second. Dashed lines divide the groups.`),
   );
 }

@@ -33,6 +33,7 @@ interface ClusterNode {
   silo?: string;
   problem?: string;
   whyNoDrain?: string;
+  operationsPerSecond?: number;
   health?: {
     version: string;
     diskFreeBytes?: number;

@@ -37,6 +37,11 @@ public sealed class AdministrationClient(IStoreConnection connection, TimeProvid
                 request = replace with { Store = null };
                 continue;
             }
+            if (reply.Status == GroupReplyStatus.Malformed && request is BalanceStatusRequest { WithAges: true })
+            {
+                request = new BalanceStatusRequest();
+                continue;
+            }
             if (reply.Status == GroupReplyStatus.Malformed && request is UpgradeStatusRequest or FinishUpgradeRequest)
             {
                 var needed = FeatureLevel.Of((request as FinishUpgradeRequest)?.Level ?? FeatureLevel.Release040);

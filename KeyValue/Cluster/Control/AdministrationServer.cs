@@ -20,7 +20,8 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     {
         ListGroupsRequest => Done("") with { Groups = [.. Groups().Select(Overview)] },
         ListNodesRequest => Done("") with { Nodes = [.. registry.Nodes.Values.Select(Overview)] },
-        BalanceStatusRequest => Done(registry.IsBalanceOn ? "on" : "off") with { Balance = Balance() },
+        BalanceStatusRequest { WithAges: var withAges } =>
+            Done(registry.IsBalanceOn ? "on" : "off") with { Balance = Balance() with { Ages = withAges ? RecentAges : null } },
         SplitRequest split => Split(split),
         MergeGroupsRequest merge => Merge(merge),
         GrowGroupsRequest grow => Grow(grow),
@@ -248,6 +249,9 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         return new NodeOverview(name, node.Row.Zone, registry.StateOf(name, now), held.Length,
             held.Count(group => registry.LeaderOf(group, now) == name), held.Sum(group => group.Report?.Bytes ?? 0));
     }
+
+    /// <summary>How long ago each recent decision was made.</summary>
+    public IReadOnlyList<TimeSpan> RecentAges { private get; init; } = [];
 
     private BalanceOverview Balance() => new(registry.IsBalanceOn,
         [

@@ -21,7 +21,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private readonly RunSchedule _runs = new(options.DecisionInterval);
     private readonly Dictionary<GroupId, byte[]?> _askedSplits = [];
     private readonly Dictionary<GroupId, NodeName> _askedTransfers = [];
-    private readonly LinkedList<string> _recent = [];
+    private readonly LinkedList<(string Text, TimeSpan At)> _recent = [];
     private readonly HashSet<(FormationNode, string)> _refusals = [];
     private HashSet<string> _lastRound = [];
     private Task<bool> _lastWrite = Task.FromResult(true);
@@ -107,7 +107,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (DependsOnNodes(request) && registry.IsListening(node.Now)) return GroupReply.Of(GroupReplyStatus.Busy);
             controller = registry.Controller;
             var administration = new AdministrationServer(
-                registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent]);
+                registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent.Select(one => one.Text)])
+            { RecentAges = [.. _recent.Select(one => node.Now - one.At)] };
             if (request is FinishUpgradeRequest { Level: var level } && registry.IsHeld(node.Now, level)) Levels.Raise(registry, level);
             answer = administration.Serve(request);
             _runs.NoteNews();
@@ -314,7 +315,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         round.Add(decision);
         if (_lastRound.Contains(decision)) return;
         ControlLog.Decided(logger, level, node.Name, decision);
-        _recent.AddFirst(decision);
+        _recent.AddFirst((decision, node.Now));
         if (_recent.Count > KeptDecisions) _recent.RemoveLast();
     }
 

@@ -10,6 +10,9 @@ namespace Orleans.Raft.KeyValue;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class AdministrationCodec
 {
+    /// <summary>Marks a request for the ages of decisions, and an answer with them. Programs before 0.6.0 read neither.</summary>
+    private const byte BalanceWithAges = 2;
+
     private const byte Version = 1;
     private const byte NoLeader = 0;
     private const byte HasLeader = 1;
@@ -76,12 +79,14 @@ public static class AdministrationCodec
             buffer.Varint((ulong)node.Leaders);
             buffer.Varint((ulong)node.Bytes);
         }
-        buffer.Flag(answer.Balance is not null);
+        buffer.Byte(answer.Balance switch { null => 0, { Ages: null } => 1, _ => BalanceWithAges });
         if (answer.Balance is { } balance)
         {
             buffer.Flag(balance.IsOn);
             buffer.Texts(balance.UnderWay);
             buffer.Texts(balance.Recent);
+            if (balance.Ages is { } ages) buffer.Varint((ulong)ages.Count);
+            foreach (TimeSpan age in balance.Ages ?? []) buffer.UInt32((uint)Math.Clamp(age.TotalSeconds, 0, uint.MaxValue));
         }
         // Programs of version 0.1.0 never ask for a plan, so they never get these bytes.
         if (answer.Recovery is { } plan)
@@ -102,16 +107,8 @@ public static class AdministrationCodec
             || status > (byte)AdministrationStatus.Refused || !reader.TryText(out string text)
             || !TryReadGroups(ref reader, out GroupOverview[] groups)
             || !TryReadNodes(ref reader, out NodeOverview[] nodes)
-            || !reader.TryFlag(out bool hasBalance))
+            || !TryReadBalance(ref reader, out BalanceOverview? balance))
             return false;
-        BalanceOverview? balance = null;
-        if (hasBalance)
-        {
-            if (!reader.TryFlag(out bool isOn) || !reader.TryTexts(out string[] underWay)
-                || !reader.TryTexts(out string[] recent))
-                return false;
-            balance = new BalanceOverview(isOn, underWay, recent);
-        }
         answer = new AdministrationAnswer((AdministrationStatus)status, text)
         {
             Groups = groups,
@@ -173,6 +170,7 @@ public static class AdministrationCodec
                 buffer.Name(replace.Node);
                 if (replace.Store is { } store) buffer.Guid(store.Value);
                 break;
+            case BalanceStatusRequest { WithAges: true }: buffer.Byte(BalanceWithAges); break;
             case SwitchBalanceRequest balance: buffer.Flag(balance.On); break;
             case RecoverRequest recover:
                 buffer.Flag(recover.Group is not null);
@@ -181,6 +179,21 @@ public static class AdministrationCodec
                 break;
             case FinishUpgradeRequest { Level: > FeatureLevel.Release040 } finish: buffer.Byte((byte)finish.Level); break;
         }
+    }
+
+    private static bool TryReadBalance(ref ByteReader reader, out BalanceOverview? balance)
+    {
+        balance = null;
+        if (!reader.TryByte(out byte form) || form > BalanceWithAges) return false;
+        if (form == 0) return true;
+        if (!reader.TryFlag(out bool isOn) || !reader.TryTexts(out string[] underWay) || !reader.TryTexts(out string[] recent)) return false;
+        balance = new BalanceOverview(isOn, underWay, recent);
+        if (form != BalanceWithAges) return true;
+        if (!reader.TryPositive(out long count) || count > recent.Length) return false;
+        List<TimeSpan> ages = [];
+        while (ages.Count < count && reader.TryUInt32(out uint seconds)) ages.Add(TimeSpan.FromSeconds(seconds));
+        balance = balance with { Ages = ages };
+        return ages.Count == count;
     }
 
     /// <summary>Version 0.4.0 names no level, and means its own.</summary>
@@ -195,7 +208,7 @@ public static class AdministrationCodec
         {
             case Kind.ListGroups: return new ListGroupsRequest();
             case Kind.ListNodes: return new ListNodesRequest();
-            case Kind.BalanceStatus: return new BalanceStatusRequest();
+            case Kind.BalanceStatus: return new BalanceStatusRequest { WithAges = reader.Rest is [BalanceWithAges] && reader.TryByte(out _) };
             case Kind.UpgradeStatus: return new UpgradeStatusRequest();
             case Kind.FinishUpgrade: return ReadFinish(ref reader);
             case Kind.Split:

@@ -74,7 +74,14 @@ public sealed record NodeOverview(NodeName Name, string Zone, NodeState State, i
 /// <summary>The controller's current and recent activity.</summary>
 /// <param name="UnderWay">The unfinished moves and merges, each with its reason.</param>
 /// <param name="Recent">The last decisions, newest first, with the reason of each.</param>
-public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, IReadOnlyList<string> Recent);
+public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, IReadOnlyList<string> Recent)
+{
+    /// <summary>
+    /// How long ago each decision was made. They are the last items of <see cref="Recent"/>; those before them name busy
+    /// groups that no split can relieve. Null unless it was asked of a controller of version 0.6.0 or later.
+    /// </summary>
+    public IReadOnlyList<TimeSpan>? Ages { get; init; }
+}
 
 /// <summary>What a recovery would do, and what may be missing afterwards.</summary>
 /// <param name="Lines">A human-readable description of the plan.</param>

@@ -77,7 +77,11 @@ public sealed record ReplaceNodeRequest(NodeName Node) : AdministrationRequest
 public sealed record SwitchBalanceRequest(bool On) : AdministrationRequest;
 
 /// <summary>Asks what the controller is doing, and why.</summary>
-public sealed record BalanceStatusRequest : AdministrationRequest;
+public sealed record BalanceStatusRequest : AdministrationRequest
+{
+    /// <summary>Whether to ask for <see cref="BalanceOverview.Ages"/>.</summary>
+    public bool WithAges { get; init; }
+}
 
 /// <summary>Asks which formats the cluster uses, and for how long it can go back to the previous version.</summary>
 public sealed record UpgradeStatusRequest : AdministrationRequest;

@@ -12,7 +12,7 @@ internal sealed class BalanceCommand : ShellCommand
 
     public override string Details => """
         off keeps replicas and leaders where they are. Replicas of lost nodes are still replaced.
-        status prints these lines:
+        On a terminal, status prints a verdict and the latest steps with their times. A pipe gets these lines:
         balance state=on|off
         under-way WHAT AND WHY
         recent WHAT AND WHY      first the busy groups that no split can relieve, then decisions, newest first
@@ -37,13 +37,19 @@ internal sealed class BalanceCommand : ShellCommand
 
     private static async Task PrintAsync(ShellContext context, CancellationToken cancellationToken)
     {
-        AdministrationAnswer answer = await context.AskAsync(new BalanceStatusRequest(), cancellationToken);
+        bool isForPeople = context.Output is TerminalOutput { Json: null };
+        AdministrationAnswer answer = await context.AskAsync(new BalanceStatusRequest { WithAges = isForPeople }, cancellationToken);
         BalanceOverview balance = answer.Balance
             ?? throw new ShellException("Unavailable", "the controller did not report its status; try again");
         if (context.Output.Json is { } json)
         {
             json.Text("state", balance.IsOn ? "on" : "off").Texts("underWay", balance.UnderWay)
                 .Texts("recent", balance.Recent);
+            return;
+        }
+        if (isForPeople)
+        {
+            ScalingViews.PrintBalance(context.Output, balance);
             return;
         }
         context.Output.Line($"balance state={(balance.IsOn ? "on" : "off")}");

@@ -12,6 +12,7 @@ internal sealed class ListGroupsCommand : ShellCommand
     public override string Summary => "Prints the groups in key order, or adds N where the load and the data are.";
 
     public override string Details => """
+        A terminal gets a verdict and a table, and a pipe these lines:
         group g7 start= end= bytes= leader= replicas= ops_per_s=      and operation= while the group is changed
         An empty start= or end= is unbounded, an empty leader= unknown. Blanks in values print as \x20.
         replicas= names nodes, comma-separated. NODE/learner gets all data but does not vote yet. While the voters
@@ -45,6 +46,7 @@ internal sealed class ListGroupsCommand : ShellCommand
     {
         AdministrationAnswer answer = await context.AskAsync(new ListGroupsRequest(), cancellationToken);
         if (context.Output.Json is { } json) json.List("groups", answer.Groups, group => Describe(json, group));
+        else if (context.Output is TerminalOutput) ScalingViews.PrintGroups(context.Output, answer.Groups);
         else foreach (GroupOverview group in answer.Groups) context.Output.Line(Describe(group));
     }
 
@@ -87,7 +89,7 @@ internal sealed class ListGroupsCommand : ShellCommand
             + (group.Operation is null ? "" : $" operation={Fields.Of(group.Operation)}");
     }
 
-    private static string Describe(ReplicaPlacement replica) => Fields.Of(replica.Node.Value) + replica.Role switch
+    public static string Describe(ReplicaPlacement replica) => Fields.Of(replica.Node.Value) + replica.Role switch
     {
         ReplicaRole.Learner => "/learner",
         ReplicaRole.Incoming => "/incoming",

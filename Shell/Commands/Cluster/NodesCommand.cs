@@ -11,6 +11,7 @@ internal sealed class NodesCommand : ShellCommand
     public override string Summary => "Prints the nodes and what they hold, one in each line.";
 
     public override string Details => """
+        A terminal gets a verdict and a table, with the load of the groups that each node leads. A pipe gets these lines:
         node node-1 zone= state=up|suspect|gone|draining|removed replicas= leaders= bytes=      and problem= if it lost its data
         suspect: it has not reported for some seconds; gone: for so long that other nodes replace its replicas.
         bytes= counts the keys and values of its replicas. An empty zone= means none. Blanks in values print as \x20.
@@ -25,6 +26,11 @@ internal sealed class NodesCommand : ShellCommand
         if (context.Output.Json is { } json)
         {
             json.List("nodes", answer.Nodes, node => Describe(json, node));
+            return;
+        }
+        if (context.Output is TerminalOutput)
+        {
+            ScalingViews.PrintNodes(context.Output, answer.Nodes, (await context.AskAsync(new ListGroupsRequest(), cancellationToken)).Groups);
             return;
         }
         foreach (NodeOverview node in answer.Nodes)

@@ -170,7 +170,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             {
                 Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches, FeatureLevel.Release060),
             },
-            _ => new BalanceStatusRequest(),
+            _ => new BalanceStatusRequest { WithAges = random.OneIn(2) },
         };
         return AdministrationCodec.Encode(request with { IsRepeat = random.OneIn(2) });
     }

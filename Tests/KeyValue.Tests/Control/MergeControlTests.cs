@@ -33,6 +33,9 @@ public sealed class MergeControlTests
         Assert.Equal(groups[1].Descriptor.End, groups[2].Descriptor.Start);
         Assert.All(groups, group => Assert.Null(group.Operation));
         BalanceOverview balance = cluster.Administer(new BalanceStatusRequest()).Balance!;
+        Assert.Null(balance.Ages);
+        cluster.RunFor(Seconds(3));
+        Assert.InRange(cluster.Administer(new BalanceStatusRequest { WithAges = true }).Balance!.Ages![^1], Seconds(3), Seconds(60));
         Assert.Empty(balance.UnderWay);
         Assert.Contains(balance.Recent, text => text.Contains($"{gone} is no more", StringComparison.Ordinal));
         // A repeated request is answered with Done, and merges no third group.

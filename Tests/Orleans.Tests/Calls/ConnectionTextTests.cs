@@ -62,6 +62,15 @@ public sealed class ConnectionTextTests : IDisposable
         RequireHidden(Assert.Throws<ArgumentException>(() => arguments.Read(parsed)).Message, "--database");
     }
 
+    [Theory]
+    [InlineData("get a --gateways X --cf lock --verbose", "--gateways X --verbose -- get a --cf lock")]
+    [InlineData("--no-color get --timeout=9 a", "--no-color --timeout=9 -- get a")]
+    [InlineData("wait whole --timeout 9 --help", "-- wait whole --timeout 9 --help")]
+    [InlineData("scan --prefix --verbose", "-- scan --prefix --verbose")]
+    [InlineData("put a -- --gateways", "-- put a -- --gateways")]
+    public void The_kv_tool_takes_its_options_after_the_command_too(string typed, string arranged) =>
+        Assert.Equal(arranged, string.Join(' ', new KvArguments().Split(typed.Split(' '))));
+
     private static void RequireHidden(string problem, string place)
     {
         Assert.Contains(place, problem, StringComparison.Ordinal);
