@@ -22,6 +22,10 @@ public sealed partial class KvClient
         CancellationToken cancellationToken = default) => EndWith(
         StartInTrace("CompareAndSet"), CompareAndSetCoreAsync(key, expected, replacement, family, cancellationToken));
 
+    /// <inheritdoc/>
+    public Task<long> IncrementAsync(StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
+        EndWith(StartInTrace("Increment"), IncrementCoreAsync(key, by, cancellationToken));
+
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
         EndWith(StartInTrace("Batch"), BatchCoreAsync(operations, cancellationToken));
 

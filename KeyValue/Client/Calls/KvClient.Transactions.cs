@@ -143,6 +143,17 @@ public sealed partial class KvClient
         return encoded.Length <= limits.MaxBatchBytes ? SendWrite(owner, encoded, NextDeadline(), canMove: true, token) : null;
     }
 
+    /// <summary>Sends a transaction with one increment. One key needs none of the lists and steps of any other.</summary>
+    private async Task<long> IncrementCoreAsync(StoreBytes key, long by, CancellationToken token)
+    {
+        TimeSpan deadline = NextDeadline();
+        var write = new WriteOperation(key.Required, ReadOnlyMemory<byte>.Empty) { Derivation = Derivation.Increment, Amount = by };
+        if (Routes is not { Ranges.Level: >= FeatureLevel.Release060 } routes) return (await CommitAsync(deadline, [], [write], token)).Counters[0];
+        ArgumentChecks.CheckKey(write.Key, write.Family, routes.Limits);
+        OperationAnswer answer = await Write(routes, deadline, write.Key, Operation.OneWrite(write), AnswerStatus.Committed, token);
+        return WriteResults.Read(answer.Content, [0]) is [var counter] ? counter : throw new InvalidDataException("The group sent no counter.");
+    }
+
     /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
     /// <remarks>Unlike <see cref="RangeMap.OwnersOf"/>, this need not parse the encoded transaction.</remarks>
     private static GroupId? FindSoleOwner(

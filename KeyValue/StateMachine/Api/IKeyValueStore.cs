@@ -85,6 +85,14 @@ public partial interface IKeyValueStore
         CancellationToken cancellationToken = default) where TByte : struct, IEquatable<byte> =>
         CompareAndSetAsync(key, expected, NullArrays.Optional(replacement), family, cancellationToken);
 
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, at most once, and returns the new value. A missing key counts as 0.
+    /// The key keeps its time to live.
+    /// </summary>
+    /// <exception cref="CounterException">The value is no such integer, or would overflow; nothing was changed.</exception>
+    async Task<long> IncrementAsync(StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
+        (await CommitAsync(new StoreTransaction(this).Increment(key, by), cancellationToken)).Counters[0];
+
     /// <summary>Applies several writes atomically, even if their keys belong to different groups.</summary>
     /// <exception cref="CrossGroupException">The keys lie in several groups, and some node still runs version 0.1.0;
     /// nothing was applied.</exception>

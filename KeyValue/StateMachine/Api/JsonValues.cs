@@ -13,15 +13,16 @@ namespace Orleans.Raft.KeyValue;
 /// <remarks>Grains.Interfaces compiles this class too.</remarks>
 internal static class JsonValues
 {
-    private static readonly JsonSerializerOptions s_tolerant = new()
+    private static readonly JsonSerializerOptions s_writing = new()
     {
-        PropertyNameCaseInsensitive = true,
         IncludeFields = true,
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { DropFieldsBesideProperties } },
     };
 
+    private static readonly JsonSerializerOptions s_tolerant = new(s_writing) { PropertyNameCaseInsensitive = true };
+
     public static byte[] Write<T>(T value, JsonSerializerOptions? json) =>
-        JsonSerializer.SerializeToUtf8Bytes(value, json ?? OptionsOf<T>.Value);
+        JsonSerializer.SerializeToUtf8Bytes(value, json ?? (OptionsOf<T>.Value is null ? null : s_writing));
 
     public static T? Read<T>(ReadOnlySpan<byte> value, JsonSerializerOptions? json) =>
         JsonSerializer.Deserialize<T>(value, json ?? OptionsOf<T>.Value);

@@ -83,15 +83,6 @@ public static class KeyValueStoreExtensions
         return store.ScanAsync(range.Start, range.End, options, cancellationToken);
     }
 
-    /// <summary>
-    /// Adds to the decimal integer that a key holds, at most once, and returns the new value. A missing key counts as 0.
-    /// The key keeps its time to live.
-    /// </summary>
-    /// <exception cref="CounterException">The value is no such integer, or would overflow; nothing was changed.</exception>
-    public static async Task<long> IncrementAsync(
-        this IKeyValueStore store, StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
-        (await store.CommitAsync(store.Transaction().Increment(key, by), cancellationToken)).Counters[0];
-
     /// <summary>Gives a key a new time to live and a new version, and keeps its value.</summary>
     /// <param name="timeToLive">Null if the key should never expire.</param>
     /// <returns>False if the key is missing.</returns>

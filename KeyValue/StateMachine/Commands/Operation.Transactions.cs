@@ -39,6 +39,15 @@ public static partial class Operation
         return buffer.ToArray();
     }
 
+    /// <summary>The bytes of a transaction with one write and no condition.</summary>
+    internal static byte[] OneWrite(in WriteOperation write)
+    {
+        var buffer = ByteBuffer.Scratch(write.Key.Length + (write.Value?.Length ?? 0) + 40);
+        buffer.Bytes([(byte)OperationKind.Transaction, 0, 1]);
+        Write(buffer, write);
+        return buffer.ToArray();
+    }
+
     /// <summary>The bytes of a <see cref="Transaction"/> with two conditions and one write.</summary>
     internal static byte[] GuardedPut(in TransactionCondition first, in TransactionCondition second, in WriteOperation put)
     {

@@ -12,18 +12,20 @@ public sealed partial class GroupState
     {
         long checkedBytes = Transactions.CheckedBytes, resultBytes = (long)transaction.DerivedCount * WriteResults.ResultBytes;
         if (FindRefusal(in transaction) is { } refusal) return refusal;
-        // The plain transaction checks the ranges again, and must not be postponed for the work of this check.
-        Transactions.CheckedBytes = checkedBytes;
+        // A step is checked again, and must not be postponed for the work of this check.
+        bool isStep = transaction.Kind != OperationKind.Transaction;
+        if (isStep) Transactions.CheckedBytes = checkedBytes;
         // The session must be able to keep the results, and only now can the transaction still be refused.
         if (resultBytes > Limits.MaxValueBytes) return AnswerStatus.BatchTooLarge;
         if (resultBytes > answerRoomBytes) return AnswerStatus.Busy;
         ByteBuffer plain = Interlocked.Exchange(ref s_spareBuffer, null) ?? new ByteBuffer();
         byte[] results = new byte[resultBytes];
         Span<byte> unused = results;
-        plain.Bytes(bytes[..^transaction.EncodedWrites.Length]);
+        if (isStep) plain.Bytes(bytes[..^transaction.EncodedWrites.Length]);
         AnswerStatus status = AddPlainWrites(in transaction, plain, ref unused);
         _written.Built += plain.Length;
-        Outcome outcome = status == AnswerStatus.Ok ? Write(plain.Written) : status;
+        Outcome outcome = status != AnswerStatus.Ok ? status
+            : isStep ? Write(plain.Written) : Commit(new(plain.Written, Limits), transaction.WriteCount);
         plain.Clear();
         Volatile.Write(ref s_spareBuffer, plain);
         return outcome.Status != AnswerStatus.Committed || unused.Length == results.Length

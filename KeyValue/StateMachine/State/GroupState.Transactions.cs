@@ -11,12 +11,14 @@ public sealed partial class GroupState
     /// <summary>Checking a row costs as much as checking so many bytes.</summary>
     private const int CheckedRowBytes = 400;
 
-    private Outcome Transact(in ParsedOperation transaction)
+    private Outcome Transact(in ParsedOperation transaction) =>
+        FindRefusal(in transaction) ?? Commit(transaction.Writes, transaction.WriteCount);
+
+    private Outcome Commit(ParsedItems<ParsedWrite> writes, long count)
     {
-        if (FindRefusal(in transaction) is { } refusal) return refusal;
         // A transaction without writes changes nothing, so it does not use up a version.
-        ulong taken = transaction.WriteCount > 0 ? TakeVersion() : _lastVersion;
-        foreach (ParsedWrite write in transaction.Writes)
+        ulong taken = count > 0 ? TakeVersion() : _lastVersion;
+        foreach (ParsedWrite write in writes)
         {
             long deadline = write.TimeToLiveMilliseconds == 0 ? 0 : DeadlineAfter(GroupTimeMilliseconds, write.TimeToLiveMilliseconds);
             if (write.Kind == OperationKind.Enqueue) Enqueue(write.Family, write.Key, write.Value);

@@ -92,7 +92,7 @@ public sealed class VocabularyTests
         await _store.PutAsync("k", """{"id":"7","stock":3,"Id":"7"}""");
         Assert.Equal(new Item("7", 3), await _store.GetJsonAsync<Item>("k"));
         Assert.Equal(3, (await _store.GetJsonAsync<JsonObject>("k"))!.Count);
-        await _store.PutJsonAsync("k", new Twins(1, 2));
+        await _store.PutJsonAsync<object>("k", new Twins(1, 2));
         Assert.Equal(new Twins(1, 2), await _store.GetJsonAsync<Twins>("k"));
         await _store.PutJsonAsync("k", new[] { (1, "a") });
         Assert.Equal([(1, "a")], (await _store.GetJsonAsync<(int, string)[]>("k"))!);
