@@ -7,13 +7,13 @@ namespace Orleans.Raft.Grains;
 internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings surroundings, ILogger logger)
 {
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromSeconds(5);
+
+    /// <summary>The silos of a healthy cluster may start so far apart. Only a longer wait is a warning.</summary>
+    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan SurveyPeriod = TimeSpan.FromSeconds(1);
 
     private volatile bool _mayForm;
     private volatile bool _hasFoundStore;
-
-    /// <summary>Whether the node waits for nobody, as in a healthy start.</summary>
-    private static bool IsOpening(StoreNode store) => store is { WhyNotAdmitted: null, Storage.Formation: not null, WaitingFor: [] };
 
     /// <summary>Whether the node asks the other silos before it forms a store. Slots know all their nodes.</summary>
     private bool LooksAround => options is { Slots: null, Controller.SelfRepair: not null };
@@ -28,7 +28,7 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
     /// <summary>Why a node is not part of its cluster yet.</summary>
     public string DescribeWait(StoreNode store) =>
         store.WhyNotAdmitted is { } why ? $"{store.Name} cannot join yet: {why}"
-        : IsOpening(store) ? $"{store.Name} has its data, and opens its replicas"
+        : store is { Storage.Formation: not null, WaitingFor: [] } ? $"{store.Name} has its data, and opens its replicas"
         : store.Storage.Formation is not null ? $"{store.Name} has its data, and waits for an answer from any of " +
             $"{string.Join(", ", store.WaitingFor)}"
         : _hasFoundStore ? $"{store.Name} has no data and the cluster has a store already, so it waits until a silo " +
@@ -49,12 +49,17 @@ internal sealed class NodeEntrance(OrleansRaftOptions options, SiloSurroundings 
         {
             using var timer = new PeriodicTimer(options.TickPeriod);
             var notices = new LogThrottle(TimeProvider.System, NoticePeriod);
-            var slowOpening = new LogThrottle(TimeProvider.System, TimeSpan.FromMinutes(1));
+            long began = TimeProvider.System.GetTimestamp();
             while (!store.Formed.IsCompleted)
             {
                 if (store.WhyReplaced is { } refusal) throw new FormationException(refusal);
                 if (survey.IsFaulted) await survey;
-                if ((IsOpening(store) ? slowOpening : notices).TryPass()) SiloNodeLog.Waiting(logger, DescribeWait(store));
+                if (notices.TryPass())
+                {
+                    if (store.WhyNotAdmitted is null && !_hasFoundStore && TimeProvider.System.GetElapsedTime(began) < UsualWait)
+                        SiloNodeLog.WaitingAsUsual(logger, DescribeWait(store));
+                    else SiloNodeLog.Waiting(logger, DescribeWait(store));
+                }
                 await timer.WaitForNextTickAsync(cancellationToken);
             }
             await store.Formed;

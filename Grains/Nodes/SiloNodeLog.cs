@@ -8,6 +8,9 @@ internal static partial class SiloNodeLog
     [LoggerMessage(52, LogLevel.Warning, "{Why}")]
     public static partial void Waiting(ILogger logger, string why);
 
+    [LoggerMessage(618, LogLevel.Information, "{Why}")]
+    public static partial void WaitingAsUsual(ILogger logger, string why);
+
     [LoggerMessage(59, LogLevel.Warning, "{Node} stops; its data is intact, but {What}. Start it again with its " +
         "directory unless the other silos report that no replica is missing.")]
     public static partial void LeavesBehind(ILogger logger, NodeName node, string what);
