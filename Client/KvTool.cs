@@ -90,8 +90,8 @@ internal static class KvTool
     /// <param name="problem">The last failure that may be due to TLS, the token or a restore; null if there was none.</param>
     private static async Task<int> GiveUpAsync(KvRequest request, string? problem)
     {
-        string advice = problem ?? "Check that one runs. Connect to the address and gateway port that it advertises, "
-            + "not to its silo port, or to a tunnel on a loopback address with the same port number.";
+        string advice = problem ?? "Check that one runs, and that this is not its silo port. Connect to the address and "
+            + "gateway port that it advertises, or to a tunnel on a loopback address with the same port number.";
         await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} has answered "
             + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). {advice}");
         return BadStart;

@@ -116,7 +116,10 @@ function silo(node, cluster) {
     ),
     facts([
       ["Groups", link(`leads ${node.leaders} of ${node.replicas}`, "groups", { node: name })],
-      ["Load", node.operationsPerSecond === undefined ? "–" : `${number(Math.round(node.operationsPerSecond))} per second`],
+      [
+        "Load",
+        node.operationsPerSecond === undefined ? "–" : `${number(Math.round(node.operationsPerSecond))} per second`,
+      ],
       ["Disk", health?.diskFreeBytes === undefined ? "–" : `${size(health.diskFreeBytes)} free`],
       [
         "Memory",
