@@ -11,7 +11,9 @@ public sealed class VocabularyTests
     private static readonly CancellationToken Token = CancellationToken.None;
 
     private readonly StoreCluster _cluster = StoreCluster.Start();
+#pragma warning disable CA1859 // The calls must compile on the interface.
     private readonly IKeyValueStore _store;
+#pragma warning restore CA1859
 
     public VocabularyTests() => _store = _cluster.CreateClient();
 
