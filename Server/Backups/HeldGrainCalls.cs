@@ -16,7 +16,8 @@ internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrain
     private ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
 
     /// <summary>Any filter slows all calls, and Orleans cannot remove one. So only a silo with <c>Follow</c> gets this one.</summary>
-    /// <remarks>A wrapper cannot switch to a runtime without it, because Orleans' grain factory casts the runtime to its class.</remarks>
+    /// <remarks>A wrapper cannot switch to a runtime without it, because Orleans' grain factory casts the
+    /// runtime to its class.</remarks>
     public static void AddTo(IServiceCollection services)
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainReferenceRuntime))?.ImplementationType

@@ -6,8 +6,9 @@ namespace Orleans.Raft.Server;
 internal static class LifecycleSteps
 {
     /// <summary>
-    /// Orleans places grains only on active silos, and a silo becomes active in the stage before this one. So earlier steps can
-    /// rely neither on grains nor on the store. They prepare the silo, and must end before it gets activations.
+    /// Orleans places grains only on active silos, and a silo becomes active in the stage before this one. So
+    /// earlier steps can rely neither on grains nor on the store. They prepare the silo, and must end before it gets
+    /// activations.
     /// </summary>
     private const int FirstStageWithGrains = ServiceLifecycleStage.Active;
 

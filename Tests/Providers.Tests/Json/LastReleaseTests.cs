@@ -70,8 +70,8 @@ public sealed class LastReleaseTests(SharedCluster cluster)
             var exchange = new Exchange(new(cluster.Silo, settings => settings.Formatting = formatting));
             for (int seed = 0; seed < 500; seed++)
                 new RandomValues(new Random(seed), cluster.Client).Draw(depth: seed % 4, exchange);
-            Assert.True(exchange.Faults is [],
-                $"{exchange.Faults.Count} faults:\n{string.Join('\n', exchange.Faults.OrderBy(one => one.Length).Take(20))}");
+            Assert.True(exchange.Faults is [], $"{exchange.Faults.Count} faults:\n"
+                + string.Join('\n', exchange.Faults.OrderBy(one => one.Length).Take(20)));
             Assert.InRange(exchange.Compared, 1000, int.MaxValue);
         }
     }

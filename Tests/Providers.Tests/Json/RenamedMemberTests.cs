@@ -106,7 +106,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         type.DefineField("<Total>k__BackingField", typeof(int), FieldAttributes.Private);
         Type made = type.CreateType();
         TypeBuilder codec = module.DefineType("OrleansCodeGen.Codec");
-        MethodBuilder write = codec.DefineMethod("WriteField", MethodAttributes.Static, null, [typeof(int), typeof(int)]);
+        MethodBuilder write =
+            codec.DefineMethod("WriteField", MethodAttributes.Static, null, [typeof(int), typeof(int)]);
         write.GetILGenerator().Emit(OpCodes.Ret);
         ILGenerator code = codec.DefineMethod("Serialize", MethodAttributes.Public, null, [made]).GetILGenerator();
         for (int i = 0; i < readable; i++)

@@ -63,7 +63,8 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     [Fact]
     public async Task The_key_of_a_dictionary_that_became_a_class_is_printed_only_on_request()
     {
-        PutState("a", $$"""{"$type":"{{typeof(Account)}}, {{GetType().Assembly.GetName().Name}}","Balance":2,"bob":1}""");
+        PutState(
+            "a", $$"""{"$type":"{{typeof(Account)}}, {{GetType().Assembly.GetName().Name}}","Balance":2,"bob":1}""");
         string report = await RehearseAsync(passes: false);
         Assert.Matches($@"FINDING  {Name}.Account\.\?: loses its value.*\nNote: '\.\?' stands for", report);
         Assert.DoesNotContain("bob", report);

@@ -41,8 +41,8 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     {
         Assert.True(TryCompare(
             stored.Replace('\'', '"'), written.Replace('\'', '"'), typeof(Sample), out List<Finding> found));
-        Assert.Equal(expected,
-            string.Join(", ", found.Select(one => $"{one.Kind} {one.Key ?? one.Name.Split('.')[^1]}").Distinct().Order()));
+        Assert.Equal(expected, string.Join(", ",
+            found.Select(one => $"{one.Kind} {one.Key ?? one.Name.Split('.')[^1]}").Distinct().Order()));
     }
 
     [Fact]

@@ -46,7 +46,8 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
 
     /// <summary>The position of the constructor's parameter with the member's name in JSON, or -1.</summary>
     public static int ParameterOf(JsonObjectContract contract, JsonProperty member) =>
-        UsesParameters(contract) && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
+        UsesParameters(contract)
+        && contract.CreatorParameters.GetClosestMatchProperty(member.PropertyName!) is { } match
             ? contract.CreatorParameters.IndexOf(match)
             : -1;
 

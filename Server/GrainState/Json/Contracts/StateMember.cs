@@ -259,8 +259,8 @@ internal sealed class StateMember : IValueProvider
     private bool Fills(object initial) => MayFill && (!IsSerialized || !CanAssign || initial.GetType() == Type)
         && OwnObjects.Has(initial) && OwnObjects.IsMutable(initial);
 
-    private static PropertyInfo? FindProperty(Type owner, string? name) =>
-        Array.Find(owner.GetProperties(StateContracts.Declared), one => one.Name == name && one.GetIndexParameters() is []);
+    private static PropertyInfo? FindProperty(Type owner, string? name) => Array.Find(
+        owner.GetProperties(StateContracts.Declared), one => one.Name == name && one.GetIndexParameters() is []);
 
     private static bool HaveSameItems(object? one, object? other) =>
         (one, other) is (IEnumerable first and not ValueType, IEnumerable second and not ValueType)

@@ -77,11 +77,12 @@ internal sealed class Release : TypeResolver
 
     public JsonSilo Silo { get; }
 
-    public JsonSilo NewSilo(Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null) => new(_services, settings =>
-    {
-        settings.SerializationBinder = new Binder(this);
-        configure?.Invoke(settings);
-    }, _assembly.GetName().Name);
+    public JsonSilo NewSilo(Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null) =>
+        new(_services, settings =>
+        {
+            settings.SerializationBinder = new Binder(this);
+            configure?.Invoke(settings);
+        }, _assembly.GetName().Name);
 
     public override Type ResolveType(string name) => TryResolveType(name, out Type? type) ? type : throw new TypeLoadException(name);
 
