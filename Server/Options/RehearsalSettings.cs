@@ -24,7 +24,9 @@ internal sealed record RehearsalSettings(string Source)
     /// <returns>Null unless a rehearsal is asked for.</returns>
     public static RehearsalSettings? Read(IConfiguration configuration, IReadOnlyList<string> arguments)
     {
-        if (ValueOf(SourceKey) is not { } source) return null;
+        // The other two may stay in a deployment's configuration. As arguments, they show that a rehearsal is meant.
+        string? source = ValueOf(SourceKey) ?? ((ArgumentOf(AcceptKey) ?? ArgumentOf(ValuesKey)) is null ? null : "");
+        if (source is null) return null;
         (string values, bool showsValues) = (ValueOf(ValuesKey) ?? "false", false);
         return new(source)
         {
@@ -38,7 +40,10 @@ internal sealed record RehearsalSettings(string Source)
             ShowsValues = showsValues,
         };
 
-        string? ValueOf(string key)
+        string? ValueOf(string key) =>
+            ArgumentOf(key) ?? configuration.GetSection($"{OrleansRaftSiloOptions.Section}:{key}").ReadList();
+
+        string? ArgumentOf(string key)
         {
             string path = $"{OrleansRaftSiloOptions.Section}:{key}";
             for (int i = arguments.Count - 1; i >= 0; i--)
@@ -47,7 +52,7 @@ internal sealed record RehearsalSettings(string Source)
                 if (parts[0].Equals(path, StringComparison.OrdinalIgnoreCase))
                     return parts is [_, var value] ? value : arguments.ElementAtOrDefault(i + 1) ?? "";
             }
-            return configuration.GetSection(path).ReadList();
+            return null;
         }
     }
 }

@@ -227,6 +227,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
 
     [Theory]
     [InlineData("--OrleansRaft:Rehearse", "Rehearse is ''")]
+    [InlineData("--OrleansRaft:RehearseAccept=Account.Limit", "Rehearse is ''")]
     [InlineData("--OrleansRaft:Rehearse=", "Rehearse is ''")]
     [InlineData("--OrleansRaft:Rehearse x --OrleansRaft:RehearseShowValues=yes", "true or false")]
     [InlineData("orleansraft:rehearse=ftp://x", "must be a folder")]
