@@ -1,5 +1,7 @@
 using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -17,7 +19,7 @@ internal sealed class SiloStore : IAsyncDisposable
     private readonly SiloConnection _connection;
 
     public SiloStore(SiloNodes nodes, Router router, IGrainFactory grains, IHostApplicationLifetime lifetime,
-        GatewayLoad? gateway = null)
+        IOptions<SiloMessagingOptions> messaging, GatewayLoad? gateway = null)
     {
         (_nodes, _router, Gateway) = (nodes, router, gateway);
         _connection = new SiloConnection(nodes, router);
@@ -28,7 +30,7 @@ internal sealed class SiloStore : IAsyncDisposable
             Slowness = () => nodes.Slowness,
         };
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
-        Client = CreateClient(_connection);
+        Client = CreateClient(_connection, nodes.Options.Client.ForCallersThatWait(messaging.Value.ResponseTimeout));
         Memory = new CallMemory(CallMemory.HeapBytes / 10, gateway);
         Calls = new KvCalls(Client, new OpenWatches(Client, lifetime.ApplicationStopping), Memory.Reserve);
         Administration = new Raft.Client.ClusterAdministration(
@@ -69,16 +71,16 @@ internal sealed class SiloStore : IAsyncDisposable
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
     /// <summary>Makes a client that reaches the store while the silo holds all others back.</summary>
-    public KvClient CreateRestoreClient() => CreateClient(new SiloConnection(_nodes, _router, isForRestore: true));
+    public KvClient CreateRestoreClient() => CreateClient(new SiloConnection(_nodes, _router, isForRestore: true), _nodes.Options.Client);
 
     private static async Task<GroupReply> WithoutLargeAnswersAsync(Task<GroupReply> reading) =>
         await reading is { Answers.Length: <= CallMemory.SmallBytes } small ? small : CallMemory.Busy;
 
-    private KvClient CreateClient(SiloConnection connection) => new(connection, TimeProvider.System,
-        TaskScheduler.Default, _nodes.Options.Client, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))
+    private KvClient CreateClient(SiloConnection connection, KvClientOptions options) => new(connection, TimeProvider.System,
+        TaskScheduler.Default, options, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))
     {
         Known = _router.Map,
-        BacklogScheduler = _nodes.Loop,
+        LaneScheduler = _nodes.Loop,
     };
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
@@ -22,11 +21,10 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
-    private readonly ConcurrentDictionary<uint, TaskCompletionSource<GroupReply>> _asked = new();
+    private readonly LinkRequests _asked = new();
     private readonly CancellationTokenSource _closing = new();
     private readonly LinkPulse _pulse = new(time);
     private LinkWriter? _writer;
-    private uint _lastRequest;
 
     // The earliest timestamp at which the incoming connection is opened; the largest one while it is open.
     private long _opensAt;
@@ -48,15 +46,14 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
     }
 
     /// <returns>Null if the request must take another way.</returns>
-    public Task<GroupReply>? TryAsk(GroupId group, GroupRequest request, TimeSpan limit)
+    public Task<GroupReply>? TryAsk(GroupId group, GroupRequest request, AttemptTimer timer)
     {
         if (FindWriter() is not { } writer) return null;
-        uint number = Interlocked.Increment(ref _lastRequest);
-        // The caller may be the application's code, which must not run on the link's thread.
-        TaskCompletionSource<GroupReply> reply = _asked[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        (uint number, TaskCompletionSource<GroupReply> reply) = _asked.Add();
+        timer.Watch(reply);
         if (writer.TryWrite(LinkMessageKind.Request, number, LinkMessage.StartOf(group, request), request.Batch.Span))
-            return WaitAsync(number, reply.Task, limit);
-        _asked.TryRemove(number, out _);
+            return reply.Task;
+        _asked.Complete(number, GroupReply.Of(GroupReplyStatus.Unavailable));
         return null;
     }
 
@@ -89,13 +86,6 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
         if (Volatile.Read(ref _writer) is not { } writer) return null;
         if (_pulse.TakePing() is { } ping) writer.TryWrite(LinkMessageKind.Ping, ping, [], []);
         return _pulse.IsAlive ? writer : null;
-    }
-
-    private async Task<GroupReply> WaitAsync(uint number, Task<GroupReply> reply, TimeSpan limit)
-    {
-        GroupReply result = await Attempt.WithinAsync(reply, limit, time);
-        _asked.TryRemove(number, out _);
-        return result;
     }
 
     private async Task OpenAsync()
@@ -151,8 +141,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
         _pulse.Reset();
         // A host that has lost its power never closes the outgoing connection.
         if (!host.IsMember(silo)) Dispose();
-        foreach (TaskCompletionSource<GroupReply> reply in _asked.Values)
-            reply.TrySetResult(GroupReply.Of(GroupReplyStatus.Unknown));
+        _asked.Abandon();
         PauseOpening();
     }
 
@@ -176,7 +165,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
         {
             case LinkMessageKind.Frame: host.Receive(message.Body); break;
             case LinkMessageKind.Request: Execute(message.Number, message.ReadRequest()); break;
-            case LinkMessageKind.Reply: _asked.GetValueOrDefault(message.Number)?.TrySetResult(message.ReadReply()); break;
+            case LinkMessageKind.Reply: _asked.Complete(message.Number, message.ReadReply()); break;
             case LinkMessageKind.Ping: _writer?.TryWrite(LinkMessageKind.Echo, message.Number, [], []); break;
             case LinkMessageKind.Echo: _pulse.NoteEcho(message.Number); break;
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
@@ -13,6 +14,9 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
 
     /// <summary>A connection that is this far behind is closed.</summary>
     internal const int MostWaitingBytes = 32 << 20;
+
+    private static readonly Counter<long> s_writes = new Meter(StoreMetrics.Name).CreateCounter<long>(
+        "raft.link_writes", "{write}", "Writes to the direct links to other silos.");
 
     private readonly Lock _lock = new();
     private ByteBuffer _waiting = new();
@@ -88,7 +92,7 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
     {
         try
         {
-            while (TakeWaiting()) await stream.WriteAsync(_writing.WrittenMemory);
+            for (; TakeWaiting(); s_writes.Add(1)) await stream.WriteAsync(_writing.WrittenMemory);
         }
         catch (Exception failure) when (DirectLink.IsBroken(failure))
         {

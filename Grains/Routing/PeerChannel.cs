@@ -14,6 +14,10 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
     IGrainFactory grains)
 {
     private readonly ConcurrentDictionary<PeerKey, IRaftPeerGrain> _peers = new();
+    private readonly AttemptTimer _timer = new(() => nodes.AttemptTimeout, TimeProvider.System);
+
+    // Long polls have their own, because a timer holds the answers of all attempts after its oldest.
+    private readonly AttemptTimer _pollTimer = new(() => nodes.AttemptTimeout, TimeProvider.System);
 
     /// <summary>One attempt. It ends within the silo's attempt timeout, and does not throw.</summary>
     public Task<GroupReply> ExecuteAsync(GroupId group, NodeName node, GroupRequest request) =>
@@ -34,6 +38,8 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
         return call.IsCompletedSuccessfully ? MessageConverter.ToReply(await call) : GroupReply.Of(GroupReplyStatus.Unknown);
     }
 
+    private AttemptTimer TimerFor(GroupRequest request) => request.Kind == RequestKind.Watch ? _pollTimer : _timer;
+
     private Task<GroupReplyMessage> CallPeerGrain(GroupId group, NodeName node, GroupRequest request) =>
         _peers.GetOrAdd(new PeerKey(group, node), static (key, grains) => grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains)
             .Execute((byte)request.Kind, Payload.Of(request.Batch));
@@ -42,12 +48,12 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
     private Task<GroupReply>? TryLocalReplica(GroupId group, NodeName node, GroupRequest request) =>
         !nodes.Options.TakesShortcuts || nodes.Find(node) is not { } here ? null
         : here.Store?.Find(group) is { } replica
-            ? Attempt.WithinAsync(replica.ExecuteAsync(request), nodes.AttemptTimeout, TimeProvider.System)
+            ? replica.ExecuteAsync(request, TimerFor(request))
             : Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable, reason: here.Peers.DescribeMissing(group)));
 
     /// <summary>A shortcut: a link that works carries the request past Orleans' messages.</summary>
     private Task<GroupReply>? TryDirectLink(GroupId group, SiloAddress silo, GroupRequest request) =>
-        nodes.Options.TakesShortcuts ? links.Find(silo)?.TryAsk(group, request, nodes.AttemptTimeout) : null;
+        nodes.Options.TakesShortcuts ? links.Find(silo)?.TryAsk(group, request, TimerFor(request)) : null;
 
     /// <summary>A shortcut: a silo that shuts down has no grains any more, but its replicas still serve.</summary>
     private Task<GroupReplyMessage>? TryLeavingSilo(GroupId group, NodeName node, GroupRequest request) =>

@@ -57,6 +57,11 @@ internal sealed class Router(SiloNodes nodes, PeerChannel peers, CallFilters fil
         return reply;
     }
 
+    /// <summary>Asks any replica of a group for its leader, with an empty stale read; null if that knows none.</summary>
+    public async ValueTask<NodeName?> FindLeaderAsync(GroupId group) => nodes.FindReplica(group) is { } here
+        ? here.Replica.Leader
+        : (await ExecuteAsync(group, new GroupRequest(RequestKind.StaleRead, new ReadBatchWriter().ToArray()))).LeaderHint;
+
     /// <summary>Waits for routes that differ from <paramref name="seen"/>; null after a few seconds without any.</summary>
     public async Task<RoutesMessage?> NextAsync(Guid seen)
     {

@@ -874,8 +874,20 @@ internal enum FaultPoint
     /// <summary>Every boundary counts as made for load. Breaks: a person's split is not undone unasked.</summary>
     AnySplitCountsAsForLoad,
 
+    /// <summary>Every boundary counts as made for size. Breaks: a person's split stays.</summary>
+    AnySplitCountsAsForSize,
+
+    /// <summary>A merge's target keeps its old changes of the source's keys. Breaks: a watch repeats no change.</summary>
+    OldChangesSurviveMerge,
+
     /// <summary>A client sends every call, however late. Breaks: an overloaded group keeps its rate.</summary>
     BacklogIgnored,
+
+    /// <summary>A full leader gives free room to the next batch that arrives. Breaks: clients take turns.</summary>
+    RoomGoesToFirstComer,
+
+    /// <summary>Each batch of an entry gets the entry's first answers. Breaks: each batch gets its own answers.</summary>
+    JoinedBatchesShareAnswers,
 
     /// <summary>An overload also refuses a write that got no answer. Breaks: a refused write was not applied.</summary>
     UnansweredWriteIsShed,

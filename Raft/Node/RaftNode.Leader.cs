@@ -20,13 +20,15 @@ public sealed partial class RaftNode
     public ProposeOutcome ProposeLevel(ReadOnlyMemory<byte> payload, TimeSpan now) =>
         Propose(EntryKind.Level, payload, now, out _);
 
+    /// <summary>Whether a leader's uncommitted entries, and those that it has not flushed, leave room for more bytes.</summary>
+    internal bool HasRoomFor(long bytes) => !_leading.IsUncommittedFull(bytes) && !IsUnflushedFull(bytes);
+
     private ProposeOutcome Propose(EntryKind kind, ReadOnlyMemory<byte> payload, TimeSpan now, out EntryId id)
     {
         Wake(now);
         id = EntryId.Zero;
         if (Role != Role.Leader) return ProposeOutcome.NotLeader;
-        bool tooMuch = _leading.IsUncommittedFull(payload.Length);
-        if (IsTransferringLeadership || tooMuch || IsUnflushedFull(payload.Length)) return ProposeOutcome.Busy;
+        if (IsTransferringLeadership || !HasRoomFor(payload.Length)) return ProposeOutcome.Busy;
         AppendOwn(kind, payload);
         id = _log.Last;
         return ProposeOutcome.Appended;

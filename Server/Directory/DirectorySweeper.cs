@@ -2,7 +2,7 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Removes registrations of silos whose death Orleans did not report, as after a crash of all silos.</summary>
+/// <summary>Removes the registrations of dead silos.</summary>
 internal sealed class DirectorySweeper(
     IEnumerable<RaftGrainDirectory> directories, IClusterMembershipService membership, IServiceProvider services)
     : Job("directory", TimeSpan.FromMinutes(1))

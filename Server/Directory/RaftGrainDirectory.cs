@@ -64,24 +64,11 @@ internal sealed partial class RaftGrainDirectory(
         }
     }
 
-    public Task UnregisterSilos(List<SiloAddress> siloAddresses) =>
-        UnregisterSilos(siloAddresses, CancellationToken.None);
-
-    public async Task UnregisterSilos(List<SiloAddress> siloAddresses, CancellationToken cancellationToken)
-    {
-        // The sweeper removes them once the store is open.
-        if (IsClosed()) return;
-        HashSet<SiloAddress?> dead = [.. siloAddresses];
-        try
-        {
-            await RemoveAllAsync(address => dead.Contains(address.SiloAddress), cancellationToken);
-        }
-        catch (KeyValueException failure)
-        {
-            // Do not rethrow: after an exception, Orleans would never report a dead silo to this directory again.
-            LogNotRemoved(logger, failure.Message);
-        }
-    }
+    /// <summary>
+    /// Orleans calls this on every silo, and ignores the registrations of dead silos anyway. So they are left to
+    /// <see cref="DirectorySweeper"/>, which scans the directory once for all silos.
+    /// </summary>
+    public Task UnregisterSilos(List<SiloAddress> siloAddresses) => Task.CompletedTask;
 
     /// <summary>Removes the registrations that match, unless they are replaced meanwhile.</summary>
     public Task RemoveAllAsync(Func<GrainAddress, bool> matches, CancellationToken token) => Together.ForEachAsync(
@@ -147,10 +134,6 @@ internal sealed partial class RaftGrainDirectory(
 
     private async Task RemoveAsync(KeyValueEntry row, CancellationToken token) =>
         await Store.CompareAndSetAsync(row.Key, row.Value, replacement: null, cancellationToken: token);
-
-    [LoggerMessage(630, LogLevel.Warning,
-        "Could not remove the registrations of dead silos. Orleans ignores them, and they are removed later. {Reason}")]
-    private static partial void LogNotRemoved(ILogger logger, string reason);
 
     [LoggerMessage(631, LogLevel.Error, "Skipped a row of the grain directory. {Reason}")]
     private static partial void LogUnreadable(ILogger logger, string reason);

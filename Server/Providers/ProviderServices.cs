@@ -29,6 +29,8 @@ internal static class ProviderServices
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));
         builder.Services.TryAddSingleton(services =>
             new RecordStore(services.GetStore(), services.GetRequiredService<ProviderRuntime>()));
+        if (!builder.Services.Any(service => typeof(StatePlacement).Equals(service.ServiceKey)))
+            builder.AddPlacementDirector<StatePlacement, StatePlacementDirector>();
         builder.Services.TryAddSingleton<OwnDeath>();
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();

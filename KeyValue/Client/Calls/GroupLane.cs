@@ -9,6 +9,7 @@ namespace Orleans.Raft.KeyValue;
 internal abstract class GroupLane(KvClient client, GroupId group, RequestKind kind)
 {
     private const int FailuresBeforeLooking = 8;
+    private const string NotSent = "not sent yet";
 
     private readonly Lock _lock = new();
     private readonly Queue<PendingOperation> _queue = new();
@@ -22,7 +23,10 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private RangeMap? _seen;
 
     // Null while all waiting calls fit into one batch.
-    private Backlog? _backlog;
+    private volatile Backlog? _backlog;
+
+    /// <summary>Whether calls wait for more than the batch that is in flight.</summary>
+    public bool IsBehind => _backlog is not null || MustAskForRoom;
 
     protected KvClient Client { get; } = client;
 
@@ -36,7 +40,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private Convoy? Convoy => Client.ConvoyOf(Kind);
 
     /// <summary>Why the last attempt did not succeed; for the message of a call that expires.</summary>
-    protected string LastProblem { get; set; } = "not sent yet";
+    protected string LastProblem { get; set; } = NotSent;
 
     public void Enqueue(PendingOperation operation)
     {
@@ -45,21 +49,17 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             if (_backlog is not null && operation.MayBeShed && _queue.TryPeek(out PendingOperation? oldest)
                 && _backlog.IsTooLong(_queue.Count, oldest.Deadline - Client.Now))
             {
-                // The refusal waits its turn. A caller that tries again at once would otherwise never give up its thread.
-                SharedWork.Start(refused => Shed((PendingOperation)refused!), operation,
-                    TaskCreationOptions.PreferFairness, Client.Scheduler);
+                SharedWork.Start(refused => ShedLaterAsync((PendingOperation)refused!), operation,
+                    TaskCreationOptions.DenyChildAttach, Client.Scheduler);
                 return;
             }
             _queue.Enqueue(operation);
             if (_pumping) return;
             _pumping = true;
         }
-        StartPump(Client.Scheduler);
+        // A lane that was idle waits with the other lanes. Otherwise it would send its first call alone.
+        Client.Starter.Start(this, Convoy?.Boarding);
     }
-
-    // It starts at the end of the scheduler's queue, so that callers about to run still get into the first batch.
-    private void StartPump(TaskScheduler scheduler) => SharedWork.Start(static lane => ((GroupLane)lane!).PumpAsync(),
-        this, TaskCreationOptions.DenyChildAttach | TaskCreationOptions.PreferFairness, scheduler);
 
     /// <summary>Ends overdue calls, whether queued or in flight.</summary>
     public void Sweep(TimeSpan now)
@@ -81,7 +81,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private void EndIfOverdue(PendingOperation operation, TimeSpan now)
     {
-        if (now >= operation.Deadline && !operation.IsEnded)
+        if (now >= operation.Deadline && !operation.IsEnded && now >= Client.Prolong(operation.Deadline))
             operation.Expire(IsWrite, operation.LockWaits > 0 ? KvClient.KeysLocked : LastProblem);
     }
 
@@ -89,9 +89,15 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     private void EndIfLate(PendingOperation operation, TimeSpan now)
     {
         EndIfOverdue(operation, now);
-        if (_backlog is not null && operation.Deadline - now < _backlog.LeastTimeLeft
+        if (_backlog is not null && operation.Deadline + Client.Options.ExtraWait - now < _backlog.LeastTimeLeft
             && operation is { IsEnded: false, MayBeShed: true })
             Shed(operation);
+    }
+
+    private async Task ShedLaterAsync(PendingOperation operation)
+    {
+        await Client.PauseBeforeRefusalAsync(operation.Deadline, CancellationToken.None);
+        Shed(operation);
     }
 
     private void Shed(PendingOperation operation) => operation.Fail(new UnavailableException(
@@ -101,6 +107,12 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     /// <returns>Null if the batch made progress; else how urgently to try again.</returns>
     protected abstract Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch);
 
+    /// <summary>Whether the leader's queue was full, so that a batch waits until the leader has room for it.</summary>
+    protected virtual bool MustAskForRoom => false;
+
+    /// <summary>Asks the leader once, which may clear <see cref="MustAskForRoom"/>.</summary>
+    protected virtual Task AskForRoomAsync(int bytes) => Task.CompletedTask;
+
     /// <summary>Whether the reply to a batch may take far longer than those of other lanes.</summary>
     protected virtual bool MayTakeLong(IReadOnlyList<PendingOperation> batch) => false;
 
@@ -109,24 +121,24 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         Client.Connection.ExecuteAsync(
             Group, new GroupRequest(asKind ?? Kind, encoded) { MayShareMessage = Client.WaitingCalls > _batch.Count });
 
-    private async Task PumpAsync()
+    /// <summary>Sends one batch until it has made progress, and then leaves the next one to the client's starter.</summary>
+    /// <remarks>Invariant: while <c>_pumping</c> is set, exactly one call of this runs or is about to.</remarks>
+    public async Task SendAsync()
     {
-        // A lane that was idle waits with the other lanes. Otherwise it would send its first call alone.
-        if (_batch.Count == 0 && Convoy?.Boarding is { } boarding)
+        for (int failures = 0; ;)
         {
-            await boarding;
-            await Task.Yield();
-        }
-        int failures = 0;
-        while (TakeBatch(hasFailed: failures > 0))
-        {
-            if (failures == 0 && TryChangeScheduler()) return;
-            Retry? retry = null;
             try
             {
-                retry = await SendAsync(failures);
+                while (MustAskForRoom && PlanNextBatch() is > 0 and var bytes) await AskForRoomAsync(bytes);
+                if (!TakeBatch(hasFailed: failures > 0)) return;
+                Retry? retry = await SendOnceAsync(failures);
                 Settle();
-                if (retry is { } urgency) await PrepareNextAsync(urgency, ++failures);
+                if (retry is not { } urgency)
+                {
+                    NoteProgress();
+                    break;
+                }
+                if (urgency != Retry.WhenRoom) await PrepareNextAsync(urgency, ++failures);
             }
             // The reply is invalid or the connection object is broken. Fail the calls now, so that they do not wait for
             // their deadline.
@@ -136,30 +148,38 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             {
                 FailBatch(failure);
                 Settle();
-                retry = null;
+                break;
             }
-            if (retry is not null) continue;
-            failures = 0;
-            await _together;
-            // Let the callers that were just answered run first, so that their next calls make it into the next batch.
-            await Task.Yield();
+        }
+        if (_backlog is not null && _together.IsCompleted) Client.Starter.StartFull(this);
+        else Client.Starter.Start(this, _together);
+    }
+
+    private void NoteProgress()
+    {
+        if (IsBehind) Client.NoteBacklogServed();
+        lock (_lock)
+        {
+            if (_batch.RemoveAll(static o => o.IsEnded) is > 0 and var ended) _backlog?.NoteAnswered(ended, Client.Now);
+        }
+        LastProblem = IsBehind ? "it waited behind other calls" : NotSent;
+    }
+
+    /// <summary>Notes that the leader is full, and returns about how large the next batch will be; 0 if no call waits.</summary>
+    private int PlanNextBatch()
+    {
+        lock (_lock)
+        {
+            if (!Client.Options.Faults.Has(FaultPoint.BacklogIgnored)) (_backlog ??= new Backlog(Client.Options, Client.Now)).NoteFull();
+            int bytes = 0, most = _backlog?.BatchBytes ?? Client.Options.MaxBatchBytes;
+            foreach (PendingOperation operation in _batch.Concat(_queue))
+                if (!operation.IsEnded && (bytes += operation.Encoded.Length) >= most) break;
+            return bytes;
         }
     }
 
-    /// <summary>Leaves the batch to a new send loop if a backlog has begun or ended.</summary>
-    private bool TryChangeScheduler()
-    {
-        if (Client.BacklogScheduler is not { } forBacklog) return false;
-        TaskScheduler wanted = _backlog is null ? Client.Scheduler : forBacklog;
-        if (wanted == TaskScheduler.Current) return false;
-        // A call that expires meanwhile has not been sent.
-        Settle();
-        StartPump(wanted);
-        return true;
-    }
-
     /// <summary>Sends the batch, and determines when the next batch should be sent.</summary>
-    private async Task<Retry?> SendAsync(int failures)
+    private async Task<Retry?> SendOnceAsync(int failures)
     {
         _together = Task.CompletedTask;
         // Other lanes must not wait for a group that keeps failing, or for a batch that takes long.
@@ -174,7 +194,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         }
         finally
         {
-            _together = convoy.ReturnAsync(this, mayWait: succeeded && !HasFullBatch());
+            _together = convoy.ReturnAsync(this, mayWait: succeeded && _backlog is null && !HasFullBatch());
         }
     }
 
@@ -252,14 +272,13 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
             // A call that has ended must not be resent much later, when its session may be gone.
             TimeSpan now = Client.Now;
             foreach (PendingOperation operation in _batch) EndIfLate(operation, now);
-            int ended = _batch.RemoveAll(static o => o.IsEnded);
+            _batch.RemoveAll(static o => o.IsEnded);
             if (hasFailed) _backlog?.NoteFailure();
-            else if (ended > 0) _backlog?.NoteAnswered(ended, now);
-            int mostBytes = _backlog?.BatchBytes ?? Client.Options.MaxBatchBytes;
+            int maxBytes = _backlog?.BatchBytes ?? Client.Options.MaxBatchBytes;
             int bytes = _batch.Sum(static o => o.Encoded.Length);
             while (_batch.Count < Client.Options.MaxBatchOperations && _queue.TryPeek(out PendingOperation? next))
             {
-                if (!next.IsEnded && _batch.Count > 0 && bytes + next.Encoded.Length > mostBytes) break;
+                if (!next.IsEnded && _batch.Count > 0 && bytes + next.Encoded.Length > maxBytes) break;
                 _queue.Dequeue();
                 EndIfLate(next, now);
                 if (next.IsEnded) continue;
@@ -328,6 +347,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     {
         AtOnce,
         Later,
+
+        /// <summary>The leader's queue is full, and it says when that has changed.</summary>
+        WhenRoom,
 
         /// <summary>The group is frozen for a merge, so another group may soon own its keys.</summary>
         Merging,

@@ -19,7 +19,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     private readonly Convoy? _writeConvoy;
     private readonly Convoy? _readConvoy;
     private readonly Lock _lock = new();
-    private readonly Dictionary<(GroupId Group, RequestKind Kind), GroupLane> _lanes = [];
+    private readonly Dictionary<(GroupId Group, RequestKind Kind, bool IsUrgent), GroupLane> _lanes = [];
     private readonly ulong _ownNumber;
     private SplitMix64 _random;
     private volatile bool _disposed;
@@ -34,6 +34,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (problems.Count > 0) throw new ArgumentException(string.Join(" ", problems), nameof(options));
         Connection = connection;
         Scheduler = scheduler;
+        Starter = new LaneStarter(scheduler, loop: null);
         Options = options;
         Pending = new PendingCalls(options);
         _time = time;
@@ -62,8 +63,13 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <summary>The map of keys. Clients of one connection may share it, also with that connection.</summary>
     internal KnownRoutes Known { get; init; } = new();
 
-    /// <summary>If set, runs the lanes that have a backlog, so that their batches do not wait behind callers.</summary>
-    internal TaskScheduler? BacklogScheduler { get; init; }
+    /// <summary>If set, runs the lanes, so that their replies and full batches do not wait behind callers.</summary>
+    internal TaskScheduler LaneScheduler
+    {
+        init => Starter = new LaneStarter(Scheduler, value);
+    }
+
+    internal LaneStarter Starter { get; private init; }
 
     /// <summary>How many calls are queued or under way.</summary>
     internal int WaitingCalls => Pending.Count;
@@ -254,7 +260,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         double unit;
         lock (_lock) unit = _random.NextUnit();
         var wait = TimeSpan.FromMilliseconds(limit * (0.5 + unit / 2));
-        TimeSpan left = deadline - Now;
+        TimeSpan left = Prolong(deadline) - Now;
         // A delay of less than a millisecond ends at once, so the caller would spin until its deadline.
         if (left > TimeSpan.Zero) await Task.Delay(wait < left ? wait : TimeSpan.FromTicks(Math.Max(left.Ticks, TimeSpan.TicksPerMillisecond)), _time);
     }
@@ -277,7 +283,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     internal void Enqueue(GroupId group, RequestKind kind, PendingOperation operation)
     {
-        GroupLane lane = LaneOf(group, kind);
+        GroupLane lane = LaneOf(group, kind, isUrgent: false);
+        // Urgent writes pass a backlog in a lane of their own.
+        if (kind == RequestKind.Write && lane.IsBehind && operation.IsUrgent) lane = LaneOf(group, kind, isUrgent: true);
         lane.Enqueue(operation);
         // The final sweep in DisposeAsync may already have run.
         if (_disposed) lane.Sweep(TimeSpan.MaxValue);
@@ -306,7 +314,8 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     {
         token.ThrowIfCancellationRequested();
         ObjectDisposedException.ThrowIf(_disposed, this);
-        Pending.Add(kind, encoded.Length, mayUseReserve || PendingOperation.EndsTransaction(kind, encoded));
+        if (!Pending.TryAdd(kind, encoded.Length, mayUseReserve || PendingOperation.EndsTransaction(kind, encoded)))
+            return RefuseBytesAsync(deadline, token);
         var operation = new PendingOperation(this, kind, encoded, deadline, expected, canMove)
         {
             MayUseReserve = mayUseReserve,
@@ -316,13 +325,13 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         return operation.Task;
     }
 
-    private GroupLane LaneOf(GroupId group, RequestKind kind)
+    private GroupLane LaneOf(GroupId group, RequestKind kind, bool isUrgent)
     {
         lock (_lock)
         {
-            if (_lanes.TryGetValue((group, kind), out GroupLane? lane)) return lane;
+            if (_lanes.TryGetValue((group, kind, isUrgent), out GroupLane? lane)) return lane;
             lane = kind == RequestKind.Write ? new WriteLane(this, group) : new ReadLane(this, group, kind);
-            _lanes[(group, kind)] = lane;
+            _lanes[(group, kind, isUrgent)] = lane;
             return lane;
         }
     }

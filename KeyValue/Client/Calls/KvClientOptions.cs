@@ -5,10 +5,19 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>How a <see cref="KvClient"/> behaves.</summary>
 public sealed record KvClientOptions
 {
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
+
+    private OptionalSetting<TimeSpan> _timeout;
+
     /// <summary>
-    /// How long a call may take, including retries. For a scan it applies to each wait for the next row. Default 5 s.
+    /// How long a call may take, including retries. For a scan it applies to each wait for the next row. Default 5 s. If
+    /// it is not set, a call inside a silo also waits for its turn while the store serves earlier ones.
     /// </summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan Timeout
+    {
+        get => _timeout.Get(this, DefaultTimeout);
+        init => _timeout.Set(this, value, DefaultTimeout);
+    }
 
     /// <summary>The first wait before a batch is sent again; doubles with every failure in a row, with jitter. Default
     /// 2 ms.</summary>
@@ -47,7 +56,19 @@ public sealed record KvClientOptions
     /// <summary>How many bytes of calls may wait: 256 MiB, or as much for every 5 s of a longer timeout.</summary>
     internal long MaxQueuedBytes => (long)((256 << 20) * Math.Max(1, BoundedTimeout.TotalSeconds / 5));
 
+    /// <summary>How much longer than <see cref="Timeout"/> a call may stay in the queue of a group that makes progress.</summary>
+    internal TimeSpan ExtraWait { get; private init; }
+
     internal FaultPoints Faults { get; init; }
+
+    /// <summary>
+    /// Lets calls wait for most of the time that their callers will. Waiting is cheap, while a refused write has already
+    /// cost a grain call and a serialization, and its caller comes back at once.
+    /// </summary>
+    internal KvClientOptions ForCallersThatWait(TimeSpan callerTimeout) =>
+        _timeout.Given is null && (callerTimeout / 3 * 2) - DefaultTimeout is { Ticks: > 0 } extra
+            ? this with { ExtraWait = new(Math.Min(extra.Ticks, TimeSpan.TicksPerDay)) }
+            : this;
 
     /// <summary>Returns a message for each invalid option; empty if all are valid.</summary>
     public IReadOnlyList<string> Validate()

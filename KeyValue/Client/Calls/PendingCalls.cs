@@ -17,18 +17,20 @@ internal sealed class PendingCalls(KvClientOptions options)
     /// <summary>The size of the calls that are not small.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
-    /// <exception cref="UnavailableException">Too much is pending, and the call is not counted.</exception>
+    public static UnavailableException Refusal(string what) =>
+        new($"{what} are already pending in this client; nothing was sent. Send fewer at a time.");
+
+    /// <summary>Counts a call, unless too many bytes are pending.</summary>
+    /// <exception cref="UnavailableException">Too many calls are pending, and this one is not counted.</exception>
     /// <param name="isEssential">Whether the call passes the limit of bytes.</param>
-    public void Add(RequestKind kind, int bytes, bool isEssential = false)
+    public bool TryAdd(RequestKind kind, int bytes, bool isEssential = false)
     {
         if (kind == RequestKind.LinearizableRead) Interlocked.Increment(ref _reads);
         bool areTooMany = Interlocked.Increment(ref _count) > options.MaxQueuedOperations;
         bool areTooLarge = bytes > SmallBytes && Interlocked.Add(ref _bytes, bytes) > options.MaxQueuedBytes;
-        if (!areTooMany && (!areTooLarge || isEssential)) return;
+        if (!areTooMany && (!areTooLarge || isEssential)) return true;
         Remove(kind, bytes);
-        string what = areTooMany ? $"{options.MaxQueuedOperations} calls" : $"{options.MaxQueuedBytes >> 20} MiB";
-        throw new UnavailableException(
-            $"{what} are already pending in this client; nothing was sent. Send fewer at a time.");
+        return areTooMany ? throw Refusal($"{options.MaxQueuedOperations} calls") : false;
     }
 
     public void Remove(RequestKind kind, int bytes)

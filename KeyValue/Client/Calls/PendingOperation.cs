@@ -77,6 +77,17 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     public bool MayBeShed => !IsSent && !MayUseReserve && !EndsTransaction(_kind, Encoded)
         && (!MayBeApplied || _client.Options.Faults.Has(FaultPoint.UnansweredWriteIsShed));
 
+    /// <summary>Whether a write must not wait behind data: it releases locks, renews one, or registers a grain.</summary>
+    public bool IsUrgent
+    {
+        get
+        {
+            if (MayUseReserve || EndsTransaction(_kind, Encoded)) return true;
+            var keys = new OperationKeys(ParsedOperation.Parse(Encoded, _client.Limits, out _));
+            return keys.MoveNext() && ReservedKeys.IsOfRunningProcess(keys.Key);
+        }
+    }
+
     public static bool EndsTransaction(RequestKind kind, byte[] encoded) => kind == RequestKind.Write
         && Operation.KindOf(encoded) is OperationKind.Decide or OperationKind.Finish or OperationKind.Forget;
 

@@ -46,7 +46,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
                     is not (0 or AnswerStatus.Committed or AnswerStatus.WrongRange or AnswerStatus.Aborted))
                     throw KvClient.Refused(part.Answer.Status);
             }
-            if (client.Now >= deadline) throw NotCommitted("its keys were locked or moved to other groups");
+            if (client.Now >= client.Prolong(deadline)) throw NotCommitted("its keys were locked or moved to other groups");
             // After a slow attempt, ask the groups to wait longer for the next decision. Otherwise they would abort
             // every attempt as overdue.
             patience = Math.Clamp(2 * (long)(client.Now - start).TotalMilliseconds, patience,
@@ -88,9 +88,9 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
             deciding.Answer = await client.SendWrite(
                 deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token, call.MayUseReserve);
         }
-        catch (StoreFullException)
+        catch (KeyValueException refusal) when (refusal is StoreFullException or UnavailableException)
         {
-            // The decision was never proposed, so abort. The locks must not block the deletes that would free space.
+            // The decision is never applied, so abort. The locks must not block the deletes that would free space.
             finisher.Abort(identity.Id, others);
             throw;
         }

@@ -19,6 +19,27 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     private byte[]? _start;
     private RangeMap? _startSeen;
 
+    // What the leader has said last about its queue. Room that was kept counts as full again once a batch has used it.
+    private volatile RoomStatus _room = RoomStatus.Free;
+    private bool _wasRefused;
+
+    protected override bool MustAskForRoom => _room == RoomStatus.Full;
+
+    protected override async Task AskForRoomAsync(int bytes)
+    {
+        RoomStatus? answer = null;
+        try
+        {
+            if (_session is { } session)
+                answer = RoomRequest.StatusOf(await Client.Connection.ExecuteAsync(Group, new RoomRequest(session, bytes).Encode()));
+        }
+        finally
+        {
+            // Without an answer the batch is sent, and meets the same trouble as the question.
+            _room = answer ?? RoomStatus.Free;
+        }
+    }
+
     protected override async Task<Retry?> AttemptAsync(IReadOnlyList<PendingOperation> batch)
     {
         // A new cluster may give the number of the old session to another client.
@@ -36,6 +57,11 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
             writer.Add(operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded);
 
         GroupReply reply = await ExecuteAsync(writer.Finish(), usesReserve ? RequestKind.WriteFromReserve : null);
+        bool isFull = RoomRequest.IsFull(reply);
+        // After a second refusal in a row, asking has not helped, so the lane backs off too.
+        bool waitsForRoom = isFull && !_wasRefused;
+        _wasRefused = isFull;
+        _room = isFull || _room == RoomStatus.Kept ? RoomStatus.Full : RoomStatus.Free;
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
@@ -61,7 +87,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
                 break;
         }
         LastProblem = Describe(reply);
-        return RetryAfter(reply);
+        return waitsForRoom ? Retry.WhenRoom : RetryAfter(reply);
     }
 
     /// <summary>Forgets a session that has probably expired. In such a session, one slow attempt would make a write's outcome unknown.</summary>

@@ -41,7 +41,7 @@ internal sealed class CombiningLane(
             GroupReply reply = await target.ExecuteAsync(group, new GroupRequest(kind, Combine()));
             // Nothing was proposed, perhaps because of a single caller. Send each batch separately, so that this caller
             // does not hold up the others.
-            if (reply is { Status: GroupReplyStatus.Busy, Reason: null } && _batch.Count > 1)
+            if (reply is { Status: GroupReplyStatus.Busy, Reason: null } && !RoomRequest.IsFull(reply) && _batch.Count > 1)
             {
                 foreach (Part part in _batch)
                     part.SetResult(await target.ExecuteAsync(group, new GroupRequest(kind, part.Batch)));

@@ -51,10 +51,10 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         if (group.Descriptor.Start.AsSpan().SequenceEqual(key))
         {
             // The boundary becomes a person's, and so it stays.
-            bool wasForLoad = registry.LoadBoundaries.Has(group.Descriptor);
-            if (wasForLoad && registry.MergeOf(id) is { } merge) return UnderWay(merge.Describe());
-            registry.LoadBoundaries.Remove(id);
-            return request.IsRepeat || wasForLoad
+            bool wasAutomatic = registry.Boundaries.CauseOf(group.Descriptor) != SplitCause.Person;
+            if (wasAutomatic && registry.MergeOf(id) is { } merge) return UnderWay(merge.Describe());
+            registry.Boundaries.Remove(id);
+            return request.IsRepeat || wasAutomatic
                 ? Done($"{id} begins at the key")
                 : Refused($"The key is a boundary already: {id} begins there.");
         }
@@ -253,11 +253,15 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
     /// <summary>How long ago each recent decision was made.</summary>
     public IReadOnlyList<TimeSpan> RecentAges { private get; init; } = [];
 
-    private BalanceOverview Balance() => new(registry.IsBalanceOn,
+    private BalanceOverview Balance()
+    {
+        var round = new PlacementRound(_model, options);
+        return new(registry.IsBalanceOn,
         [
             .. registry.Groups.Values.Where(g => g.Move is not null).Select(g => Describe(g, g.Move!)),
             .. registry.Merges.Values.Select(merge => merge.Describe()),
-        ], [.. new LoadSplits(new PlacementRound(_model, options)).DescribeUseless(), .. recent]);
+        ], [.. new LoadSplits(round).DescribeUseless(), .. new SmallMerges(round).DescribeEmpty(), .. recent]);
+    }
 
     private static string Describe(GroupEntry group, PlannedMove move)
     {

@@ -31,7 +31,21 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private TimeSpan _decidesFrom;
     private TimeSpan _tickedAt;
 
-    private PlacementOptions Placement => node.AreAllOnDisk ? options.Placement.OnDisk() : options.Placement;
+    /// <summary>The options, with the defaults that suit the cluster as it is now.</summary>
+    private PlacementOptions Placement
+    {
+        get
+        {
+            int nodes = Math.Max(1, _registry?.Nodes.Values.Count(entry => entry.Row.Intent == NodeIntent.Member) ?? 0);
+            PlacementOptions placement = options.Placement.ForNodes(nodes);
+            // After a rollback, version 0.5.0 would split all larger groups at once.
+            return !node.AreAllOnDisk ? placement
+                : _registry is not { Level: >= FeatureLevel.Release060 } registry ? placement.OnDisk()
+                // A split is for good, so a store whose size is not known yet counts as a large one.
+                : registry.Groups.Values.Any(group => group.Report is null) ? placement.OnDisk(long.MaxValue, nodes)
+                : placement.OnDisk(registry.Groups.Values.Sum(group => group.Report!.Bytes), nodes);
+        }
+    }
 
     /// <summary>
     /// Whether this is the active controller: it has read its rows, and its node still leads the meta group.
@@ -297,8 +311,10 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     {
         GroupId child = registry.TakeGroupId();
         registry.NoteSplit(split.Group, child, now);
-        registry.LoadBoundaries.RemoveUnused(registry.NextGroup, registry.Groups.ContainsKey);
-        if (split is { IsForLoad: true, Key: { } key }) registry.LoadBoundaries.Add(child, key);
+        registry.Boundaries.RemoveUnused(registry.NextGroup, registry.Groups.ContainsKey);
+        // A controller of 0.5.0 cannot read the rows of boundaries that were made for size.
+        if (split.Cause == SplitCause.Load || (split.Cause == SplitCause.Size && registry.Level >= FeatureLevel.Release060))
+            registry.Boundaries.Add(child, new Boundary(split.Cause, split.Key ?? []));
         return split with { Child = child };
     }
 

@@ -5,6 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>
 /// The loads of a report's groups. Like the level, they travel as the problem of an impossible merge, which older
 /// controllers ignore. Its text is Base64 of, for each group: writes, reads, two flags, the verdict, and maybe a key.
+/// The upper half of the verdict's byte is the spanning tenths. A controller of 0.5.0 ignores a verdict that has them.
 /// </content>
 internal static partial class ControlFrame
 {
@@ -21,7 +22,7 @@ internal static partial class ControlFrame
             buffer.Varint((uint)load.Reads);
             buffer.Flag(load.IsUnknown);
             buffer.Flag(load.NeedsCore);
-            buffer.Byte((byte)load.Advice.Verdict);
+            buffer.Byte((byte)((load.Advice.SpanningTenths << 4) | (int)load.Advice.Verdict));
             WriteOptional(buffer, load.Advice.Key);
         }
         return groups.Count == 0 ? null : Convert.ToBase64String(buffer.Written);
@@ -39,7 +40,7 @@ internal static partial class ControlFrame
                 || !reader.TryFlag(out bool isUnknown) || !reader.TryFlag(out bool needsCore)
                 || !reader.TryByte(out byte verdict) || !TryReadOptional(ref reader, out byte[]? key))
                 return false;
-            var advice = new SplitAdvice((SplitVerdict)verdict, key);
+            var advice = new SplitAdvice((SplitVerdict)(verdict & 0xf), key) { SpanningTenths = verdict >> 4 };
             var load = new GroupLoad(writes, reads) { IsUnknown = isUnknown, NeedsCore = needsCore, Advice = advice };
             groups[i] = groups[i] with { Load = load };
         }

@@ -28,6 +28,14 @@ internal static partial class ControlFrame
         buffer.Block(part.Chunk.Data.Span);
     }
 
+    private static void Write(ByteBuffer buffer, MergeChanges changes)
+    {
+        buffer.Byte((byte)Kind.MergeChanges);
+        buffer.Varint(changes.Target.Value);
+        buffer.Varint(changes.Merge.Value);
+        buffer.Block(changes.Content.Span);
+    }
+
     private static void Write(ByteBuffer buffer, MergeReply reply)
     {
         buffer.Byte((byte)Kind.MergeReply);
@@ -104,6 +112,12 @@ internal static partial class ControlFrame
             return null;
         return new MergePart(target, new MergeChunk(merge, source, offset, total, checksum, data.ToArray()));
     }
+
+    private static MergeChanges? ReadMergeChanges(ref ByteReader reader) =>
+        reader.TryGroup(out GroupId target) && TryMerge(ref reader, out MergeId merge)
+        && reader.TryBlock(out ReadOnlySpan<byte> content) && content.Length <= 2 * MergeContent.MaxChunkBytes
+            ? new MergeChanges(target, merge, content.ToArray())
+            : null;
 
     private static MergeReply? ReadMergeReply(ref ByteReader reader)
     {

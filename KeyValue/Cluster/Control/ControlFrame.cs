@@ -35,6 +35,7 @@ internal static partial class ControlFrame
         NodeNotice = 12,
         Outlook = 13,
         Newcomer = 14,
+        MergeChanges = 15,
     }
 
     private enum OrderKind : byte
@@ -69,6 +70,7 @@ internal static partial class ControlFrame
             case Orders orders: Write(buffer, orders); break;
             case Redirect redirect: Write(buffer, redirect); break;
             case MergePart part: Write(buffer, part); break;
+            case MergeChanges changes: Write(buffer, changes); break;
             case MergeReply reply: Write(buffer, reply); break;
             case StepsCall call: Write(buffer, call); break;
             case StepsReply reply: Write(buffer, reply); break;
@@ -112,6 +114,7 @@ internal static partial class ControlFrame
             Kind.Redirect => ReadRedirect(ref reader),
             Kind.Dismissal => TryReadToDo(ref reader, out List<Decision> toDo) ? new Dismissal(toDo) : null,
             Kind.MergePart => ReadMergePart(ref reader),
+            Kind.MergeChanges => ReadMergeChanges(ref reader),
             Kind.MergeReply => ReadMergeReply(ref reader),
             Kind.StepsCall => ReadStepsCall(ref reader),
             Kind.StepsReply => ReadStepsReply(ref reader),

@@ -85,6 +85,10 @@ internal sealed record Dismissal(IReadOnlyList<Decision> ToDo) : ControlMessage;
 /// </summary>
 internal sealed record MergePart(GroupId Target, MergeChunk Chunk) : ControlMessage;
 
+/// <summary>Goes before the first <see cref="MergePart"/>, from level 5. It has no answer.</summary>
+/// <param name="Content">See <see cref="NoteKind.MergedChanges"/>.</param>
+internal sealed record MergeChanges(GroupId Target, MergeId Merge, ReadOnlyMemory<byte> Content) : ControlMessage;
+
 /// <summary>The target's response to a chunk. Sent as one byte.</summary>
 internal enum MergeReplyStatus : byte
 {

@@ -14,6 +14,9 @@ internal sealed class GroupEntry(GroupDescriptor descriptor)
 
     public TimeSpan ReportedAt { get; set; }
 
+    /// <summary>Null unless the last reports have shown no key.</summary>
+    public TimeSpan? EmptySince { get; set; }
+
     public LoadHistory Load { get; } = new();
 
     /// <summary>

@@ -18,7 +18,7 @@ internal sealed class GroupTable
     /// <summary>Whether the cluster is busy, and has been for longer than a burst.</summary>
     public bool HasLastingLoad { get; private set; }
 
-    public required LoadBoundaries LoadBoundaries { get; init; }
+    public required Boundaries Boundaries { get; init; }
 
     /// <summary>Sorted by id.</summary>
     public IReadOnlyDictionary<GroupId, GroupEntry> Entries => _entries;

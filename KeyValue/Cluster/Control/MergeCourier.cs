@@ -4,7 +4,11 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>The result of asking for a frozen group's content. If both fields are null, try again later.</summary>
 /// <param name="Problem">Why the merge is impossible, or null.</param>
-internal readonly record struct MergeCut(MergeContent? Content, string? Problem);
+internal readonly record struct MergeCut(MergeContent? Content, string? Problem)
+{
+    /// <summary>The group's latest changes, for its watchers; may be empty.</summary>
+    public ReadOnlyMemory<byte> Changes { get; init; }
+}
 
 /// <summary>The services that a node provides to its <see cref="MergeCourier"/>.</summary>
 internal interface IMergeNode
@@ -96,7 +100,7 @@ internal sealed class MergeCourier(IMergeNode node)
                 return problem;
             }
             if (cut.Content is not { } content) return "it is not frozen yet";
-            _shipment = new Shipment(order, content) { OrderedAt = node.Now };
+            _shipment = new Shipment(order, content) { OrderedAt = node.Now, Changes = cut.Changes };
             Send(_shipment);
             return $"{content.Bytes.Length} bytes go to {order.TargetNode}";
         }
@@ -137,6 +141,8 @@ internal sealed class MergeCourier(IMergeNode node)
 
     private void Send(Shipment shipment)
     {
+        if (shipment is { NextOffsetBytes: 0, Changes.IsEmpty: false })
+            node.Send(shipment.TargetNode, new MergeChanges(shipment.Target, shipment.Merge, shipment.Changes));
         if (shipment.Content.ChunkAt(shipment.NextOffsetBytes, node.MostChunkBytes) is { } chunk)
             node.Send(shipment.TargetNode, new MergePart(shipment.Target, chunk));
     }
@@ -148,6 +154,8 @@ internal sealed class MergeCourier(IMergeNode node)
         public GroupId Target => order.Target;
 
         public MergeContent Content => content;
+
+        public ReadOnlyMemory<byte> Changes { get; init; }
 
         public NodeName TargetNode { get; set; } = order.TargetNode;
 

@@ -90,7 +90,7 @@ internal sealed partial class MetaRegistry
         _unwritten.Add(MetaRows.Put(Groups[target].Descriptor));
         _unwritten.Add(MetaRows.Put(new MergedGroup(source, target)));
         _unwritten.Add(MetaRows.DeleteGroup(source));
-        LoadBoundaries.NoteMerge(source, Groups[target].Descriptor);
+        Boundaries.NoteMerge(source, Groups[target].Descriptor);
         _unwritten.Add(MetaRows.DeleteMerge(id));
     }
 

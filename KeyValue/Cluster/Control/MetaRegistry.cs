@@ -24,7 +24,7 @@ internal sealed partial class MetaRegistry
         Controller = controller;
         _options = options;
         _faults = faults;
-        _groups = new GroupTable { LoadBoundaries = new LoadBoundaries(state.LoadBoundaries, _unwritten) };
+        _groups = new GroupTable { Boundaries = new Boundaries(state.Boundaries, _unwritten) };
         NextGroup = state.NextGroup;
         IsBalanceOn = state.IsBalanceOn;
         Revision = revision;
@@ -68,7 +68,7 @@ internal sealed partial class MetaRegistry
 
     public IReadOnlyDictionary<GroupId, GroupEntry> Groups => _groups.Entries;
 
-    public LoadBoundaries LoadBoundaries => _groups.LoadBoundaries;
+    public Boundaries Boundaries => _groups.Boundaries;
 
     /// <inheritdoc cref="GroupTable.AdvanceLoads"/>
     public void AdvanceLoads(TimeSpan now) => _groups.AdvanceLoads(
@@ -293,7 +293,10 @@ internal sealed partial class MetaRegistry
             LoadSplitKey = report?.LoadSplitKey,
             Load = entry.Load.Current,
             QuietFor = entry.Load.QuietFor,
-            WasSplitForLoad = LoadBoundaries.Has(entry.Descriptor) || _faults.Has(FaultPoint.AnySplitCountsAsForLoad),
+            SplitCause = _faults.Has(FaultPoint.AnySplitCountsAsForLoad) ? SplitCause.Load
+                : _faults.Has(FaultPoint.AnySplitCountsAsForSize) ? SplitCause.Size
+                : Boundaries.CauseOf(entry.Descriptor),
+            EmptyFor = now - entry.EmptySince,
             // A suspected member is assumed to stay unheard until the next report.
             Members = report is null ? [] : [.. report.Members.Select(member =>
                 member.SilentFor >= _options.SuspectAfter
@@ -319,6 +322,7 @@ internal sealed partial class MetaRegistry
             return;
         }
         entry ??= new GroupEntry(told);
+        if (!isKnown) Boundaries.NoteNew(told);
         if (!isKnown || !entry.Descriptor.Equals(told))
         {
             SetGroup(entry, told);
@@ -328,6 +332,7 @@ internal sealed partial class MetaRegistry
         entry.Leader = from;
         entry.Report = report;
         entry.ReportedAt = now;
+        entry.EmptySince = report.Keys > 0 ? null : entry.EmptySince ?? now;
         entry.Load.Take(report);
     }
 

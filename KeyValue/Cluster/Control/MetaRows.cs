@@ -14,8 +14,8 @@ internal sealed record NodeRow(NodeName Name, StoreId Store, string Zone, NodeIn
 /// unfinished merge. <c>x/ID</c>: a group that was merged away. <c>id</c>: the next group number. <c>im</c>: the next
 /// merge number. <c>b</c>: whether balancing is on. <c>l</c>: the cluster's <see cref="FeatureLevel"/>, if any, which
 /// keeps an older program from becoming the controller. Each value begins with a version byte. The row
-/// <c>u</c>, a <see cref="HoldRow"/>, lies in <see cref="HiddenFamily"/>. The rows <c>d/ID</c>, the
-/// <see cref="LoadBoundaries"/>, lie in <see cref="LoadFamily"/>.
+/// <c>u</c>, a <see cref="HoldRow"/>, lies in <see cref="HiddenFamily"/>. The <see cref="Boundaries"/>,
+/// <c>d/ID</c> for load and from level 5 <c>z/ID</c> for size, lie in <see cref="LoadFamily"/>.
 /// </summary>
 internal static class MetaRows
 {
@@ -32,7 +32,7 @@ internal static class MetaRows
     private const string MergePrefix = "m/";
     private const string MergedPrefix = "x/";
     private const string SplitPrefix = "s/";
-    private const string LoadBoundaryPrefix = "d/";
+    private const string LoadBoundaryPrefix = "d/", SizeBoundaryPrefix = "z/";
     private const string NextGroupKey = "id";
     private const string NextMergeKey = "im";
     private const string BalanceKey = "b";
@@ -107,15 +107,15 @@ internal static class MetaRows
 
     public static WriteOperation DeleteSplit(GroupId child) => new(Key(SplitPrefix + Number(child)), null);
 
-    public static WriteOperation PutLoadBoundary(GroupId group, byte[] start)
+    public static WriteOperation Put(GroupId group, Boundary boundary)
     {
         ByteBuffer value = Begin();
-        value.Block(start);
-        return new WriteOperation(Key(LoadBoundaryPrefix + Number(group)), value.ToArray(), LoadFamily);
+        value.Block(boundary.Start);
+        return Delete(group, boundary) with { Value = value.ToArray() };
     }
 
-    public static WriteOperation DeleteLoadBoundary(GroupId group) =>
-        new(Key(LoadBoundaryPrefix + Number(group)), null, LoadFamily);
+    public static WriteOperation Delete(GroupId group, Boundary boundary) =>
+        new(Key((boundary.Cause == SplitCause.Load ? LoadBoundaryPrefix : SizeBoundaryPrefix) + Number(group)), null, LoadFamily);
 
     public static WriteOperation PutNextGroup(uint next)
     {
@@ -218,12 +218,10 @@ internal static class MetaRows
             if (!TryParse(name, SplitPrefix, out GroupId child) || !reader.TryGroup(out GroupId parent)) return false;
             state.Splits[child] = parent;
         }
-        else if (name.StartsWith(LoadBoundaryPrefix, StringComparison.Ordinal))
+        else if (name.Length > 2 && name[..2] is (LoadBoundaryPrefix or SizeBoundaryPrefix) and var prefix)
         {
-            if (!TryParse(name, LoadBoundaryPrefix, out GroupId group)
-                || !reader.TryBlock(out ReadOnlySpan<byte> start))
-                return false;
-            state.LoadBoundaries[group] = start.ToArray();
+            if (!TryParse(name, prefix, out GroupId group) || !reader.TryBlock(out ReadOnlySpan<byte> start)) return false;
+            state.Boundaries[group] = new Boundary(prefix == LoadBoundaryPrefix ? SplitCause.Load : SplitCause.Size, start.ToArray());
         }
         else if (!TryLoadClusterValue(state, name, ref reader)) return false;
         return reader.IsAtEnd;
@@ -338,8 +336,8 @@ internal sealed class MetaState
     /// <summary>Maps the new group of each ordered split to its parent.</summary>
     public SortedDictionary<GroupId, GroupId> Splits { get; } = [];
 
-    /// <summary>The first key of each group that was split off for load.</summary>
-    public SortedDictionary<GroupId, byte[]> LoadBoundaries { get; } = [];
+    /// <summary>The groups that the controller has split off by itself.</summary>
+    public SortedDictionary<GroupId, Boundary> Boundaries { get; } = [];
 
     /// <summary>The next group id. It is higher than every id used so far.</summary>
     public uint NextGroup { get; set; }

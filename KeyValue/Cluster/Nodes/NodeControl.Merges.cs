@@ -14,7 +14,10 @@ internal sealed partial class NodeControl
         MergeAnswer frozen = await leader.FreezeAsync(order.Merge, order.Target, order.RangeVersion);
         return frozen.Status switch
         {
-            MergeStatus.Done => new MergeCut(await leader.CutForMergeAsync(order.Merge), null),
+            MergeStatus.Done => new MergeCut(await leader.CutForMergeAsync(order.Merge), null)
+            {
+                Changes = await leader.CutChangesAsync(order.Merge),
+            },
             MergeStatus.Refused => new MergeCut(null, frozen.Reason ?? $"{order.Group} cannot be frozen"),
             _ => default,
         };

@@ -456,6 +456,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             case Orders orders: Agent.Receive(from, orders); break;
             case Redirect redirect: Agent.Receive(from, redirect); break;
             case MergePart part: Start(() => AbsorbAsync(from, part)); break;
+            case MergeChanges changes: _host.Find(changes.Target)?.KeepMergedChanges(changes.Merge, changes.Content); break;
             case MergeReply reply: _courier.Receive(reply); break;
             case StepsCall call: Start(() => _resolver.ServeAsync(from, call)); break;
             case StepsReply reply: _resolver.Receive(reply); break;

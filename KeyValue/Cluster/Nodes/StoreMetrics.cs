@@ -32,8 +32,11 @@ public sealed class StoreMetrics : IDisposable
 
     private void AddCounters()
     {
+        Count("raft.write_batches", "{batch}", StoreCount.WriteBatches, "Batches of writes that this node's leaders took.");
         Count("raft.proposed_batches", "{batch}", StoreCount.ProposedBatches,
-            "Batches of writes that this node's leaders appended.");
+            "Log entries that this node's leaders made of those batches.");
+        Count("raft.replica_turns", "{turn}", StoreCount.Turns, "Times that a replica here worked through its inbox.");
+        Count("raft.replica_ticks", "{tick}", StoreCount.Ticks, "Ticks of the timers of the replicas here.");
         Count("raft.committed_entries", "{entry}", StoreCount.CommittedEntries, "Log entries known to be committed.");
         Count("raft.applied_entries", "{entry}", StoreCount.AppliedEntries,
             "Log entries applied, or covered by an installed snapshot.");
@@ -41,6 +44,8 @@ public sealed class StoreMetrics : IDisposable
         Count("raft.busy_requests", "{request}", StoreCount.BusyRequests,
             "Requests refused because too many were waiting.");
         Count("raft.elections", "{election}", StoreCount.Elections, "Elections in which a replica here campaigned.");
+        Count("raft.timeout_elections", "{election}", StoreCount.TimeoutElections,
+            "Those of the elections that followed a timeout, and not a transfer or a split.");
         Count("raft.leader_changes", "{change}", StoreCount.LeaderChanges,
             "Times that a replica here learned of another leader.");
         Count("raft.refused_messages", "{message}", StoreCount.RefusedMessages,

@@ -109,8 +109,11 @@ public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
     /// <summary>How long the load has been below <see cref="GroupLoad.Quiet"/>.</summary>
     internal TimeSpan QuietFor { get; init; }
 
-    /// <summary>Whether the group's first key became a boundary because of load.</summary>
-    internal bool WasSplitForLoad { get; init; }
+    /// <summary>How long it has had no key; null if it has one.</summary>
+    internal TimeSpan? EmptyFor { get; init; }
+
+    /// <summary>Why the group's first key is a boundary.</summary>
+    internal SplitCause SplitCause { get; init; }
 
     public bool IsMeta => Group == GroupId.Meta;
 }

@@ -71,11 +71,24 @@ public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Ke
     /// <summary>The new group's id. The controller sets it just before it sends the decision.</summary>
     internal GroupId Child { get; init; }
 
-    /// <summary>Whether the groups may merge again once they are quiet. It is not sent over the network.</summary>
-    internal bool IsForLoad { get; init; }
+    /// <summary>It is not sent over the network.</summary>
+    internal SplitCause Cause { get; init; }
 
     public override string What => (Key is null ? "split" : $"split at {Convert.ToHexStringLower(Key)}")
         + (Child.Value == 0 ? "" : $" to create {Child}");
+}
+
+/// <summary>Why a group was split, which decides when the two parts may merge unasked.</summary>
+internal enum SplitCause
+{
+    /// <summary>Never. Boundaries of unknown cause count as a person's too.</summary>
+    Person,
+
+    /// <summary>Once both are quiet.</summary>
+    Load,
+
+    /// <summary>Once one is empty.</summary>
+    Size,
 }
 
 /// <summary>Merges a group into a neighbour.</summary>

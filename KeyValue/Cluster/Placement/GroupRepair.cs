@@ -12,6 +12,9 @@ internal sealed class GroupRepair(PlacementRound round)
     /// </summary>
     private const int RescueHaste = 4;
 
+    /// <summary>A learner is given up when its node has been unheard for this many times as long as makes it suspect.</summary>
+    private const int LearnerSilence = 4;
+
     private bool _needsMove;
 
     /// <summary>
@@ -82,19 +85,20 @@ internal sealed class GroupRepair(PlacementRound round)
         {
             Promote(group, learner, leaving, voters);
         }
-        else if (group.LearnsFor >= round.Options.CatchUpWithin) GiveUp(group, learner);
+        else if (group.LearnsFor >= round.Options.CatchUpWithin)
+        {
+            GiveUp(group, learner, $"{learner.Node} has not caught up within {round.Options.CatchUpWithin}");
+        }
+        else if (round.Node(learner.Node).Model.SilentFor >= LearnerSilence * round.Options.SuspectAfter)
+        {
+            GiveUp(group, learner, $"{learner.Node} does not answer");
+        }
         return true;
     }
 
     /// <summary>Removes a learner that does not catch up, since it would block other moves.</summary>
-    private void GiveUp(ModelGroup group, ReplicaPlacement learner)
-    {
-        string reason = $"{learner.Node} has not caught up within {round.Options.CatchUpWithin}";
-        round.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, learner.Id, reason)
-        {
-            GaveUpOn = learner.Node,
-        });
-    }
+    private void GiveUp(ModelGroup group, ReplicaPlacement learner, string reason) =>
+        round.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, learner.Id, reason) { GaveUpOn = learner.Node });
 
     private void Promote(
         ModelGroup group, ReplicaPlacement learner, ReplicaPlacement? leaving, ReplicaPlacement[] voters)

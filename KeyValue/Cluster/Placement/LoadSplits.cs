@@ -19,12 +19,12 @@ internal sealed class LoadSplits(PlacementRound round)
         List<ModelGroup> split = [];
         foreach ((ModelGroup group, RoundNode node) in FindWanted())
         {
-            if (split.Count >= room || group.Load.Advice.SplitKey is not { } key || !round.IsMovable(group)
+            if (split.Count >= room || KeyFor(group.Load.Advice) is not { } key || !round.IsMovable(group)
                 || split.Exists(other => PlacementRound.HasMemberOn(other, node.Name))) continue;
             string reason = group.Load.NeedsCore
                 ? $"it fills a core of {node.Name}, which has idle ones"
                 : $"other nodes can then share the load of {node.Name}";
-            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason) { IsForLoad = true });
+            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason) { Cause = SplitCause.Load });
             split.Add(group);
         }
     }
@@ -34,8 +34,14 @@ internal sealed class LoadSplits(PlacementRound round)
         from busy in FindWanted().Select(wanted => wanted.Group).Concat(round.Loads.Groups.Where(HasHotKey))
             .DistinctBy(one => one.Group)
         let why = WhyUseless(busy.Load.Advice)
-        where why is not null
+        where why is not null && KeyFor(busy.Load.Advice) is null
         select $"{busy.Group}: a split cannot spread its load, because {why}";
+
+    /// <summary>Commits that span groups pay off if all nodes together can do more of them than one group's nodes do now.</summary>
+    private byte[]? KeyFor(SplitAdvice advice) => advice is { Verdict: SplitVerdict.SpanningCommits, SpanningTenths: > 0 and var tenths }
+        && round.Targets.Count > round.Options.ReplicaCount * double.Lerp(1, GroupLoad.SpanningCost, tenths / 10.0)
+            ? advice.Key
+            : advice.SplitKey;
 
     private bool HasHotKey(ModelGroup group) =>
         round.Loads.AreLasting && group.Load is { Total: >= RoundLoads.Busy, Advice.Verdict: SplitVerdict.HotKey };

@@ -34,7 +34,7 @@ public static class PlacementController
             var replicas = new ReplicaBalance(round);
             replicas.RunForZones();
             if (round.Loads.AreSteady && !byLoad.Run()) new LoadSplits(round).Run();
-            replicas.RunForSizes();
+            if (!round.Loads.IsBeingDivided) replicas.RunForSizes();
         }
         new LeaderBalance(round, options.MaxTransfers - byLoad.Transfers).Run();
         return round.Decisions;

@@ -9,12 +9,18 @@ public sealed record PlacementOptions
     /// <summary>A node in memory rewrites a whole group for each snapshot, and holds it twice to catch up.</summary>
     private const long SplitBytesInMemory = 64 << 20;
 
-    /// <summary>Fewer groups make fewer and larger checkpoints. Larger ones would pause too long to split.</summary>
-    private const long SplitBytesOnDisk = 256 << 20;
+    /// <summary>Each busy group costs entries and ticks. A larger one than this would take minutes to copy.</summary>
+    private const long MinSplitBytesOnDisk = 256 << 20, MaxSplitBytesOnDisk = 2L << 30;
+
+    /// <summary>With so many full groups for each node, the nodes can still be balanced.</summary>
+    private const int GroupsPerNode = 4;
+
+    private const int DefaultMaxMoves = 4;
 
     private const double DefaultSplitOperationsPerSecond = 100_000;
 
     private OptionalSetting<long> _splitBytes, _mergeBytes;
+    private OptionalSetting<int> _maxMoves;
     private OptionalSetting<double> _splitOperationsPerSecond;
 
     /// <summary>
@@ -38,8 +44,13 @@ public sealed record PlacementOptions
     /// </summary>
     public TimeSpan MergeWithin { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum number of replicas that move at the same time. Default 4.</summary>
-    public int MaxMoves { get; init; } = 4;
+    /// <summary>The maximum number of replicas that move at the same time. Default 4. If it is not set, a cluster
+    /// of over nine nodes uses half their number.</summary>
+    public int MaxMoves
+    {
+        get => _maxMoves.Get(this, DefaultMaxMoves);
+        init => _maxMoves.Set(this, value, DefaultMaxMoves);
+    }
 
     /// <summary>
     /// The maximum number of moving replicas that one node receives or, as their leader, sends. Default 4.
@@ -51,7 +62,7 @@ public sealed record PlacementOptions
 
     /// <summary>
     /// A group is split when its keys and values exceed this many bytes. Default 64 MiB. If it is not set, a cluster
-    /// whose nodes all keep their rows on disk uses 256 MiB.
+    /// whose nodes all keep their rows on disk uses a quarter of its bytes for each node, but 256 MiB to 2 GiB.
     /// </summary>
     public long SplitBytes
     {
@@ -73,7 +84,7 @@ public sealed record PlacementOptions
     /// <summary>
     /// Two neighbouring groups are merged if their keys and values total fewer bytes than this, and the smaller group
     /// is within the size limit of a merge. At most half of <see cref="SplitBytes"/>. Default 0. Groups that were split
-    /// for load also merge once they are quiet, unless this is set to 0.
+    /// for load also merge once they are quiet, and those split for size once they are empty, unless this is set to 0.
     /// </summary>
     public long MergeBytes
     {
@@ -94,7 +105,7 @@ public sealed record PlacementOptions
 
     internal bool ForbidsMerges => _mergeBytes.Given == 0;
 
-    /// <summary>How long groups that were split for load must be quiet before they merge. Tests shorten it.</summary>
+    /// <summary>How long groups must be quiet, or empty, before they merge unasked. Tests shorten it.</summary>
     internal TimeSpan MergeQuietAfter { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>Returns a message for each problem with these options; empty if they are valid.</summary>
@@ -124,5 +135,11 @@ public sealed record PlacementOptions
     }
 
     /// <summary>These options for a cluster whose nodes all keep their rows on disk.</summary>
-    internal PlacementOptions OnDisk() => this with { SplitBytes = _splitBytes.Given ?? SplitBytesOnDisk };
+    /// <param name="storeBytes">The size of all groups, each counted once.</param>
+    internal PlacementOptions OnDisk(long storeBytes = 0, int nodes = 1) => this with
+    {
+        SplitBytes = _splitBytes.Given ?? Math.Clamp(storeBytes / (GroupsPerNode * nodes), MinSplitBytesOnDisk, MaxSplitBytesOnDisk),
+    };
+
+    internal PlacementOptions ForNodes(int nodes) => this with { MaxMoves = _maxMoves.Given ?? Math.Max(DefaultMaxMoves, nodes / 2) };
 }

@@ -12,6 +12,8 @@ internal sealed class RoundLoads
     // These are shares of the mean.
     private const double Margin = 0.1, LeastGain = 0.05, LeastWork = 0.01;
 
+    private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(30);
+
     private readonly PlacementRound _round;
     private readonly bool _isBusy;
 
@@ -36,6 +38,10 @@ internal sealed class RoundLoads
 
     /// <summary>Whether the load lasts, and it is known where it lies.</summary>
     public bool AreSteady { get; }
+
+    /// <summary>Whether a lasting load has just led to a split. Moves that only even out sizes would add to that peak.</summary>
+    public bool IsBeingDivided =>
+        AreLasting && Groups.Any(group => group.SplitCause == SplitCause.Load && group.UnchangedFor < SettlingTime);
 
     /// <summary>The nodes that should give work away, the busiest first.</summary>
     public IEnumerable<RoundNode> Overloaded => _round.Targets

@@ -15,7 +15,7 @@ internal sealed class SizeSplits(PlacementRound round)
             if (ReasonFor(group) is not var (key, reason)) continue;
             round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason)
             {
-                IsForLoad = key is not null,
+                Cause = key is null ? SplitCause.Size : SplitCause.Load,
             });
             groups++;
         }

@@ -1,8 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Merges small neighbours, and quiet ones that were split for load, one pair at a time. It skips groups that changed
-/// recently, and pairs that would soon be split again.
+/// Merges small neighbours, quiet ones that were split for load, and empty ones that were split for size, one pair at a
+/// time. It skips groups that changed recently, and pairs that would soon be split again.
 /// </summary>
 internal sealed class SmallMerges(PlacementRound round)
 {
@@ -11,32 +11,61 @@ internal sealed class SmallMerges(PlacementRound round)
     /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromMinutes(1);
 
+    /// <summary>A new store has a few empty groups, which cost little.</summary>
+    private const int ManyGroups = 16;
+
     public void Run()
     {
         if (round.Options.ForbidsMerges || round.Groups.Any(group => group.IsMerging)) return;
-        if (round.Options.MergeBytes <= 0 && !round.Groups.Any(group => group.WasSplitForLoad)) return;
-        ModelGroup[] groups =
-        [
-            .. round.Groups.Where(group => !group.IsMeta).OrderBy(group => group.Descriptor.Start,
-                Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right))),
-        ];
+        if (round.Options.MergeBytes <= 0 && round.Groups.All(group => group.SplitCause == SplitCause.Person)) return;
         (ModelGroup Left, ModelGroup Right)? smallest = null;
-        for (int i = 1; i < groups.Length; i++)
+        foreach ((ModelGroup left, ModelGroup right) in FindNeighbours())
         {
-            (ModelGroup left, ModelGroup right) = (groups[i - 1], groups[i]);
-            if (!AreSmall(left, right) || !MayMerge(left) || !MayMerge(right)) continue;
+            if (right.SplitCause == SplitCause.Size && (TryMergeEmpty(right, left) || TryMergeEmpty(left, right))) return;
+            if (!AreSmall(left, right) || !HasRested(left) || !HasRested(right)) continue;
             if (smallest is null || Bytes(left, right) < Bytes(smallest.Value.Left, smallest.Value.Right))
                 smallest = (left, right);
         }
         if (smallest is not var (one, other)) return;
         (ModelGroup source, ModelGroup target) = one.Bytes < other.Bytes ? (one, other) : (other, one);
-        round.Merge(source, target, other.WasSplitForLoad ? "the load for which they were split has gone"
+        round.Merge(source, target, other.SplitCause == SplitCause.Load ? "the load for which they were split has gone"
             : $"together they have {Bytes(one, other)} bytes, less than {round.Options.MergeBytes}");
     }
 
+    /// <summary>Says so if many groups have long been empty, and will not merge by themselves.</summary>
+    public IEnumerable<string> DescribeEmpty()
+    {
+        ModelGroup[] stuck = round.Options.MergeBytes > 0 ? [] :
+        [
+            .. FindNeighbours().Where(pair => IsLongEmpty(pair.Left) && IsLongEmpty(pair.Right)
+                && (pair.Right.SplitCause == SplitCause.Person || round.Options.ForbidsMerges)).Select(pair => pair.Left),
+        ];
+        if (stuck.Length < ManyGroups) yield break;
+        yield return $"{stuck.Length} groups have no key, and do not merge by themselves. Merge each with a command like "
+            + $"`merge {stuck[0].Group}`, or set MergeSize";
+    }
+
+    private IEnumerable<(ModelGroup Left, ModelGroup Right)> FindNeighbours()
+    {
+        ModelGroup[] groups =
+        [
+            .. round.Groups.Where(group => !group.IsMeta).OrderBy(group => group.Descriptor.Start,
+                Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right))),
+        ];
+        return groups.Zip(groups.Skip(1)).Where(pair => pair.First.Descriptor.End.Length > 0
+            && pair.First.Descriptor.End.AsSpan().SequenceEqual(pair.Second.Descriptor.Start));
+    }
+
+    /// <summary>The target need not rest, because an empty group changes neither its size nor its load.</summary>
+    private bool TryMergeEmpty(ModelGroup source, ModelGroup target)
+    {
+        if (!IsLongEmpty(source) || !IsQuiet(source) || !HasRested(source) || !round.IsMovable(target)) return false;
+        round.Merge(source, target, "they were split for their size, and it has no key any more");
+        return true;
+    }
+
     private bool AreSmall(ModelGroup left, ModelGroup right) =>
-        left.Descriptor.End.Length > 0 && left.Descriptor.End.AsSpan().SequenceEqual(right.Descriptor.Start)
-        && (right.WasSplitForLoad
+        (right.SplitCause == SplitCause.Load
             ? IsQuiet(left) && IsQuiet(right)
                 && Bytes(left, right) < (round.Options.MergeBytes is > 0 and var set ? set : round.Options.SplitBytes / 2)
             : Bytes(left, right) < round.Options.MergeBytes
@@ -48,8 +77,9 @@ internal sealed class SmallMerges(PlacementRound round)
 
     private bool IsQuiet(ModelGroup group) => group.QuietFor >= round.Options.MergeQuietAfter;
 
-    private bool MayMerge(ModelGroup group) => group.Leader is not null && group.UnchangedFor >= Rest
-        && !round.IsChanging(group) && PlacementRound.Voters(group).All(voter => round.IsAlive(group, voter));
+    private bool IsLongEmpty(ModelGroup group) => group.EmptyFor >= round.Options.MergeQuietAfter;
+
+    private bool HasRested(ModelGroup group) => group.UnchangedFor >= Rest && round.IsMovable(group);
 
     private static long Bytes(ModelGroup left, ModelGroup right) => left.Bytes + right.Bytes;
 }

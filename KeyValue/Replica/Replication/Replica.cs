@@ -229,9 +229,12 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         _inbox.PostOrDrop(new PeerMessageInput(from, sender, message));
 
     /// <summary>Runs a batch; see <see cref="GroupReplyStatus"/> for what the reply promises. Never throws.</summary>
-    public Task<GroupReply> ExecuteAsync(GroupRequest request)
+    public Task<GroupReply> ExecuteAsync(GroupRequest request) => ExecuteAsync(request, timer: null);
+
+    /// <param name="timer">Limits the time; null for no limit.</param>
+    internal Task<GroupReply> ExecuteAsync(GroupRequest request, AttemptTimer? timer)
     {
-        if (request.Kind == RequestKind.Administer) return Host.AdministerAsync(this, request);
+        if (request.Kind == RequestKind.Administer) return Limit(Host.AdministerAsync(this, request));
         // A removed node gets no more updates, so its data may be old.
         if (Host.IsDismissed && Report is null) return Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
         if (LogEndsRequest.FindNode(request) is not null) return Task.FromResult(Maintenance.DescribeLogEnds());
@@ -239,7 +242,9 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         if (usesReserve) request = request with { Kind = RequestKind.Write };
         return request.Kind is RequestKind.Write or RequestKind.Restore
             && Host.WhyNoSpace(Descriptor, usesReserve) is { } reason
-            ? WriteWithoutSpaceAsync(request, reason) : EnqueueAsync(request, isOwn: false);
+            ? Limit(WriteWithoutSpaceAsync(request, reason)) : EnqueueAsync(request, isOwn: false, timer);
+
+        Task<GroupReply> Limit(Task<GroupReply> reply) => timer is null ? reply : Attempt.WithinAsync(reply, timer.Limit, Host.Time);
     }
 
     private Task<GroupReply> WriteWithoutSpaceAsync(GroupRequest request, string reason)
@@ -257,7 +262,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
     internal Task<GroupReply> WriteOwnAsync(ReadOnlyMemory<byte> batch) =>
         EnqueueAsync(new GroupRequest(RequestKind.Write, batch), isOwn: true);
 
-    private Task<GroupReply> EnqueueAsync(GroupRequest request, bool isOwn)
+    private Task<GroupReply> EnqueueAsync(GroupRequest request, bool isOwn, AttemptTimer? timer = null)
     {
         if (!_inbox.TryAdmit(request))
         {
@@ -268,6 +273,7 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
         {
             ArrivedAt = isOwn || Host.Activity is null || Group == GroupId.Meta ? null : Now,
         };
+        timer?.Watch(input.Completion);
         Post(input);
         return input.Reply;
     }

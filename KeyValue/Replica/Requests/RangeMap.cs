@@ -46,6 +46,9 @@ public sealed class RangeMap
     /// group.</summary>
     public GroupDescriptor FindBefore(ReadOnlySpan<byte> end) => _groups[IndexBefore(end)];
 
+    /// <summary>How many groups own keys of a range.</summary>
+    internal int CountOverlapping(KeyRange range) => IndexBefore(range.End.Span) - IndexOf(range.Start.Span) + 1;
+
     /// <summary>
     /// Returns the group that owns a write's first key and, if the write spans groups, one of the other groups.
     /// </summary>

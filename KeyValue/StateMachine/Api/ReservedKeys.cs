@@ -5,6 +5,10 @@ internal static class ReservedKeys
 {
     private static readonly KeyRange s_range = KeyRange.Prefix("~orleans/");
 
+    /// <summary>Whether a key is that of a grain's registration, a lock or a lease.</summary>
+    public static bool IsOfRunningProcess(ReadOnlySpan<byte> key) => key.StartsWith("~orleans/directory/"u8)
+        || key.StartsWith("~orleans/locks/"u8) || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/leases/"u8);
+
     /// <summary>
     /// The parts of a range that a range delete removes, in order. Reserved keys are left out, unless the range holds
     /// no other keys. The start of each part is below its end.

@@ -32,6 +32,12 @@ internal enum NoteKind : byte
 
     /// <summary>Sets <see cref="GroupState.IsSealed"/>. No other note changes the state.</summary>
     Seal = 9,
+
+    /// <summary>
+    /// From level 5: the latest changes of a merge's source, which the target keeps for watchers. The id is that of the
+    /// merge, and the content a <see cref="WatchReply"/> whose version is that before the first change.
+    /// </summary>
+    MergedChanges = 10,
 }
 
 /// <summary>The content of <see cref="OperationKind.Note"/>.</summary>

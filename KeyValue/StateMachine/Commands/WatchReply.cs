@@ -49,29 +49,31 @@ internal sealed record WatchReply(long? UpTo, IReadOnlyList<WatchedChange> Chang
     }
 
     /// <exception cref="InvalidDataException">The bytes are not a valid reply.</exception>
-    public static WatchReply Decode(ReadOnlySpan<byte> bytes)
+    public static WatchReply Decode(ReadOnlySpan<byte> bytes) =>
+        bytes is [Elsewhere, ..] && new ByteReader(bytes[1..]).TryBlock(out ReadOnlySpan<byte> group)
+            ? new WatchReply(null, [], GroupDescriptor.Decode(group))
+            : TryDecodeChanges(bytes) ?? throw new InvalidDataException("The answer to a watch is malformed.");
+
+    /// <summary>Null if the bytes are malformed, or name another group.</summary>
+    public static WatchReply? TryDecodeChanges(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte kind)) throw Malformed();
+        if (!reader.TryByte(out byte kind)) return null;
         if (kind == Forgotten) return new WatchReply(null, []);
-        if (kind == Elsewhere && reader.TryBlock(out ReadOnlySpan<byte> group))
-            return new WatchReply(null, [], GroupDescriptor.Decode(group));
         if (kind is not (Known or KnownInPart) || !reader.TryPositive(out long upTo)
             || !reader.TryPositive(out long count))
-            throw Malformed();
+            return null;
         var changes = new List<WatchedChange>();
         for (; count > 0; count--)
         {
             if (!reader.TryByte(out byte what) || what > Put || !reader.TryPositive(out long version)
                 || !reader.TryPositive(out long rowVersion) || !reader.TryBlock(out ReadOnlySpan<byte> key))
-                throw Malformed();
+                return null;
             ReadOnlySpan<byte> value = default;
-            if (what == Put && !reader.TryBlock(out value)) throw Malformed();
+            if (what == Put && !reader.TryBlock(out value)) return null;
             ReadOnlyMemory<byte>? copy = NullArrays.Optional(what == Put ? value.ToArray() : null);
             changes.Add(new WatchedChange(key.ToArray(), copy, version, rowVersion));
         }
-        return reader.IsAtEnd ? new WatchReply(upTo, changes) { HasMore = kind == KnownInPart } : throw Malformed();
+        return reader.IsAtEnd ? new WatchReply(upTo, changes) { HasMore = kind == KnownInPart } : null;
     }
-
-    private static InvalidDataException Malformed() => new("The answer to a watch is malformed.");
 }

@@ -69,15 +69,33 @@ internal sealed class ChangeRing
         if (reaches.Count > MostReaches) JoinOldReaches();
     }
 
+    /// <summary>The newest changes of a range, for the group that takes it over.</summary>
+    /// <returns>The changes, and the version after which none is missing.</returns>
+    public (long After, List<RowChange> Changes) FindNewest(KeyRange range, long mostBytes)
+    {
+        long after = _reaches.Where(reach => Overlaps(reach, range.Start.Span, range.End.Span)).Max(reach => reach.Version);
+        for (int i = _changes.Count - 1; i >= _first && mostBytes >= 0; i--)
+            if (range.Contains(_changes[i].Key.Span) && (mostBytes -= SizeOf(_changes[i])) < 0) after = Math.Max(after, (long)_changes[i].Version);
+        return (after, Find(new WatchedRanges([range]), after, long.MaxValue, out _));
+    }
+
+    /// <summary>Takes the result of <see cref="FindNewest"/>. It replaces what this ring has from an earlier time.</summary>
+    /// <param name="keepsOld">A deliberate bug.</param>
+    public void Adopt(KeyRange range, long after, IEnumerable<RowChange> changes, bool keepsOld = false)
+    {
+        RowChange[] all = [.. _changes.Skip(_first).Where(change => keepsOld || !range.Contains(change.Key.Span)).Concat(changes)
+            .OrderBy(change => change.Version).ThenBy(change => change.Key, KeyOrder.Instance)];
+        _changes.Clear();
+        _changes.AddRange(all);
+        (_first, _bytes) = (0, all.Sum(change => SizeOf(change)));
+        NoteUnknown(range.Start.ToArray(), range.End.ToArray(), after);
+    }
+
     /// <summary>Whether the ring has all changes of a range after the given version.</summary>
     public bool ReachesBack(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long version)
     {
         foreach (Reach reach in _reaches)
-        {
-            bool overlaps = (end.IsEmpty || Compare(reach.Start, end) < 0)
-                && (reach.End.Length == 0 || Compare(start, reach.End) < 0);
-            if (overlaps && version < reach.Version) return false;
-        }
+            if (Overlaps(reach, start, end) && version < reach.Version) return false;
         return true;
     }
 
@@ -179,6 +197,9 @@ internal sealed class ChangeRing
             if (holds) _reaches[i] = reach with { Version = Math.Max(reach.Version, (long)oldest.Version) };
         }
     }
+
+    private static bool Overlaps(Reach reach, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
+        (end.IsEmpty || Compare(reach.Start, end) < 0) && (reach.End.Length == 0 || Compare(start, reach.End) < 0);
 
     private static long SizeOf(in RowChange change) => OverheadBytes + change.Key.Length + (change.Value?.Length ?? 0);
 

@@ -18,8 +18,9 @@ internal sealed class ControlFrameTarget : FuzzTarget
     {
         var address = new FrameHeader(
             new ClusterId(random.Guid()), new StoreId(random.Guid()), new StoreId(random.Guid()));
-        return ControlFrame.Encode(address, random.Below(13) switch
+        return ControlFrame.Encode(address, random.Below(14) switch
         {
+            13 => new MergeChanges(AnyGroup(random), AnyMerge(random), random.Bytes(40)),
             0 or 1 => Report(random),
             2 => AnyOrders(random),
             3 => new MergePart(AnyGroup(random), new MergeChunk(AnyMerge(random), FuzzFormation.Descriptor(random),

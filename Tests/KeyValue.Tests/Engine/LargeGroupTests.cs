@@ -24,6 +24,19 @@ public sealed class LargeGroupTests
         Assert.All(stage.Cluster.Nodes.Values, node => Assert.False(node.Control!.AreAllOnDisk));
     }
 
+    [Theory]
+    [InlineData(1, 3, 256)]
+    [InlineData(12, 3, 1024)]
+    [InlineData(12, 12, 256)]
+    [InlineData(1024, 24, 2048)]
+    public void The_size_of_a_split_grows_with_the_store_unless_it_is_set(long gibibytes, int nodes, long mebibytes)
+    {
+        Assert.Equal(mebibytes << 20, new PlacementOptions().OnDisk(gibibytes << 30, nodes).SplitBytes);
+        Assert.Equal(1000, new PlacementOptions { SplitBytes = 1000 }.OnDisk(gibibytes << 30, nodes).SplitBytes);
+        Assert.Equal((Math.Max(4, nodes / 2), 4),
+            (new PlacementOptions().ForNodes(nodes).MaxMoves, new PlacementOptions { MaxMoves = 4 }.ForNodes(nodes).MaxMoves));
+    }
+
     [Fact]
     public void A_split_size_that_is_set_applies_to_both_engines()
     {

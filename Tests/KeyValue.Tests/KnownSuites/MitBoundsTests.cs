@@ -66,18 +66,13 @@ public class MitBoundsTests(ITestOutputHelper output)
     {
         const int Entries = 10;
         (StoreCluster cluster, Wire wire, _) = Start();
-        // Use separate clients, because one client's concurrent puts share an entry.
-        KvClient[] clients = [.. Enumerable.Range(0, Entries).Select(_ => cluster.CreateClient())];
-        foreach (KvClient client in clients) cluster.Put(client, "k", "v");
-        cluster.RunFor(Seconds(1));
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "k", "v");
+        cluster.RunFor(Seconds(0.01));
         LogIndex before = cluster.ReplicaOn(cluster.Leader()).Status.Commit;
         wire.Reset();
-        Running<bool>[] puts = [.. clients.Select((client, i) => cluster.Begin(async () =>
-        {
-            await client.PutAsync(Bytes.Of($"{i}"), Bytes.Of("v"));
-            return true;
-        }))];
-        cluster.RunUntil(() => puts.All(put => put.HasEnded), Seconds(1), "all puts ended");
+        // One after the other, because concurrent puts share an entry.
+        for (int i = 0; i < Entries; i++) cluster.Put(client, $"{i}", "v");
         ulong committed = cluster.ReplicaOn(cluster.Leader()).Status.Commit.Value - before.Value;
         output.WriteLine($"{committed} entries in {wire.Messages} messages and {wire.Frames} frames, "
             + $"{wire.Of<Heartbeat>()} heartbeats");

@@ -110,7 +110,7 @@ public class MitStoreTests(ITestOutputHelper output)
 
     [Fact]
     public void Unreliable_net_restarts_partitions_many_clients() =>
-        SuiteRun.Require(Many with { IsUnreliable = true, HasRestarts = true, HasPartitions = true }, output);
+        SuiteRun.Require(Many with { IsUnreliable = true, HasRestarts = true, HasPartitions = true }, output, seed: 2);
 
     [Fact]
     public void Unreliable_net_restarts_partitions_random_keys_many_clients_seven_servers() => SuiteRun.Require(new()

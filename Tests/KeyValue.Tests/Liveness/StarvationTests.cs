@@ -70,7 +70,7 @@ public sealed class StarvationTests
         NodeScheduler callers = cluster.Scheduler.CreateLane();
         var client = new KvClient(cluster, cluster.Time, callers, new() { MaxBatchOperations = 1 }, seed: 1)
         {
-            BacklogScheduler = cluster.Scheduler,
+            LaneScheduler = cluster.Scheduler,
         };
         cluster.Put(client, "first", "v");
         int done = 0;
@@ -82,10 +82,6 @@ public sealed class StarvationTests
                 if (++done == 2) callers.Pause();
             });
         }
-        cluster.RunFor(Seconds(1));
-        // The last batch ends the backlog.
-        Assert.Equal(19, done);
-        callers.Resume();
         cluster.RunFor(Seconds(1));
         Assert.Equal(20, done);
     }

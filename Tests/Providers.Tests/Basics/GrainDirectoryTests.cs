@@ -57,7 +57,7 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
     }
 
     [Fact]
-    public async Task Registrations_of_dead_silos_are_removed_whether_Orleans_reports_them_or_not()
+    public async Task Registrations_of_dead_silos_are_removed_by_the_sweeper_and_not_by_every_silo()
     {
         SiloAddress running = cluster.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         GrainAddress[] all = [.. new[] { Gone(1), Gone(2), running }.Select(silo => Address(NewGrain(), silo))];
@@ -66,8 +66,8 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
             (await Task.WhenAll(all.Select(address => Registry.Lookup(address.GrainId)))).OfType<GrainAddress>();
 
         await cluster.Store.PutAsync(_keys.All.Start, "an unreadable row"u8.ToArray());
-        await Registry.UnregisterSilos([Gone(1)]);
-        Assert.Equal(all[1..], await LeftAsync());
+        var unused = new InterceptedStore(cluster.Store) { Before = _ => throw new InvalidOperationException("The store was used.") };
+        await On(unused).UnregisterSilos([Gone(1)]);
         foreach (IServiceProvider silo in cluster.Silos)
         {
             List<RaftGrainDirectory> directories = [Registry];

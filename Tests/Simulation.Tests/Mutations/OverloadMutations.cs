@@ -44,12 +44,47 @@ public sealed class OverloadMutations
     public void A_client_that_holds_256_MiB_refuses_large_calls_and_takes_small_ones()
     {
         var pending = new PendingCalls(new KvClientOptions());
-        for (int i = 0; i < 256; i++) pending.Add(RequestKind.Write, 1 << 20);
-        Assert.Throws<UnavailableException>(() => pending.Add(RequestKind.Write, 2000));
-        pending.Add(RequestKind.Write, 100);
+        for (int i = 0; i < 256; i++) pending.TryAdd(RequestKind.Write, 1 << 20);
+        Assert.False(pending.TryAdd(RequestKind.Write, 2000));
+        pending.TryAdd(RequestKind.Write, 100);
         pending.Remove(RequestKind.Write, 1 << 20);
-        pending.Add(RequestKind.Write, 1 << 20);
+        pending.TryAdd(RequestKind.Write, 1 << 20);
         Assert.Equal(257, pending.Count);
+    }
+
+    [Fact]
+    public void A_silo_s_calls_wait_while_the_store_makes_progress_and_urgent_ones_pass_them()
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.05), Seconds(0.05)) };
+        KvClient client = cluster.CreateClient(new KvClientOptions { MaxBatchOperations = 1 }.ForCallersThatWait(Seconds(30)));
+        // Ten are served in a second.
+        Running<bool>[] puts = [.. Enumerable.Range(0, 300).Select(key => cluster.Begin(() => client.PutAsync($"{key}", "v")))];
+        cluster.RunFor(Seconds(10));
+        Running<bool> renewal = cluster.Begin(() => client.PutAsync("~orleans/locks/mine", "v"));
+        cluster.RunFor(Seconds(0.5));
+        Assert.True(renewal.Result);
+        Assert.All(puts, put => Assert.Null(put.Failure));
+
+        cluster.RunFor(Seconds(10));
+        Assert.InRange(puts.Count(put => put is { HasEnded: true, Failure: null }), 180, 200);
+        Assert.All(puts[200..], put => Assert.IsType<UnavailableException>(put.Failure));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Calls_wait_no_longer_for_a_store_without_progress_or_than_a_timeout_that_is_set(bool isSet)
+    {
+        StoreCluster cluster = StoreCluster.Start();
+        cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.05), Seconds(0.05)) };
+        KvClientOptions options = isSet ? new() { MaxBatchOperations = 1, Timeout = Seconds(5) } : new() { MaxBatchOperations = 1 };
+        KvClient client = cluster.CreateClient(options.ForCallersThatWait(Seconds(30)));
+        Running<bool>[] puts = [.. Enumerable.Range(0, 300).Select(key => cluster.Begin(() => client.PutAsync($"{key}", "v")))];
+        cluster.RunFor(Seconds(1));
+        foreach (NodeName node in isSet ? [] : cluster.Followers()) cluster.CrashNode(node);
+        cluster.RunFor(Seconds(isSet ? 4.1 : 5.2));
+        Assert.All(puts, put => Assert.True(put.HasEnded));
     }
 
     private static void Overload(int clients, FaultPoints faults)

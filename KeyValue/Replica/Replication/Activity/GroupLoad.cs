@@ -8,6 +8,9 @@ internal readonly record struct GroupLoad(double Writes, double Reads)
     /// <summary>This many reads cost about as much as one write.</summary>
     public const int ReadsPerWrite = 4;
 
+    /// <summary>A commit over two groups costs three to four times as much as one in a single group.</summary>
+    public const double SpanningCost = 3.5;
+
     /// <summary>A group with less load counts as quiet.</summary>
     public const double Quiet = 50;
 
@@ -35,6 +38,10 @@ internal readonly record struct GroupLoad(double Writes, double Reads)
 /// <param name="Key">The split key, or the hot key.</param>
 internal readonly record struct SplitAdvice(SplitVerdict Verdict, byte[]? Key = null)
 {
+    /// <summary>With <see cref="SplitVerdict.SpanningCommits"/>: how many of ten commits would span groups, once the
+    /// range is divided finely. It is 0 from version 0.5.0, which names no key then.</summary>
+    public int SpanningTenths { get; init; }
+
     public byte[]? SplitKey => Verdict == SplitVerdict.Helps ? Key : null;
 }
 

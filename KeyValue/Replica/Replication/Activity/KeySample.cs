@@ -12,8 +12,8 @@ internal sealed class KeySample
     private const int LeastKept = 128, MostKept = 1024;
     private const double KeptSeconds = 4;
 
-    // A commit over two groups costs three to four times as much, and each group bears half of that.
-    private const double SpanningCost = 1.75;
+    // Each of the two groups bears half.
+    private const double SpanningCost = GroupLoad.SpanningCost / 2;
 
     // A split helps if neither group keeps more than this share of the load.
     private const double MostShare = 0.8;
@@ -83,9 +83,15 @@ internal sealed class KeySample
         byte[] median = all.Select(one => one.Key).Order(s_order).ElementAt(all.Length / 2);
         if (3 * all.Count(one => one.Key.AsSpan().SequenceEqual(median)) > all.Length)
             return new SplitAdvice(SplitVerdict.HotKey, median);
-        int spanning =
-            all.Count(one => s_order.Compare(one.First, median) <= 0 && s_order.Compare(one.Last, median) > 0);
-        return new SplitAdvice(8 * spanning > all.Length ? SplitVerdict.SpanningCommits : SplitVerdict.AscendingKeys);
+        if (8 * CountSpanning(median) <= all.Length) return new SplitAdvice(SplitVerdict.AscendingKeys);
+        // One split makes both groups busier than this one is. The controller knows if further ones would pay.
+        byte[][] firsts = [.. all.Select(one => one.First).Order(s_order)];
+        return new SplitAdvice(SplitVerdict.SpanningCommits, maySplitAt(firsts[all.Length / 2]) ? firsts[all.Length / 2] : null)
+        {
+            SpanningTenths = (int)Math.Ceiling(10.0 * Math.Max(CountSpanning(median), CountSpanning(firsts[all.Length * 19 / 20])) / all.Length),
+        };
+
+        int CountSpanning(byte[] key) => all.Count(one => s_order.Compare(one.First, key) <= 0 && s_order.Compare(one.Last, key) > 0);
     }
 
     private bool Skips(double load)

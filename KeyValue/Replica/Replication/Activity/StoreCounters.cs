@@ -22,12 +22,16 @@ internal sealed class StoreCounters
 /// <summary>The kinds of work that are counted.</summary>
 internal enum StoreCount
 {
+    WriteBatches,
+    Turns,
+    Ticks,
     ProposedBatches,
     CommittedEntries,
     AppliedEntries,
     ReadBatches,
     BusyRequests,
     Elections,
+    TimeoutElections,
     LeaderChanges,
     RefusedMessages,
     SnapshotSentBytes,

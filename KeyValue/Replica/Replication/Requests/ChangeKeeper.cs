@@ -45,6 +45,9 @@ internal sealed class ChangeKeeper
     private bool _isWatched;
     private TimeSpan? _proposedAt;
 
+    // The changes that the source of the present merge has sent.
+    private ReplicaNote? _merged;
+
     // The state for which the waiting requests were last checked.
     private (long Version, GroupDescriptor? Group) _compared;
 
@@ -63,6 +66,17 @@ internal sealed class ChangeKeeper
 
     /// <summary>A copy of the changes, for a group that is split off.</summary>
     public ChangeRing? CopyRing() => _replica.Faults.Has(FaultPoint.ChangesLostInSplit) ? new ChangeRing(0) : _ring?.Copy();
+
+    /// <summary>The content of a <see cref="NoteKind.MergedChanges"/> note; null if no changes are kept.</summary>
+    public byte[]? EncodeForMerge()
+    {
+        GroupDescriptor group = _replica.State.Descriptor;
+        if (_ring is null || _replica.State.Level.Number < FeatureLevel.Release060) return null;
+        (long after, List<RowChange> changes) = _ring.FindNewest(new KeyRange(group.Start, group.End), MergeContent.MaxChunkBytes);
+        return new WatchReply(after, [.. changes.Select(ToWatched)]).Encode();
+    }
+
+    public bool HasChangesOf(MergeId merge) => _merged?.Image == merge.Value;
 
     /// <summary>Resets the kept changes after the replica's state was replaced.</summary>
     /// <param name="known">The changes that led to the new state; null if they are unknown.</param>
@@ -91,13 +105,9 @@ internal sealed class ChangeKeeper
         if (_entry.BeginsRestore && _ring is not null)
             _ring = new ChangeRing(_replica.State.LastVersion) { WasWatched = _ring.WasWatched };
         _entry.End();
-        if (effects.MergeStep == OperationKind.TakeOver && _replica.State.TakenOver is { } taken)
-        {
-            // After the merge, the source group's watchers ask this group.
-            _ring ??= new ChangeRing(taken.OwnVersion);
-            _ring.NoteUnknown(taken.Start, taken.End, taken.Version);
-            _sinceWatchEntry = 0;
-        }
+        if (effects.Note is { Kind: NoteKind.MergedChanges }) _merged = effects.Note;
+        if (effects.MergeStep == OperationKind.TakeOver) NoteTakeOver();
+        if (effects.MergeStep is not (null or OperationKind.Absorb)) _merged = null;
         if (entry.Payload.Length != WatchEntry.Length || !entry.Payload.Span.SequenceEqual(WatchEntry)) return;
         _ring ??= new ChangeRing(_replica.State.LastVersion);
         _ring.WasWatched = true;
@@ -182,6 +192,21 @@ internal sealed class ChangeKeeper
         _waiting.Clear();
     }
 
+    /// <summary>After the merge, the source group's watchers ask this group.</summary>
+    private void NoteTakeOver()
+    {
+        if (_replica.State.TakenOver is not { } taken) return;
+        WatchReply? known = HasChangesOf(_replica.State.Merges.Last) ? WatchReply.TryDecodeChanges(_merged!.Value.Content.Span) : null;
+        _ring ??= new ChangeRing(taken.OwnVersion);
+        _ring.Adopt(new KeyRange(taken.Start, taken.End), known?.UpTo ?? taken.Version, (known?.Changes ?? []).Select(change =>
+            new RowChange(ColumnFamily.Default, change.Key, change.Value, (ulong)change.Version, (ulong)change.RowVersion)),
+            keepsOld: _replica.Faults.Has(FaultPoint.OldChangesSurviveMerge));
+        _sinceWatchEntry = 0;
+    }
+
+    private static WatchedChange ToWatched(RowChange change) =>
+        new(change.Key, change.Value, (long)change.Version, (long)change.RowVersion);
+
     private static byte[] MakeWatchEntry()
     {
         var batch = new CommandBatchWriter();
@@ -208,9 +233,7 @@ internal sealed class ChangeKeeper
         if (!_ring.HasAny(watch.Ranges, after)) return null;
         if (_replica.Faults.Has(FaultPoint.WatchRepeatsLast)) after--;
         List<RowChange> found = _ring.Find(watch.Ranges, after, MostReplyBytes, out long? last);
-        return new WatchReply(last ?? state.LastVersion,
-            [.. found.Select(change =>
-                new WatchedChange(change.Key, change.Value, (long)change.Version, (long)change.RowVersion))]);
+        return new WatchReply(last ?? state.LastVersion, [.. found.Select(ToWatched)]);
     }
 
     /// <summary>The writes that are not applied yet, although their transactions may have committed.</summary>

@@ -28,11 +28,11 @@ internal sealed class PatchJudge(Replica replica)
 
     /// <summary>Returns a well-formed batch with the verdicts in it. Propose it at once.</summary>
     /// <remarks>A refusal goes through the log too, because the session may hold the answer to an earlier attempt.</remarks>
-    public ReadOnlyMemory<byte> Judge(ReadOnlyMemory<byte> batch, RequestKind kind)
+    /// <param name="built">The bytes that the patches of the batch's entry build so far.</param>
+    public ReadOnlyMemory<byte> Judge(ReadOnlyMemory<byte> batch, RequestKind kind, ref long built)
     {
         bool knowsRows = kind != RequestKind.Restore && !MayRestore;
         byte[]? judged = null;
-        long built = 0;
         for (var commands = new CommandBatchReader(batch.Span); commands.MoveNext();)
         {
             ParsedOperation operation = ParsedOperation.Parse(commands.Operation, State.Limits, out _);

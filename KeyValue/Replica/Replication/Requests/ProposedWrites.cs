@@ -1,62 +1,75 @@
-using System.Diagnostics.CodeAnalysis;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The writes that this replica appended to the log as leader, oldest first, until each is answered. Used only within
-/// the replica's turn.
+/// The batches that this replica appended to the log as leader, oldest first, until each is answered. Several can share
+/// an entry. Used only within the replica's turn.
 /// </summary>
 internal sealed class ProposedWrites(Replica replica)
 {
     private readonly Queue<RequestInput> _waiting = new();
-    private long _waitingBytes;
 
     public bool IsEmpty => _waiting.Count == 0;
 
-    /// <summary>
-    /// Whether the writes fill half of what may be in flight to a follower. With the other half, a follower that lags
-    /// catches up. Further writes would also delay heartbeats, and their callers would give up and send them again.
-    /// </summary>
-    public bool IsFull => _waitingBytes >= replica.Options.MaxInFlightBytes / 2;
+    public long Bytes { get; private set; }
+
+    public WriteWindow Window { get; } = new(replica.Options.MaxInFlightBytes);
 
     public void Add(RequestInput request, EntryId entry)
     {
         request.Entry = entry;
         _waiting.Enqueue(request);
-        _waitingBytes += request.Request.Batch.Length;
+        Bytes += request.Request.Batch.Length;
     }
 
     /// <summary>
-    /// Finds the write that an entry was appended for. Older waiting writes were overwritten by another leader, and are
+    /// Whether the oldest batches are those of this entry. Older ones were overwritten by another leader, and are
     /// answered Unknown.
     /// </summary>
-    public bool TryFind(EntryId entry, [NotNullWhen(true)] out RequestInput? request)
+    public bool WaitsFor(EntryId entry)
     {
-        while (_waiting.TryPeek(out request) && request.Entry.Index <= entry.Index)
+        while (_waiting.TryPeek(out RequestInput? request) && request.Entry.Index <= entry.Index)
         {
-            bool isFor = request.Entry == entry
-                || (replica.Faults.Has(FaultPoint.WriteAnsweredByIndex) && request.Entry.Index == entry.Index);
-            if (isFor) return true;
-            Dequeue();
-            replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unknown));
+            if (request.Entry == entry
+                || (replica.Faults.Has(FaultPoint.WriteAnsweredByIndex) && request.Entry.Index == entry.Index)) return true;
+            replica.Answer(Dequeue(), GroupReply.Of(GroupReplyStatus.Unknown));
         }
-        request = null;
         return false;
     }
 
-    /// <summary>Removes the write that <see cref="TryFind"/> found.</summary>
-    public void RemoveFound() => Dequeue();
+    /// <summary>Gives each batch of the oldest entry its part of that entry's answers.</summary>
+    public void Answer(byte[] answers)
+    {
+        EntryId entry = _waiting.Peek().Entry;
+        var reader = new AnswerBatchReader(answers);
+        for (bool isFirst = true; HasNext(entry); isFirst = false)
+        {
+            RequestInput request = Dequeue();
+            if (request.QueuedAt is { } queued) Window.NoteAnswered(request.Request.Batch.Length, replica.Now - queued);
+            byte[] own = isFirst && !HasNext(entry) ? answers
+                : replica.Faults.Has(FaultPoint.JoinedBatchesShareAnswers) ? new AnswerBatchReader(answers).TakeSlice(CountOf(request))
+                : reader.TakeSlice(CountOf(request));
+            replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, own, replica.Host.Name));
+        }
+    }
 
     /// <summary>
     /// Answers all waiting writes with Unknown, because another leader will decide whether they are applied.
     /// </summary>
     public void Abandon()
     {
-        _waitingBytes = 0;
-        while (_waiting.TryDequeue(out RequestInput? request))
-            replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unknown, replica.LeaderNode));
+        while (!IsEmpty) replica.Answer(Dequeue(), GroupReply.Of(GroupReplyStatus.Unknown, replica.LeaderNode));
     }
 
-    private void Dequeue() => _waitingBytes -= _waiting.Dequeue().Request.Batch.Length;
+    private static int CountOf(RequestInput request) => new CommandBatchReader(request.Request.Batch.Span).Count;
+
+    private bool HasNext(EntryId entry) => _waiting.TryPeek(out RequestInput? next) && next.Entry == entry;
+
+    private RequestInput Dequeue()
+    {
+        RequestInput request = _waiting.Dequeue();
+        Bytes -= request.Request.Batch.Length;
+        return request;
+    }
 }

@@ -55,6 +55,9 @@ public sealed partial class Replica
 
     internal void ServeRead(RequestInput request) => _requests.ServeRead(request);
 
+    /// <inheritdoc cref="RequestServer.FrozenReply"/>
+    internal GroupReply FrozenReply(int count) => _requests.FrozenReply(count);
+
     internal Task<GroupReply> ProposeOwn(byte[] operation) => _requests.ProposeOwn(operation);
 
     internal void NoteEffects(in LogEntry entry, in EntryEffects effects)

@@ -37,6 +37,18 @@ public sealed partial class Replica
             : MergeContent.Of(merge, snapshot);
     }
 
+    /// <summary>On a frozen source: its latest changes, for <see cref="KeepMergedChanges"/>; empty if it has kept none.</summary>
+    internal async Task<ReadOnlyMemory<byte>> CutChangesAsync(MergeId merge) => await AskAsync<ReadOnlyMemory<byte>>(
+        replica => replica.State.Merges.Frozen?.Merge == merge ? replica._changes.EncodeForMerge() : null) ?? default;
+
+    /// <summary>On the target, before it takes over. If this is lost, the source's watchers that lag start again.</summary>
+    internal void KeepMergedChanges(MergeId merge, ReadOnlyMemory<byte> changes) => Post(new ContinuationInput(replica =>
+    {
+        if (replica.CanPropose && replica.State.Level.Number >= FeatureLevel.Release060 && replica.State.WhyTooLate(merge) is null
+            && !replica._changes.HasChangesOf(merge))
+            _ = replica.ProposeOwn(new ReplicaNote(NoteKind.MergedChanges, merge.Value) { Content = changes }.Encode());
+    }));
+
     /// <summary>
     /// On the target: stores the next chunk of the source's content. A duplicate changes nothing;
     /// <see cref="IncomingMerge.NextOffsetBytes"/> says which chunk is next. Never throws.

@@ -98,6 +98,7 @@ public sealed partial class Replica
     internal void OnTick()
     {
         Silence.Ticks.IsTickWaiting = false;
+        _counters.CountTick();
         if (AwaitsBase) return;
         _storageWatch.Tick();
         // The clock is read once, so that a pause which the core sees has also raised its slowness.
@@ -161,6 +162,7 @@ public sealed partial class Replica
         bool worked = !AwaitsBase;
         while (worked)
         {
+            _requests.Writes.ProposeWaiting();
             worked = Core.HasReady;
             if (worked) HandleReady(Core.TakeReady());
             if (StopReason is not null) return;
@@ -242,7 +244,7 @@ public sealed partial class Replica
             while (ApplyCommitted())
             {
             }
-            if (!Faults.Has(FaultPoint.WriteAnsweredByIndex)) _requests.AbandonWrites();
+            if (!Faults.Has(FaultPoint.WriteAnsweredByIndex)) _requests.Writes.Abandon();
             Snapshots.Sender.Stop();
             _changes.Abandon();
         }
@@ -272,7 +274,7 @@ public sealed partial class Replica
         // It is normal for another silo to take over this node's storage, so being fenced is only a warning.
         LogLevel level = failure is FencedException ? LogLevel.Warning : LogLevel.Critical;
         if (failed) ReplicaLog.Failed(Logger, level, failure, Host.Name, Group, Id, Core.Term, reason);
-        _requests.AbandonWrites();
+        _requests.Writes.Abandon();
         _requests.Reads.Abandon();
         _changes.Abandon();
         Snapshots.Stop();

@@ -135,7 +135,10 @@ internal sealed class KeptStateInput : ReplicaInput
 /// <summary>A caller's batch, with the task for its reply.</summary>
 internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaInput
 {
-    private readonly TaskCompletionSource<GroupReply> _reply = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private int _isAnswered;
+
+    /// <summary>A caller's time limit may complete it before the replica answers.</summary>
+    public TaskCompletionSource<GroupReply> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public GroupRequest Request { get; } = request;
 
@@ -148,20 +151,31 @@ internal sealed class RequestInput(GroupRequest request, bool isOwn) : ReplicaIn
     /// <summary>For a write, the log entry that holds it.</summary>
     public EntryId Entry { get; set; }
 
+    /// <summary>When a write entered a queue that was at least half full.</summary>
+    public TimeSpan? QueuedAt { get; set; }
+
+    /// <summary>For a write, what must happen before it is proposed.</summary>
+    public BatchNeeds Needs { get; set; }
+
     /// <summary>For a read that skips the ReadIndex round, the claim that its reply must carry.</summary>
     public LeaderClaim? Claim { get; set; }
 
     /// <summary>Whether it has waited for its rows.</summary>
     public bool IsFetched { get; set; }
 
-    public Task<GroupReply> Reply => _reply.Task;
+    public Task<GroupReply> Reply => Completion.Task;
 
     public override void Apply(Replica replica) => replica.OnRequest(this);
 
     public override void Abandon(Replica replica) => replica.Answer(this, GroupReply.Of(GroupReplyStatus.Unavailable));
 
     /// <summary>Sets the reply. Returns false if the request was already answered.</summary>
-    public bool TryComplete(GroupReply reply) => _reply.TrySetResult(reply);
+    public bool TryComplete(GroupReply reply)
+    {
+        if (Interlocked.Exchange(ref _isAnswered, 1) != 0) return false;
+        Completion.TrySetResult(reply);
+        return true;
+    }
 }
 
 /// <summary>Brings the result of asynchronous work back into the replica's turn.</summary>

@@ -1,0 +1,81 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Hosting;
+using Orleans.Placement;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Orleans.Tests;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Providers.Tests;
+
+[Trait(Tier.Name, Tier.Thorough)]
+public sealed class StatePlacementTests
+{
+    [Fact]
+    public async Task A_grain_runs_on_the_leader_of_its_state_once_its_class_fills_enough_groups()
+    {
+        IServiceProvider? services = null;
+        var cluster = new RaftTestCluster
+        {
+            Configure = raft => raft.Client = RaftTestCluster.Patient,
+            ConfigureSilo = silo => silo.AddOrleansRaftGrainStorageAsDefault().AddStartupTask((own, _) => Task.FromResult(services = own))
+                .Services.AddSingleton<PlacementStrategy, RandomPlacement>(),
+        };
+        await cluster.InitializeAsync();
+        try
+        {
+            string[] silos = await Task.WhenAll(Enumerable.Range(0, 60).Select(key => Grain(key).GetSilo()));
+            Assert.Equal(3, silos.Distinct().Count());
+            Exception refusal = await Assert.ThrowsAnyAsync<Exception>(cluster.Client.GetGrain<IMisplacedGrain>(0).Ping);
+            Assert.Contains("has [StatePlacement], but", refusal.ToString());
+
+            var administration = services!.GetRequiredService<IClusterAdministration>();
+            for (int part = 1; part < 8; part++)
+                await administration.CompleteAsync(new SplitRequest(AddressOf(0).Kind.GuardKey(part * 512)), TimeProvider.System);
+            int next = 100;
+            // Leaders may still move, and each round has new grains.
+            await RaftTestCluster.WaitAsync("new grains run on their leaders", async () =>
+            {
+                IReadOnlyList<GroupOverview> groups = (await administration.CompleteAsync(new ListGroupsRequest(), TimeProvider.System)).Groups;
+                return (await Task.WhenAll(Enumerable.Range(next += 20, 20).Select(async key => await Grain(key).GetSilo()
+                    == groups.First(group => group.Descriptor.Contains(AddressOf(key).RowKey)).Leader?.Value))).All(isThere => isThere);
+            });
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+
+        IPlacedGrain Grain(int key) => cluster.Client.GetGrain<IPlacedGrain>(key);
+
+        StateAddress AddressOf(int key) => services!.GetRequiredKeyedService<StateStore>("Default")
+            .AddressOf(new StateRecord(services!.GetRequiredService<IGrainFactory>().GetGrain<IPlacedGrain>(key).GetGrainId(), "visits"));
+    }
+}
+
+public interface IPlacedGrain : IGrainWithIntegerKey
+{
+    Task<string> GetSilo();
+}
+
+public interface IMisplacedGrain : IGrainWithIntegerKey
+{
+    Task Ping();
+}
+
+[StatePlacement]
+public sealed class PlacedGrain([PersistentState("visits")] IPersistentState<int> visits, ILocalSiloDetails silo) : Grain, IPlacedGrain
+{
+    public async Task<string> GetSilo()
+    {
+        visits.State++;
+        await visits.WriteStateAsync();
+        return silo.Name;
+    }
+}
+
+[StatePlacement]
+public sealed class MisplacedGrain : Grain, IMisplacedGrain
+{
+    public Task Ping() => Task.CompletedTask;
+}
