@@ -47,6 +47,7 @@ internal static class GrainStateCommand
             await cluster.StartAsync(chosen, sharesJson: sized is not [], token);
             if (parsed.GetValue(cold) is > 0 and var seconds)
                 await MeasureColdAsync(cluster, writes with { Seconds = (double)seconds / ColdSteps }, token);
+            foreach (CartStorage storage in chosen) await cluster.RunAsync(writes with { Storage = storage, Fills = true }, token);
             await WarmUpAsync(cluster, chosen, loads, TimeSpan.FromSeconds(parsed.GetValue(warmUp)), token);
             var table = new MarkdownTable(
                 "work", "storage", "calls/s", "p50 ms", "p99 ms", "processor us a call", "KB to disks", "KB on loopback",
@@ -78,7 +79,7 @@ internal static class GrainStateCommand
         Console.WriteLine($"{step.Storage}, writes/s after the start, {step.Seconds} s each: {string.Join("  ", rates)}");
     }
 
-    private static async Task WarmUpAsync(
+    public static async Task WarmUpAsync(
         CartCluster cluster, CartStorage[] storages, CartLoad[] loads, TimeSpan limit, CancellationToken token)
     {
         var clock = Stopwatch.StartNew();
@@ -91,7 +92,7 @@ internal static class GrainStateCommand
                 // Few activations, because their grains stay in memory.
                 foreach (CartLoad load in loads.Where(load => load.Change == loads[0].Change))
                     compiled = (await cluster.RunAsync(
-                        load with { Storage = storage, Seconds = load.Activates ? 0.05 : load.Seconds }, token)).CompiledMethods;
+                        load with { Storage = storage, Seconds = load.Activates ? 0.05 : load.Seconds, Settles = load.Lines > 0 }, token)).CompiledMethods;
             }
             await Task.Delay(CompilerPause, token);
         }

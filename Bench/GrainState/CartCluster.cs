@@ -17,9 +17,11 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     /// <summary>Lets what a run has left to do, such as the followers' last entries, count for that run.</summary>
     private static readonly TimeSpan Aftermath = TimeSpan.FromMilliseconds(15);
 
+    private static readonly TimeSpan SilenceTime = TimeSpan.FromSeconds(1.2);
+
     private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
     private readonly List<Process> _processes = [];
-    private Process? _caller;
+    private Process[] _silos = [];
     private PostgresServer? _database;
 
     private TimeSpan ProcessorTime => TimeSpan.FromTicks(_processes.Sum(process => process.TotalProcessorTime.Ticks));
@@ -46,33 +48,47 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
             if (await silo.StandardOutput.ReadLineAsync(token) != ApplicationSilo.Ready)
                 throw new BenchException("A silo did not start; its error is above.");
         }
-        _caller = silos[0];
+        _silos = silos;
         // Grains can be placed on a silo only once its manifest has arrived.
         await Task.Delay(TimeSpan.FromSeconds(2), token);
     }
 
-    public async Task<CartRun> RunAsync(CartLoad load, CancellationToken token)
+    /// <exception cref="BenchException">A call has failed.</exception>
+    public async Task<CartRun> RunAsync(CartLoad load, CancellationToken token) => await TryRunAsync(load, token) switch
+    {
+        { Failures.Count: 0 } run => run,
+        var run => throw new BenchException($"Writes to {load.Storage} have failed: {string.Join(", ", run.Failures)}"),
+    };
+
+    public async Task<CartRun> TryRunAsync(CartLoad load, CancellationToken token)
     {
         (long network, long disk, TimeSpan before) = (NetworkBytes, DiskBytes, ProcessorTime);
-        await _caller!.StandardInput.WriteLineAsync(JsonSerializer.Serialize(load));
-        string? answer = await _caller.StandardOutput.ReadLineAsync(token);
+        CartRun run = await AskAsync(_silos[0], load, token);
         await Task.Delay(Aftermath, token);
-        if (load.Lines > 0) await SettleAsync(token);
-        return answer is ['{', ..]
-            ? JsonSerializer.Deserialize<CartRun>(answer)! with
-            {
-                ProcessorTime = ProcessorTime - before,
-                DiskBytes = DiskBytes - disk,
-                NetworkBytes = NetworkBytes - network,
-            }
-            : throw new BenchException($"A write to {load.Storage} has failed. {answer}");
+        if (load is { Lines: > 0, Settles: true }) await SettleAsync(token);
+        run = run with { ProcessorTime = ProcessorTime - before, DiskBytes = DiskBytes - disk, NetworkBytes = NetworkBytes - network };
+        // The ticks of groups that are still awake must not count for the next run.
+        if (load is { Groups: > 1, Settles: true }) await Task.Delay(SilenceTime, token);
+        return run;
     }
+
+    /// <summary>The counters of each silo.</summary>
+    public Task<Dictionary<string, double>[]> CountAsync(CancellationToken token) => Task.WhenAll(
+        _silos.Select(async silo => (await AskAsync(silo, new CartLoad(default, Callers: 0, Activates: false, Seconds: 0), token)).Counts));
 
     public async ValueTask DisposeAsync()
     {
         await ChildProcess.KillAllAsync(_processes);
         if (_database is not null) await _database.DisposeAsync();
         _data.Dispose();
+    }
+
+    private static async Task<CartRun> AskAsync(Process silo, CartLoad load, CancellationToken token)
+    {
+        if (!silo.HasExited) await silo.StandardInput.WriteLineAsync(JsonSerializer.Serialize(load));
+        return await silo.StandardOutput.ReadLineAsync(token) is ['{', ..] answer
+            ? JsonSerializer.Deserialize<CartRun>(answer)!
+            : throw new BenchException("A silo has ended; its error is above.");
     }
 
     /// <summary>Large states leave checkpoints, compactions and rewrites of Redis' log behind.</summary>

@@ -19,6 +19,14 @@ internal enum CartStorage
     /// <summary>The states have a history.</summary>
     RaftHistory,
 
+    /// <summary>The states are divided among this many groups, as their growth would divide them.</summary>
+    Raft8Groups,
+    Raft64Groups,
+    Raft256Groups,
+
+    /// <summary>64 groups, and each grain runs on the leader of its state.</summary>
+    Raft64Placed,
+
     AdoNet,
     RedisBinary,
     RedisReplicated,
@@ -69,6 +77,22 @@ internal sealed class RaftCart(
 [GrainType(nameof(CartStorage.RaftTwin)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
 internal sealed class RaftTwinCart(
     [PersistentState("cart", nameof(CartStorage.RaftTwin))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Raft8Groups)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class Raft8GroupsCart(
+    [PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Raft64Groups)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class Raft64GroupsCart(
+    [PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Raft256Groups)), ByKeyPlacement, GrainDirectory(StoreDirectory)]
+internal sealed class Raft256GroupsCart(
+    [PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Raft64Placed)), StatePlacement, GrainDirectory(StoreDirectory)]
+internal sealed class Raft64PlacedCart(
+    [PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart) : CartGrain(cart);
 
 [GrainType(nameof(CartStorage.RaftWithoutDirectory)), ByKeyPlacement]
 internal sealed class RaftWithoutDirectoryCart(

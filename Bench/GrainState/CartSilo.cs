@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Runtime;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -10,39 +8,6 @@ using Orleans.Storage;
 using StackExchange.Redis;
 
 namespace Orleans.Raft.Bench;
-
-/// <param name="Activates">Whether each call is to a new grain. Otherwise each caller has its own.</param>
-internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates, double Seconds)
-{
-    /// <summary>About how large a state is.</summary>
-    public int Bytes { get; init; }
-
-    public CartChange Change { get; init; }
-
-    /// <summary>How many grains the callers share out. Each has at least one on each silo.</summary>
-    public int Grains { get; init; }
-
-    /// <summary>Whether the run writes each grain once, however long that takes.</summary>
-    public bool Fills { get; init; }
-
-    public int Lines => Math.Max(0, (Bytes / CartLine.Bytes) - 1);
-}
-
-/// <param name="CompiledMethods">How many the JIT compiler of the first silo has compiled so far.</param>
-internal sealed record CartRun(
-    int Calls, double Seconds, double P50Milliseconds, double P99Milliseconds, long CompiledMethods)
-{
-    /// <summary>What the silos and the servers have used meanwhile.</summary>
-    public TimeSpan ProcessorTime { get; init; }
-
-    /// <summary>What they have written to the disks.</summary>
-    public long DiskBytes { get; init; }
-
-    /// <summary>What all processes of the machine have sent over the loopback interface.</summary>
-    public long NetworkBytes { get; init; }
-
-    public double PerSecond => Calls / Seconds;
-}
 
 /// <summary>The connection strings of the rivals; null for one that is not measured.</summary>
 internal sealed record CartServers(string? Redis, string? ReplicatedRedis, string? Database);
@@ -56,53 +21,24 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
 
     private const string Primary = "primary";
 
-    private long _newestKey = int.MaxValue;
-
     /// <summary>Whether Redis gets the store's JSON, so that the serializer does not count.</summary>
     public bool SharesJson { get; init; }
 
     /// <summary>Answers each line of its input with a run, until the input ends.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        using var counts = new SiloCounts();
         IHost host = new HostBuilder().UseOrleans(Configure).Build();
         await host.StartAsync(cancellationToken);
         Console.WriteLine(ApplicationSilo.Ready);
-        var grains = host.Services.GetRequiredService<IGrainFactory>();
+        var callers = new CartCallers(host.Services);
         while (await Task.Factory.StartNew(Console.ReadLine, cancellationToken, TaskCreationOptions.LongRunning,
             TaskScheduler.Default) is { } line)
-            Console.WriteLine(JsonSerializer.Serialize(await MeasureAsync(grains, JsonSerializer.Deserialize<CartLoad>(line)!)));
-    }
-
-    private async Task<CartRun> MeasureAsync(IGrainFactory grains, CartLoad load)
-    {
-        var type = GrainType.Create($"{load.Storage}");
-        int sets = Math.Max(1, load.Grains / Count / load.Callers);
-        // Each size has its own grains.
-        long firstKey = (long)Count * load.Lines << 32;
-        var clock = Stopwatch.StartNew();
-        List<double>[] byCaller = await Task.WhenAll(
-            Enumerable.Range(0, load.Callers).Select(caller => Task.Run(async () =>
         {
-            List<double> milliseconds = [];
-            do
-            {
-                int set = load.Fills ? milliseconds.Count / Count : Random.Shared.Next(sets);
-                // With one grain each, the callers of local grains would make most of the calls.
-                long key = load.Activates ? Interlocked.Increment(ref _newestKey)
-                    : firstKey + (Count * (caller + (set * load.Callers))) + ((caller + milliseconds.Count) % Count);
-                long start = Stopwatch.GetTimestamp();
-                await grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key)))
-                    .Write(load.Lines, load.Change);
-                milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
-            }
-            while (load.Fills ? milliseconds.Count < Count * sets : clock.Elapsed.TotalSeconds < load.Seconds);
-            return milliseconds;
-        })));
-        double seconds = clock.Elapsed.TotalSeconds;
-        double[] all = [.. byCaller.SelectMany(milliseconds => milliseconds)];
-        Array.Sort(all);
-        return new CartRun(
-            all.Length, seconds, all[all.Length / 2], all[(int)(all.Length * 0.99)], JitInfo.GetCompiledMethodCount());
+            CartLoad load = JsonSerializer.Deserialize<CartLoad>(line)!;
+            Console.WriteLine(JsonSerializer.Serialize(load.Callers > 0 ? await callers.RunAsync(load)
+                : new CartRun(0, 1, 0, 0, 0) { Counts = counts.Read(host.Services.GetRequiredService<IClusterMembershipService>()) }));
+        }
     }
 
     private void Configure(ISiloBuilder silo)

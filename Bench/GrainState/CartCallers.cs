@@ -1,0 +1,90 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime;
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Bench;
+
+/// <summary>Makes a <see cref="CartLoad"/> inside a silo.</summary>
+internal sealed class CartCallers(IServiceProvider services)
+{
+    private const int Silos = CartSilo.Count, Buckets = 4096;
+
+    private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
+    private readonly HashSet<CartStorage> _divided = [];
+    private long _newestKey = int.MaxValue;
+    private byte[] _value = [];
+
+    public async Task<CartRun> RunAsync(CartLoad load)
+    {
+        if (load is { Fills: true, Groups: > 1 } && _divided.Add(load.Storage)) await DivideAsync(load);
+        if (load.Puts) Random.Shared.NextBytes(_value = new byte[load.Bytes]);
+        var failures = new ConcurrentDictionary<string, int>();
+        var clock = Stopwatch.StartNew();
+        List<double>[] byCaller = await Task.WhenAll(
+            Enumerable.Range(0, load.Callers).Select(caller => Task.Run(() => CallAsync(load, caller, clock, failures))));
+        double seconds = clock.Elapsed.TotalSeconds;
+        double[] all = [.. byCaller.SelectMany(milliseconds => milliseconds).Order()];
+        return new CartRun(all.Length, seconds, all.ElementAtOrDefault(all.Length / 2), all.ElementAtOrDefault((int)(all.Length * 0.99)),
+            JitInfo.GetCompiledMethodCount()) { Failures = new(failures) };
+    }
+
+    private async Task<List<double>> CallAsync(CartLoad load, int caller, Stopwatch clock, ConcurrentDictionary<string, int> failures)
+    {
+        var type = GrainType.Create($"{load.Storage}");
+        int sets = Math.Max(1, load.Grains / Silos / load.Callers);
+        // Each size has its own grains.
+        long firstKey = (long)Silos * load.Lines << 32;
+        List<double> milliseconds = [];
+        for (int calls = 0; load.Fills ? calls < Silos * sets : calls == 0 || clock.Elapsed.TotalSeconds < load.Seconds; calls++)
+        {
+            int set = load.Fills ? calls / Silos : Random.Shared.Next(sets);
+            // With one grain each, the callers of local grains would make most of the calls.
+            long key = load.Activates ? Interlocked.Increment(ref _newestKey)
+                : load.HasOneGrainEach ? firstKey + caller
+                : firstKey + (Silos * (caller + (set * load.Callers))) + (load.UsesOneSilo ? 1 : (caller + calls) % Silos);
+            long start = Stopwatch.GetTimestamp();
+            Task call = load.Puts
+                ? _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value)
+                : _grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key))).Write(load.Lines, load.Change);
+            await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (call.IsCompletedSuccessfully) milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+            else failures.AddOrUpdate(NameOf(call.Exception?.GetBaseException()), 1, (_, count) => count + 1);
+        }
+        return milliseconds;
+    }
+
+    private static string NameOf(Exception? failure) =>
+        failure is KvGrainException { Code: var code } ? code
+        // Orleans wraps a storage's exception, and keeps only its text.
+        : Array.Find(["OutcomeUnknown", "Unavailable"], kind => $"{failure?.GetType().Name} {failure?.Message}".Contains($"{kind}Exception", StringComparison.Ordinal))
+            ?? failure?.GetType().Name ?? "Cancelled";
+
+    /// <summary>Splits the states of a storage evenly, before its grains are placed.</summary>
+    private async Task DivideAsync(CartLoad load)
+    {
+        // One state shows how the keys begin.
+        await RunAsync(load with { Callers = 1, Activates = true, Fills = false, Seconds = 0 });
+        string part = $"/{load.Storage}/cart/";
+        string row = await services.GetRequiredService<IKeyValueStore>()
+            .ScanAsync(KeyRange.Prefix("~orleans/grains/"), new ScanOptions { KeysOnly = true })
+            .Select(entry => Encoding.ASCII.GetString(entry.Key.Span)).FirstAsync(key => key.Contains(part, StringComparison.Ordinal));
+        string prefix = row[..(row.IndexOf(part, StringComparison.Ordinal) + part.Length)];
+        var administration = services.GetRequiredService<IClusterAdministration>();
+        // Halves first, so that the splits of one step are in different groups. The outer two part these states from others.
+        IEnumerable<IEnumerable<string>> steps = Enumerable.Range(0, (int)Math.Log2(load.Groups)).Select(step =>
+            Enumerable.Range(0, 1 << step).Select(half => $"{((2 * half) + 1) * (Buckets >> (step + 1)):x3}"));
+        foreach (IEnumerable<string> buckets in steps.Prepend(["000"]).Prepend(["g"]))
+        {
+            await Parallel.ForEachAsync(buckets, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (bucket, token) =>
+                await administration.CompleteAsync(new SplitRequest(Encoding.ASCII.GetBytes(prefix + bucket)), TimeProvider.System, cancellationToken: token));
+        }
+        // A new group has the leader of its parent until the cluster has spread them.
+        while ((await administration.GetStatusAsync()).Groups.CountBy(group => group.Leader?.Value ?? "").Select(led => led.Value).ToArray()
+            is var counts && (counts.Length < Silos || counts.Max() - counts.Min() > 2))
+            await Task.Delay(TimeSpan.FromSeconds(0.5));
+    }
+}
