@@ -1,11 +1,14 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Testing;
 
 /// <summary>The state of a simulated process from its start to its crash.</summary>
 internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock clock)
 {
+    private static readonly TimeSpan GrainTickPeriod = TimeSpan.FromMilliseconds(25);
+
     private ITimer? _ticker;
 
     public NodeName Name => name;
@@ -27,6 +30,10 @@ internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock cloc
         foreach (Replica replica in SecondInstances) replica.Tick();
     }, null, period, period);
 
+    /// <param name="sparesTicks">Whether the replica gets a timer of its own, like that of a <c>RaftPeerGrain</c>.</param>
+    public Task OpenAsync(GroupId group, bool sparesTicks) =>
+        sparesTicks ? OpenWithTimerAsync(group) : Node!.OpenReplicaUnlessRemovedAsync(group, lane);
+
     public void StopTicking() => _ticker?.Dispose();
 
     /// <summary>The open replicas. If one is open twice, only the younger, unfenced instance.</summary>
@@ -37,6 +44,31 @@ internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock cloc
     public Replica? FindYoungest(GroupId group) => YoungestOf(group) ?? Node?.Find(group);
 
     private Replica? YoungestOf(GroupId group) => SecondInstances.FindLast(other => other.Group == group);
+
+    private async Task OpenWithTimerAsync(GroupId group)
+    {
+        (Replica? replica, ITimer? timer, bool isAwake) = (null, null, false);
+        timer = clock.CreateTimer(_ => Tick(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        try
+        {
+            replica = await Node!.OpenReplicaAsync(group, lane, awake => Set(isAwake = awake, TimeSpan.Zero, GrainTickPeriod));
+        }
+        catch (ReplicaRefusedException) when (Node!.FindOwn(group) is null)
+        {
+            timer.Dispose();
+        }
+
+        void Tick()
+        {
+            TimeSpan pause = replica?.PauseAfterTick ?? TimeSpan.Zero;
+            replica?.Tick();
+            Set(isAwake, pause, replica?.NeedsFewTicks == true ? replica.Options.HeartbeatInterval : GrainTickPeriod);
+        }
+
+        void Set(bool runs, TimeSpan pause, TimeSpan step) => timer!.Change(
+            runs ? pause + step - new TimeSpan((clock.GetTimestamp() + pause.Ticks) % step.Ticks) : Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan);
+    }
 
     public void Receive(StoreNode node, ReadOnlyMemory<byte> frame)
     {

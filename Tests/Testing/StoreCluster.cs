@@ -53,6 +53,9 @@ public sealed record StoreClusterOptions
     /// <summary>Whether entries wait for the followers that the majority does not need, as on silos.</summary>
     public bool LateFollowers { get; init; }
 
+    /// <summary>Whether each replica has a timer that skips the ticks which it does not need, as on silos.</summary>
+    public bool SparesTicks { get; init; }
+
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>A deliberate bug for every node. Default none.</summary>
@@ -333,8 +336,7 @@ public sealed partial class StoreCluster : IStoreConnection
                 Engine = _options.Engine(name),
                 DiskEngine = EngineOf(name),
                 RowCacheBytes = _options.RowCacheBytes,
-                ReplicaWanted = group => _ = life.Lane.Start(() =>
-                    life.Node!.OpenReplicaUnlessRemovedAsync(group, life.Lane)),
+                ReplicaWanted = group => _ = life.Lane.Start(() => life.OpenAsync(group, _options.SparesTicks)),
             };
             options = Hosted(options);
             node = await StoreNode.StartAsync(_options.PerNode?.Invoke(options) ?? options,
@@ -345,7 +347,7 @@ public sealed partial class StoreCluster : IStoreConnection
             life.StartTicking(node, TickPeriod);
             await node.Formed;
             _routes ??= new RouteTable(node.Ranges, node.Formation.Limits);
-            foreach (GroupId group in node.OwnGroups) await node.OpenReplicaUnlessRemovedAsync(group, life.Lane);
+            foreach (GroupId group in node.OwnGroups) await life.OpenAsync(group, _options.SparesTicks);
         }
 #pragma warning disable CA1031 // The exception is kept in StartFailure.
         catch (Exception failure)

@@ -16,49 +16,49 @@ internal enum KeyPattern
     Ascending,
     HotGrain,
 
-    /// <summary>The rows that grain states' commits use: a guard, the state, and maybe an entry or an event.</summary>
+    /// <summary>Grain states, which the nodes' own clients write: plain, with a changed index, or with a staged event.</summary>
     States,
     IndexedStates,
     StatesWithEvents,
 }
 
 /// <param name="Rate">Acknowledged writes per simulated second.</param>
-internal sealed record CapacityFigures(double Rate, TimeSpan P99);
+/// <param name="LeastShare">The rate of the slowest client, against the clients' mean.</param>
+internal sealed record CapacityFigures(double Rate, TimeSpan P99, double LeastShare, NodeWork EachWrite);
 
 /// <summary>Callers that keep a cluster of <see cref="LimitedNodes"/> busy.</summary>
 internal sealed class CapacityRun
 {
-    private const int Keys = 10_000;
-    private const double Slowdown = 50;
+    private const int Keys = 10_000, GrainsPerCaller = 8, CandidatesPerCaller = 10_000;
 
     private static readonly byte[] s_value = new byte[100];
     private static readonly NodeName[] s_added = [new("node-4"), new("node-5"), new("node-6")];
 
     private readonly KeyPattern _pattern;
+    private readonly Costs _costs;
     private readonly Random _random;
+    private readonly LimitedNodes _nodes;
     private readonly List<TimeSpan> _latencies = [];
+    private long[] _writesOfClients = [];
     private long _written;
     private int _removed;
 
-    public CapacityRun(int nodes, KeyPattern pattern, ulong seed)
+    /// <param name="groups">How many groups the states begin with; null for those of a new store.</param>
+    public CapacityRun(int nodes, KeyPattern pattern, ulong seed, Costs costs, int? groups = null)
     {
-        (_pattern, _random) = (pattern, new Random((int)seed));
-        var usual = new ReplicaOptions();
+        (_pattern, _costs, _random) = (pattern, costs, new Random((int)seed));
+        byte[][]? splits = groups is { } count ? StateWriters.SplitKeys(pattern, count) : null;
         Cluster = StoreCluster.Start(new StoreClusterOptions
         {
             Seed = seed,
             Nodes = nodes,
-            Groups = StoreNodeOptions.DefaultGroups,
+            Groups = splits?.Length + 1 ?? StoreNodeOptions.DefaultGroups,
+            PerNode = options => options with { SplitKeys = splits },
             Controller = new ControllerOptions(),
-            // Batches, logs and windows of the usual sizes would take these slow nodes longer than the timeouts allow.
-            Client = new KvClientOptions { MaxBatchOperations = 256 },
-            Replica = new ReplicaOptions
-            {
-                SnapshotLogBytes = (long)(usual.SnapshotLogBytes / Slowdown),
-                MaxInFlightBytes = (int)(usual.MaxInFlightBytes / Slowdown),
-            },
+            LateFollowers = true,
+            SparesTicks = true,
         });
-        new LimitedNodes(Cluster, Slowdown).Attach();
+        _nodes = new LimitedNodes(Cluster, costs);
     }
 
     public StoreCluster Cluster { get; }
@@ -66,29 +66,40 @@ internal sealed class CapacityRun
     /// <summary>The mean time from the start of a caller's write to that of its next. With zero, callers never pause.</summary>
     public TimeSpan CallPeriod { get; set; }
 
+    /// <summary>Whether each grain runs on the node that leads its state's group when the callers start.</summary>
+    public bool PlacesByState { get; set; }
+
     public long Failures { get; private set; }
 
     public int BusyGroups => Ask(new ListGroupsRequest()).Groups.Count(group => group.OperationsPerSecond > 10);
 
     public IReadOnlyList<string> Decisions => Ask(new BalanceStatusRequest()).Balance!.Recent;
 
+    /// <summary>The groups of a store that has grown to this size. They hold between half and all of the size of a split.</summary>
+    public static int GroupsOf(long bytes, int nodes) =>
+        (int)Math.Ceiling(bytes / (0.75 * new PlacementOptions().OnDisk(bytes, nodes).SplitBytes));
+
     public void StartCallers(int callers, int clients)
     {
-        KvClient[] all = [.. Enumerable.Range(0, clients).Select(_ => Cluster.CreateClient())];
-        foreach (int caller in Enumerable.Range(0, callers))
-            Cluster.Begin(() => CallAsync(all[caller % clients]));
+        _writesOfClients = new long[clients];
+        // The callers begin once all silos are prepared.
+        Action<int>[] starts =
+            [.. Enumerable.Range(0, clients).Select(client => _pattern >= KeyPattern.HotGrain ? PrepareSilo(client) : PrepareClient(client))];
+        for (int caller = 0; caller < callers; caller++) starts[caller % clients](caller);
     }
 
     public CapacityFigures Measure(double seconds) => Measure(() => Cluster.RunFor(TimeSpan.FromSeconds(seconds)));
 
     public CapacityFigures Measure(Action run)
     {
-        TimeSpan began = Cluster.Time.Now;
+        (TimeSpan began, NodeWork before) = (Cluster.Time.Now, _nodes.Work);
         _latencies.Clear();
+        Array.Clear(_writesOfClients);
         run();
         _latencies.Sort();
         return new CapacityFigures(_latencies.Count / (Cluster.Time.Now - began).TotalSeconds,
-            _latencies.ElementAtOrDefault((int)(_latencies.Count * 0.99)));
+            _latencies.ElementAtOrDefault((int)(_latencies.Count * 0.99)), _writesOfClients.Min() / _writesOfClients.Average(),
+            (_nodes.Work + (before * -1)) * (1.0 / _latencies.Count));
     }
 
     /// <summary>Measures three nodes, their growth to six, and the six.</summary>
@@ -114,14 +125,44 @@ internal sealed class CapacityRun
     private AdministrationAnswer Ask(AdministrationRequest request) =>
         Cluster.Run(() => Cluster.CreateAdministrator(TimeSpan.FromSeconds(30)).AskAsync(request));
 
-    private async Task CallAsync(KvClient client)
+    /// <returns>Starts a caller.</returns>
+    private Action<int> PrepareClient(int number)
+    {
+        KvClient client = Cluster.CreateClient();
+        return _ => Cluster.Begin(() => CallAsync(number, () => client.PutAsync(NextKey(), s_value)));
+    }
+
+    /// <inheritdoc cref="PrepareClient"/>
+    private Action<int> PrepareSilo(int number)
+    {
+        LimitedNode node = _nodes.Of(Cluster.Names[number % Cluster.Names.Count]);
+        var silo = new StateWriters(_nodes.CreateClient(node.Name, (ulong)_random.NextInt64()), _pattern,
+            new(Cluster.Time, node.Application, _random.NextInt64));
+        Cluster.Run(() => node.Application.Start(silo.PrepareAsync));
+        return caller =>
+        {
+            long[] grains = _pattern == KeyPattern.HotGrain ? [7]
+                : [.. Enumerable.Range(0, CandidatesPerCaller).Select(i => ((long)caller * CandidatesPerCaller) + i)
+                    .Where(grain => !PlacesByState || LeaderOf(grain) == node.Name).Take(GrainsPerCaller)];
+            _ = node.Application.Start(() => CallAsync(number, () =>
+            {
+                node.Spend(_costs.Call);
+                return silo.WriteAsync(grains[_random.Next(grains.Length)], _random);
+            }));
+        };
+
+        NodeName? LeaderOf(long grain) => Cluster.LeaderOf(Cluster.Nodes[node.Name].Ranges.Find(StateWriters.KeyOf(grain)).Group);
+    }
+
+    private async Task CallAsync(int client, Func<Task> write)
     {
         while (true)
         {
             TimeSpan began = Cluster.Time.Now;
             try
             {
-                await WriteAsync(client);
+                await write();
+                _writesOfClients[client]++;
                 _latencies.Add(Cluster.Time.Now - began);
                 if (CallPeriod == TimeSpan.Zero) continue;
                 TimeSpan pause = began + (CallPeriod * (0.5 + _random.NextDouble())) - Cluster.Time.Now;
@@ -135,7 +176,7 @@ internal sealed class CapacityRun
         }
     }
 
-    private Task WriteAsync(KvClient client)
+    private byte[] NextKey()
     {
         long number = _pattern switch
         {
@@ -143,17 +184,8 @@ internal sealed class CapacityRun
             KeyPattern.Zipf => (long)Math.Pow(Keys, _random.NextDouble()) * 6181 % Keys,
             KeyPattern.MovingRange => ((int)Cluster.Time.Now.TotalMinutes * Keys / 5) + _random.Next(Keys / 5),
             KeyPattern.Ascending => ++_written,
-            KeyPattern.HotGrain => 7,
             _ => _random.Next(Keys),
         };
-        if (_pattern < KeyPattern.HotGrain)
-            return client.PutAsync(Encoding.UTF8.GetBytes($"users/{number:d8}"), s_value);
-        string guard = $"~orleans/grains/shop/Default/cart/state/{number % 4096:x3}";
-        StoreTransaction commit =
-            client.Transaction().RequireAbsent(guard).Put(Encoding.UTF8.GetBytes($"{guard}/{number}"), s_value);
-        if (_pattern == KeyPattern.IndexedStates) commit.Put($"~orleans/index/total/{_random.Next(4)}/{number}", "");
-        if (_pattern == KeyPattern.StatesWithEvents)
-            commit.Put($"~orleans/streams/{number % 8}/{++_written:x16}", "event");
-        return commit.CommitAsync();
+        return Encoding.UTF8.GetBytes($"users/{number:d8}");
     }
 }

@@ -4,64 +4,104 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
-/// <summary>
-/// Gives each simulated node one core: work costs virtual time, during which the node runs nothing else. The costs fit
-/// what <c>docs/internals/performance.md</c> says of three real silos: a put of 256 bytes takes 9 us in large batches,
-/// and the 20 messages of 256 puts take as long again.
-/// </summary>
-/// <param name="slowdown">
-/// Multiplies the costs of writes, so that few of them fill a node. Heartbeats and reports keep their real cost,
-/// because they keep their real rate.
-/// </param>
-internal sealed class LimitedNodes(StoreCluster cluster, double slowdown)
+/// <summary>Gives each simulated node one core, which its store shares with its application, and charges it for their work.</summary>
+internal sealed class LimitedNodes
 {
-    // In microseconds. Both ends pay for a message, which includes the turns and the flush that it causes.
-    private const double MessageCost = 60, OperationCost = 2.5, ByteCost = 0.001;
+    private static readonly TimeSpan NetworkDelay = TimeSpan.FromMilliseconds(0.1), FlushTime = TimeSpan.FromMilliseconds(0.5);
+    private static readonly StoreLimits s_limits = new();
 
-    private static readonly TimeSpan LeastPause = TimeSpan.FromMilliseconds(1);
+    private readonly StoreCluster _cluster;
+    private readonly Costs _costs;
+    private readonly Dictionary<NodeName, LimitedNode> _nodes = [];
 
-    private readonly Dictionary<NodeName, TimeSpan> _debts = [];
+    // The node whose client is sending a request just now; null for a client outside the cluster.
+    private LimitedNode? _sender;
+    private NodeName _asked;
 
-    // A node pays for storing an entry when it first sends or receives it.
-    private readonly Dictionary<(NodeName, GroupId), LogIndex> _stored = [];
-
-    public void Attach()
+    public LimitedNodes(StoreCluster cluster, Costs costs)
     {
-        cluster.Network.Sent = (from, _, frame) => Spend(from, CostOf(from, frame.Span));
-        cluster.Network.Observed = (_, to, frame) => Spend(to, CostOf(to, frame.Span));
-        cluster.Requested = (node, request) => cluster.SchedulerOf(node).Post(
-            _ => Spend(node, slowdown * ((2 * MessageCost) + (request.Batch.Length * ByteCost))), null);
+        (_cluster, _costs) = (cluster, costs);
+        cluster.Network.Faults = new NetworkFaults { Delay = (NetworkDelay, NetworkDelay) };
+        cluster.Network.Sent = (from, to, frame) =>
+        {
+            Of(from).Write(Of(to));
+            Of(from).Spend(CostOfEntries(Of(from), frame.Span));
+        };
+        cluster.Network.Observed = (_, to, frame) => Of(to).Spend(CostOfEntries(Of(to), frame.Span));
+        cluster.Requested = (node, request) =>
+        {
+            _asked = node;
+            Of(node).Spend(costs.Request + (request.Batch.Length * costs.Byte) + (_sender is null ? 2 * costs.Frame : 0));
+            _sender?.Write(Of(node));
+        };
+        foreach (NodeName node in cluster.Nodes.Keys) Of(node);
     }
 
-    private double CostOf(NodeName node, ReadOnlySpan<byte> frame)
+    /// <summary>The work of all nodes so far.</summary>
+    public NodeWork Work => _nodes.Values.Select(node => node.Work).Aggregate((sum, one) => sum + one);
+
+    public LimitedNode Of(NodeName name)
     {
-        if (FrameReader.TryOpen(frame, out _, out FrameReader reader) != FrameStatus.Ok) return MessageCost;
-        (bool isOfWrites, double stored) = (false, 0);
+        if (_nodes.TryGetValue(name, out LimitedNode? node)) return node;
+        _nodes[name] = node = new LimitedNode(_cluster, name, _costs);
+        _cluster.Disks[name].Latency = operation =>
+        {
+            if (operation.Kind != DiskOperationKind.Flush) return ValueTask.CompletedTask;
+            node.Spend(_costs.Flush);
+            return new(_cluster.Time.AfterAsync(FlushTime));
+        };
+        return node;
+    }
+
+    /// <summary>The client of a silo. Its callers run in <see cref="LimitedNode.Application"/>.</summary>
+    public KvClient CreateClient(NodeName name, ulong seed) =>
+        new(new SiloConnection(this, Of(name), _cluster.Connect()), _cluster.Time, Of(name).Application, new(), seed)
+        {
+            LaneScheduler = _cluster.SchedulerOf(name),
+        };
+
+    /// <summary>A node pays for an entry when it first sends or receives it.</summary>
+    private double CostOfEntries(LimitedNode node, ReadOnlySpan<byte> frame)
+    {
+        double cost = frame.Length * _costs.Byte;
+        if (FrameReader.TryOpen(frame, out _, out FrameReader reader) != FrameStatus.Ok) return cost;
         while (reader.TryReadNext(out MessageAddress address, out RaftMessage? message, out _))
         {
-            if (address.Group == GroupId.Meta) continue;
-            isOfWrites |= message is AppendEntries or AppendEntriesReply or SnapshotChunk;
-            if (message is not AppendEntries append) continue;
+            if (address.Group == GroupId.Meta || message is not AppendEntries append) continue;
             foreach (LogEntry entry in append.Entries.Span)
             {
-                if (entry.Index <= _stored.GetValueOrDefault((node, address.Group))) continue;
-                _stored[(node, address.Group)] = entry.Index;
-                int operations = entry.Kind == EntryKind.Command ? new CommandBatchReader(entry.Payload.Span).Count : 0;
-                stored += (operations * OperationCost) + (entry.Payload.Length * ByteCost);
+                if (entry.Kind != EntryKind.Command || !node.TryStore(address.Group, entry.Index)) continue;
+                cost += entry.Payload.Length * _costs.Byte;
+                for (var commands = new CommandBatchReader(entry.Payload.Span); commands.MoveNext();)
+                    cost += _costs.Operation * Math.Max(1, CountKeys(commands.Operation) / 3.0);
             }
         }
-        return isOfWrites ? slowdown * (MessageCost + (frame.Length * ByteCost) + stored) : MessageCost;
+        return cost;
     }
 
-    private void Spend(NodeName node, double microseconds)
+    private static int CountKeys(ReadOnlySpan<byte> operation)
     {
-        _debts[node] = _debts.GetValueOrDefault(node) + TimeSpan.FromMicroseconds(microseconds);
-        if (_debts[node] < LeastPause || !cluster.IsUp(node) || cluster.SchedulerOf(node).IsPaused) return;
-        cluster.Pause(node);
-        _ = cluster.Scheduler.Start(async () =>
+        int count = 0;
+        if (!Operation.HasContent(Operation.KindOf(operation))) return count;
+        for (var keys = new OperationKeys(ParsedOperation.Parse(operation, s_limits, out _)); keys.MoveNext();) count++;
+        return count;
+    }
+
+    private sealed class SiloConnection(LimitedNodes nodes, LimitedNode own, IStoreConnection inner) : IStoreConnection
+    {
+        public bool IsRemote => true;
+
+        public ValueTask<StoreRoutes?> GetRoutesAsync() => inner.GetRoutesAsync();
+
+        public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
         {
-            while (_debts.Remove(node, out TimeSpan debt)) await cluster.Time.AfterAsync(debt);
-            cluster.Resume(node);
-        });
+            own.Spend(nodes._costs.Request + (request.Batch.Length * nodes._costs.Byte));
+            (nodes._sender, nodes._asked) = (own, own.Name);
+            Task<GroupReply> sent = inner.ExecuteAsync(group, request);
+            (nodes._sender, LimitedNode leader) = (null, nodes.Of(nodes._asked));
+            GroupReply reply = await sent;
+            leader.Write(own);
+            return reply;
+        }
     }
 }

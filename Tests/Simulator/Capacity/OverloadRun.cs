@@ -14,7 +14,7 @@ internal sealed record OverloadFigures(
 /// <summary>Offers three <see cref="LimitedNodes"/> writes of 16 KB at a fixed rate, whatever they answer.</summary>
 internal static class OverloadRun
 {
-    private const double Slowdown = 20;
+    private const double Slowdown = 19;
     private const int Seconds = 20, StepsPerSecond = 100, Keys = 100;
 
     public static OverloadFigures Run(int offered, int clientCount, ulong seed = 1, FaultPoints faults = default)
@@ -24,8 +24,10 @@ internal static class OverloadRun
             Seed = seed,
             Groups = StoreNodeOptions.DefaultGroups,
             Client = new KvClientOptions { Faults = faults },
+            Faults = faults,
+            SparesTicks = true,
         });
-        new LimitedNodes(cluster, Slowdown).Attach();
+        _ = new LimitedNodes(cluster, Costs.Fitted.Times(Slowdown));
         KvClient[] clients = [.. Enumerable.Range(0, clientCount).Select(_ => cluster.CreateClient())];
         byte[] value = new byte[16_000];
         (int served, int atOnce, int later, int unknown, long mostBytes) = (0, 0, 0, 0, 0);

@@ -13,7 +13,7 @@ internal sealed class StreamSilo : ILoggerFactory, ILogger
 {
     private const int LostEvent = 406;
 
-    private static readonly Serializer s_serializer =
+    public static readonly Serializer Serializer =
         new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
 
     private readonly StreamWorld _world;
@@ -23,7 +23,7 @@ internal sealed class StreamSilo : ILoggerFactory, ILogger
     {
         (_world, _process, Client) = (world, process, process.Client);
         ServiceProvider services = new ServiceCollection()
-            .AddSingleton<IKeyValueStore>(Client).AddSingleton(world.Runtime).AddSingleton(s_serializer)
+            .AddSingleton<IKeyValueStore>(Client).AddSingleton(world.Runtime).AddSingleton(Serializer)
             .AddSingleton<ILoggerFactory>(this)
             .Configure<ClusterOptions>(options => options.ServiceId = world.Layout.Service)
             .Configure<OrleansRaftStreamOptions>(StreamWorld.Provider, world.Configure)

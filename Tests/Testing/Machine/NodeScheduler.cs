@@ -19,6 +19,9 @@ public sealed class NodeScheduler : TaskScheduler
 
     public bool IsPaused { get; private set; }
 
+    /// <summary>Null if the lane's tasks take no time.</summary>
+    internal SimulatedCore? Core { get; set; }
+
     /// <summary>Whether its node was killed: nothing runs here any more.</summary>
     public bool IsDiscarded { get; private set; }
 
@@ -68,9 +71,17 @@ public sealed class NodeScheduler : TaskScheduler
     {
         _hasRun = true;
         TryExecuteTask(task);
+        Core?.NoteRun(task);
     }
 
     protected override void QueueTask(Task task)
+    {
+        if (Core is null) Admit(task);
+        else Core.Queue(this, task);
+    }
+
+    /// <summary>Queues a task that need not wait for a core.</summary>
+    internal void Admit(Task task)
     {
         if (IsDiscarded) return;
         if (IsPaused) _held.Add(task);
