@@ -30,7 +30,7 @@ internal sealed class EmbeddedArguments
         "The size of a group's keys and values above which it is split, in MiB (default 256 on disk, 64 in memory).");
     private readonly Option<int?> _mergeSize = StrictCommandLine.Number("--merge-size", 0, 1 << 19,
         "The size below which two neighbouring groups together are merged, in MiB; at most half of --split-size. "
-        + "0: never. Without it, only groups that were split for load merge again.");
+        + "0: never. Without it, only empty groups and those split for load merge.");
     private readonly Option<int> _goneAfter = StrictCommandLine.Seconds("--gone-after", 600, 5, 1 << 30, DurationText.ParseSeconds,
         "After how many seconds without an answer a node's replicas are replaced.");
     private readonly Option<int> _moves = StrictCommandLine.Number("--moves", 4, 1, 1000,

@@ -28,7 +28,7 @@ public static partial class KvGrainExtensions
 
     /// <summary>
     /// Adds to the decimal integer that a key holds, and returns the new value. A missing key counts as 0. The key keeps
-    /// its time to live.
+    /// its time to live. One call is applied at most once, so do not repeat it after an unknown outcome.
     /// </summary>
     /// <exception cref="KvGrainException">Codes <c>NotANumber</c> and <c>Overflow</c>: nothing was changed.</exception>
     public static async Task<long> Increment(this IKvGrain grain, KvBytes key, long by = 1) =>

@@ -21,7 +21,7 @@ public sealed partial class RaftNode
         Propose(EntryKind.Level, payload, now, out _);
 
     /// <summary>Whether a leader's uncommitted entries, and those that it has not flushed, leave room for more bytes.</summary>
-    internal bool HasRoomFor(long bytes) => !_leading.IsUncommittedFull(bytes) && !IsUnflushedFull(bytes);
+    public bool HasRoomFor(long bytes) => !_leading.IsUncommittedFull(bytes) && !IsUnflushedFull(bytes);
 
     private ProposeOutcome Propose(EntryKind kind, ReadOnlyMemory<byte> payload, TimeSpan now, out EntryId id)
     {

@@ -83,7 +83,7 @@ internal sealed record SiloSettings
         ("SplitSize", "--split-size", "The size of a group's keys and values above which it is split, in MiB. Without "
             + "it: 256 if all rows are on disk, else 64."),
         ("MergeSize", "--merge-size", "The size below which two neighbouring groups together are merged, in MiB; at "
-            + "most half of --split-size. 0: never. Without it, only groups that were split for load merge again."),
+            + "most half of --split-size. 0: never. Without it, only empty groups and those split for load merge."),
         ("GoneAfter", "--gone-after", "After how many seconds without an answer a silo's replicas are replaced "
             + "(default 600)."),
         ("ForgetAfter", "--forget-after", "After how many seconds without an answer a silo that has no replicas left " +

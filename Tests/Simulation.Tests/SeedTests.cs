@@ -19,8 +19,12 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(Features.Streams, "deliveries")]
     [InlineData(Features.Shipping, "restored cuts")]
     [InlineData(Features.States | Features.Streams, "existing states")]
-    public void No_violation_in_a_short_run_of_a_workload(Features workload, string work) => Assert.Contains(work, SeedRun.RequireOk(
-        Shorter with { Seed = 301, With = workload | Features.LateFollowers | Features.Platform, Engine = EngineLayout.Disk }, output).Seen);
+    public void No_violation_in_short_runs_of_a_workload_until_it_has_done_its_work(Features workload, string work)
+    {
+        SimulationOptions options = Shorter with { With = workload | Features.LateFollowers | Features.Platform, Engine = EngineLayout.Disk };
+        Assert.Contains(work, Enumerable.Range(301, 6).SelectMany(seed => SeedRun.RequireOk(options with { Seed = seed }, output).Seen)
+            .Where(seen => seen == work).Take(1));
+    }
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public void No_violation_with_all_features_at_once() => Assert.Contains("feed events",

@@ -19,9 +19,10 @@ public sealed partial class KvClient
             $"The limit is {options.Limit}; it must be 0 (all) or more.");
 
         var position = new ScanPosition(start.ToArray(), end.ToArray(), options.Reverse);
-        if (options.IsForCondition && routes.Ranges.Level < FeatureLevel.Release060)
+        // A condition needs the versions of the rows. Only its commit may switch to newer formats.
+        if (options.IsForCondition && routes.Ranges.Level < FeatureLevel.Ranges)
         {
-            await RequireNewLevelAsync("A range in a transaction", deadline, cancellationToken);
+            await AwaitLevelAsync(FeatureLevel.Ranges, "A range in a transaction", deadline, cancellationToken);
             routes = Routes!;
         }
         int remaining = options.Limit == 0 ? int.MaxValue : options.Limit;

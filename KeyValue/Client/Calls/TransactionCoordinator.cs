@@ -150,7 +150,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
 
     /// <summary>
     /// Finds the first condition that fails; null if no group reported a conflict. Conditions before the reported one
-    /// are checked now if no group has checked them.
+    /// are checked now if no group has checked them. So are all of them if an increment failed, since a conflict comes first.
     /// </summary>
     private async Task<TransactionConflict?> FindFirstConflictAsync(
         TransactionContent transaction, TransactionPart[] parts, TimeSpan deadline, CancellationToken token)
@@ -158,8 +158,10 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         TransactionConflict? found =
             parts.Select(part => part.FindConflict()).OfType<TransactionConflict>()
                 .MinBy(conflict => conflict.Condition);
-        if (found is null) return null;
-        int[] places = [.. parts.SelectMany(part => part.UncheckedConditions).Where(i => i < found.Condition).Distinct().Order()];
+        if (found is null && !Array.Exists(parts, static part => part.Answer.Status is AnswerStatus.NotANumber or AnswerStatus.Overflow))
+            return null;
+        int end = found?.Condition ?? int.MaxValue;
+        int[] places = [.. parts.SelectMany(part => part.UncheckedConditions).Where(i => i < end).Distinct().Order()];
         if (places.Length == 0) return found;
         TransactionCondition[] earlier = Array.ConvertAll(places, i => transaction.Conditions[i]);
         try

@@ -27,7 +27,8 @@ internal sealed class TransactionPart(GroupDescriptor owner)
 
     /// <summary>
     /// Divides a transaction by the ranges of a map. The first part decides, and the others come in key order. Rows for
-    /// queues cannot be prepared, so they are the first part. They wait for no lock, so they may lie anywhere.
+    /// queues cannot be prepared, so they are the first part. They wait for no key's lock, so they may lie anywhere. If
+    /// they and a transaction that has read a range around the queue wait for each other, the groups abort the overdue one.
     /// </summary>
     /// <exception cref="QueuesApartException">The rows for queues lie in several groups.</exception>
     public static TransactionPart[] Divide(TransactionContent transaction, RangeMap ranges)

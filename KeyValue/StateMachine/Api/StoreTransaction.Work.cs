@@ -27,7 +27,7 @@ public sealed partial class StoreTransaction
             if (isCommitted && failure is KeyValueException)
                 throw new OutcomeUnknownException($"The callback has committed its transaction, and then failed: {failure.Message}", failure);
             // The work may have thrown only because it read values from different moments.
-            if (isCommitted || failure is KeyValueException || await transaction.AreReadsCurrentAsync(token)) throw;
+            if (isCommitted || failure is KeyValueException and not CounterException || await transaction.AreReadsCurrentAsync(token)) throw;
             return (false, default!);
         }
         bool isEmpty = transaction._conditions.Count + transaction._writes.Count == 0;
@@ -81,7 +81,7 @@ public sealed partial class StoreTransaction
 
     private async Task<bool> AreReadsCurrentAsync(CancellationToken token)
     {
-        var reads = new StoreTransaction(store);
+        var reads = new StoreTransaction(store) { _hasRanges = _hasRanges };
         lock (_lock) reads._conditions.AddRange(_conditions);
         return (reads._conditions.Count < 2 && !_hasRanges) || (await reads.CommitAsync(token)).Committed;
     }

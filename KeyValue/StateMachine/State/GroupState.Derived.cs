@@ -12,6 +12,8 @@ public sealed partial class GroupState
     {
         long checkedBytes = Transactions.CheckedBytes, resultBytes = (long)transaction.DerivedCount * WriteResults.ResultBytes;
         if (FindRefusal(in transaction) is { } refusal) return refusal;
+        // A renewal of a few bytes copies a whole value, so the entry's size does not bound this work.
+        if (checkedBytes >= MaxCheckedBytes) return AnswerStatus.Busy;
         // A step is checked again, and must not be postponed for the work of this check.
         bool isStep = transaction.Kind != OperationKind.Transaction;
         if (isStep) Transactions.CheckedBytes = checkedBytes;
@@ -26,6 +28,7 @@ public sealed partial class GroupState
         _written.Built += plain.Length;
         Outcome outcome = status != AnswerStatus.Ok ? status
             : isStep ? Write(plain.Written) : Commit(new(plain.Written, Limits), transaction.WriteCount);
+        Transactions.CheckedBytes += plain.Length;
         plain.Clear();
         Volatile.Write(ref s_spareBuffer, plain);
         return outcome.Status != AnswerStatus.Committed || unused.Length == results.Length

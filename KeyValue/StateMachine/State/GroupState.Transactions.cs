@@ -5,7 +5,10 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Applies transactions: conditional writes that take effect together or not at all.</content>
 public sealed partial class GroupState
 {
-    /// <summary>Once an entry has checked so many bytes of ranges, its further transactions with ranges come with the next.</summary>
+    /// <summary>
+    /// Once an entry has checked ranges or built derived writes of so many bytes, its further transactions with either come
+    /// with the next.
+    /// </summary>
     private const int MaxCheckedBytes = 4 << 20;
 
     /// <summary>Checking a row costs as much as checking so many bytes.</summary>

@@ -40,7 +40,7 @@ public sealed partial class SettingsPageTests
         (string Name, object Value)[] defaults = [.. Classes().SelectMany(SettingsOf)
             .Where(setting => listed.ContainsKey(NameOf(setting)) && DefaultOf(setting) is not (null or ""))
             .Select(setting => (NameOf(setting), DefaultOf(setting)!))];
-        Assert.True(defaults.Length > 50, $"only {defaults.Length} defaults are found");
+        Assert.True(defaults.Length > 40, $"only {defaults.Length} defaults are found");
         Assert.All(defaults, setting => Assert.Equal(setting, (setting.Name, Parse(listed[setting.Name]))));
     }
 

@@ -139,6 +139,14 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public void A_scan_with_a_stamp_leaves_the_way_back_open()
+    {
+        RestartAll(options => options);
+        _cluster.Run(() => _client.ScanWithStampAsync(new KeyRange(Bytes.Of("a"), Bytes.Of("b"))));
+        Assert.StartsWith("formats 0.3.0: kept for", Status);
+    }
+
+    [Fact]
     public void The_tool_of_version_0_5_0_leaves_the_way_back_to_it_open()
     {
         RestartAll(options => options);

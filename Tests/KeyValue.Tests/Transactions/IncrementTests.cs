@@ -58,6 +58,29 @@ public sealed class IncrementTests
     }
 
     [Fact]
+    public void A_failed_condition_in_one_group_comes_before_a_failed_increment_in_another()
+    {
+        var held = new HeldCommit();
+        held.Cluster.Put(held.Other, "z", "text");
+        TransactionResult result = held.Cluster.Run(() => held.Other.Transaction().RequireVersion("A", 0).Increment("z").CommitAsync());
+        Assert.Equal(0, result.Conflict?.Condition);
+    }
+
+    [Fact]
+    public void An_entry_renews_only_a_few_large_values_and_leaves_the_others_to_the_next()
+    {
+        TestGroup group = new TestGroup(new StoreLimits()).Raised();
+        new TestClient(group).Write(Operation.Transaction([], new StoreTransaction(null!).Put("k", new byte[1 << 20]).Writes));
+        (SessionId session, var batch) = (group.Open(), new CommandBatchWriter());
+        for (ulong i = 1; i <= 6; i++)
+            batch.Add(session, i, 1, Operation.Transaction([], new StoreTransaction(null!).Renew("k", Seconds((int)i)).AllWrites));
+        group.Apply(batch.ToArray());
+        Assert.Equal(Seconds(4), group.Row("k").Version.TimeLeft);
+        group.Apply(batch.ToArray());
+        Assert.Equal(Seconds(6), group.Row("k").Version.TimeLeft);
+    }
+
+    [Fact]
     public void Writes_of_a_transaction_build_on_each_other_and_its_reads_see_them()
     {
         var held = new HeldCommit();

@@ -97,13 +97,18 @@ public sealed class StoreMutations
         Replica leader = cluster.ReplicaOn(old);
         SessionId session = cluster.OpenSession(leader, 60_000);
         cluster.Isolate(old);
-        Running<GroupReply>[] writes = [.. Enumerable.Range(1, 3).Select(i =>
-            cluster.Begin(() => leader.ExecuteAsync(PutOf(session, (ulong)i, $"k{i}", "lost"))))];
+        List<Running<GroupReply>> writes = [];
+        foreach (int i in Enumerable.Range(1, 2))
+        {
+            writes.Add(cluster.Begin(() => leader.ExecuteAsync(PutOf(session, (ulong)i, $"k{i}", "lost"))));
+            // Each write gets an entry of its own.
+            cluster.RunFor(TimeSpan.FromMilliseconds(1));
+        }
         cluster.WaitForLeader(old);
         for (int i = 1; i <= 5; i++) cluster.Put(client, "other", $"{i}");
         cluster.Network.Heal();
         cluster.WaitForEqualReplicas();
-        for (int i = 1; i <= 3; i++)
+        for (int i = 1; i <= writes.Count; i++)
         {
             bool acknowledged = writes[i - 1].Result.Status == GroupReplyStatus.Answered;
             Assert.False(acknowledged && cluster.Get(client, $"k{i}") is null, $"k{i} was acknowledged and is lost");
