@@ -22,7 +22,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     public void No_violation_in_short_runs_of_a_workload_until_it_has_done_its_work(Features workload, string work)
     {
         SimulationOptions options = Shorter with { With = workload | Features.LateFollowers | Features.Platform, Engine = EngineLayout.Disk };
-        Assert.Contains(work, Enumerable.Range(301, 6).SelectMany(seed => SeedRun.RequireOk(options with { Seed = seed }, output).Seen)
+        Assert.Contains(work, Enumerable.Range(301, 6).SelectMany(seed => SeedRun.RequireOk(options with { Seed = (ulong)seed }, output).Seen)
             .Where(seen => seen == work).Take(1));
     }
 
