@@ -162,12 +162,15 @@ internal sealed class TreeComparison(MemberFacts classes)
     /// <summary>A key is a stored value, so a finding names the member that holds the dictionary.</summary>
     private void CompareEntries(TreeNode old, TreeNode now, JsonDictionaryContract? contract, Place place)
     {
-        Dictionary<string, TreeNode> nows = now.Parts.DistinctBy(part => part.Name).ToDictionary();
+        // Different keys may have the same name, such as 1 and "1".
+        Dictionary<string, Queue<TreeNode>> nows = now.Parts.GroupBy(part => part.Name, part => part.Value)
+            .ToDictionary(values => values.Key, values => new Queue<TreeNode>(values));
         List<(string Name, TreeNode Value)> added =
             [.. now.Parts.ExceptBy(old.Parts.Select(part => part.Name), part => part.Name)];
         foreach ((string key, TreeNode value) in old.Parts)
         {
-            if (nows.TryGetValue(key, out TreeNode? same)) Compare(value, same, contract?.DictionaryValueType, place);
+            if (nows.GetValueOrDefault(key) is { Count: > 0 } same)
+                Compare(value, same.Dequeue(), contract?.DictionaryValueType, place);
             else if (contract?.DictionaryKeyType is { IsEnum: true } kind
                 && added.FindIndex(other =>
                     TryMatch(value, other.Value, contract.DictionaryValueType, place)) is >= 0 and int renamed)

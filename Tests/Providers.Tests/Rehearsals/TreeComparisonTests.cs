@@ -33,6 +33,8 @@ public sealed class TreeComparisonTests(SharedCluster cluster)
     [InlineData("{'Tags':['a','b','c']}", "{'Tags':['c','a','b']}", "")]
     [InlineData("{'Tags':['a','b']}", "{'Tags':['b','x']}", "Changed Tags")]
     [InlineData("{'Totals':{'ann':1}}", "{'Totals':{'bob':1}}", "Lost Totals")]
+    [InlineData("{'Totals':{'1':1,'1':2}}", "{'Totals':{'1':1,'1':2},'Added':1}", "")]
+    [InlineData("{'Totals':{'1':1,'1':1}}", "{'Totals':{'1':1}}", "Lost Totals")]
     [InlineData("{'$id':'1','Count':1,'Next':{'$ref':'1'}}", "{'$id':'7','Count':1,'Next':{'$ref':'7'}}", "")]
     [InlineData("{'Gone':{'$id':'2','Count':1},'Next':{'$ref':'2'}}", "{'Next':{'$id':'2','Count':2}}",
         "Changed Count, Lost Gone")]

@@ -50,6 +50,16 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
     private static string Describe(object?[] values, string letters) =>
         Values.Describe(values, letters, letters == "N" ? null : new(ReferenceEqualityComparer.Instance));
 
+    /// <summary>Orleans may read a shared object twice, if it first occurs inside a member that was removed.</summary>
+    private static bool OnlySharesMore(object?[] ours, object?[] binary, object?[] statics)
+    {
+        int inside = ours.Sum(state => CountShared([state]));
+        return inside > CountShared(binary) && CountShared([.. ours, .. statics]) == inside + CountShared(statics)
+            && Values.Describe(ours, "AB", null) == Values.Describe(binary, "AB", null);
+
+        static int CountShared(object?[] values) => Describe(values, "AB").Count('#');
+    }
+
     private static bool MayShowIgnoredMember(Type owner, string getter) => new[] { owner, owner.BaseType! }
         .SelectMany(type => type.GetMembers(StateContracts.Declared))
         .Where(member => member.IsDefined(typeof(IdAttribute)) && member.IsDefined(typeof(JsonIgnoreAttribute)))
@@ -82,6 +92,7 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
             return null;
         }
         string[] expected = [Describe(shared, "ABNX"), Describe([.. read, .. shared], "AB"), Describe(states, "N")];
+        object?[] binary = read;
         to.Silo.Warnings.Clear();
         if (await Record.ExceptionAsync(async () =>
         {
@@ -99,6 +110,7 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
                 : $"{failure.Message} {failure.GetBaseException()}";
         }
         string[] actual = [Describe(shared, "ABNX"), Describe([.. read, .. shared], "AB"), Describe(read, "N")];
+        if (from != to && OnlySharesMore(read, binary, shared)) expected[1] = actual[1];
         string[] parts = ["Static objects", "Members with ids", "Members without ids"];
         foreach ((string part, string right, string ours) in parts.Zip(expected, actual))
             if (right != (pair.IsLeftToJsonNet ? ours.Replace("'0.0'", "'0'") : ours))
