@@ -68,6 +68,9 @@ public class MitBoundsTests(ITestOutputHelper output)
         (StoreCluster cluster, Wire wire, _) = Start();
         KvClient client = cluster.CreateClient();
         cluster.Put(client, "k", "v");
+        cluster.RunFor(Seconds(1));
+        // The first write after a pause also advances the group's time, with an entry of its own.
+        cluster.Put(client, "k", "v");
         cluster.RunFor(Seconds(0.01));
         LogIndex before = cluster.ReplicaOn(cluster.Leader()).Status.Commit;
         wire.Reset();

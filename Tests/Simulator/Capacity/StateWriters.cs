@@ -4,7 +4,6 @@ using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Streaming;
-using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
 
