@@ -90,7 +90,9 @@ public sealed class OverloadMutations
     private static void Overload(int clients, FaultPoints faults)
     {
         OverloadFigures found = OverloadRun.Run(10 * s_bestRate.Value, clients, faults: faults);
-        Assert.True(found.Rate >= 0.8 * s_bestRate.Value && found is { Elections: 0, MostBytes: < 256 << 20 },
+        // Calls wait for half of their 5 s before any is refused, and a refusal takes a moment too.
+        long offeredInThreeSeconds = 3L * 10 * s_bestRate.Value * 16_000;
+        Assert.True(found.Rate >= 0.8 * s_bestRate.Value && found.Elections == 0 && found.MostBytes < offeredInThreeSeconds,
             $"the overload hurts: {found}, and the best rate is {s_bestRate.Value}");
     }
 }
