@@ -94,8 +94,8 @@ internal sealed class EmbeddedArguments
         {
             ReplicaCount = parsed.GetValue(_replicas),
             GoneAfter = TimeSpan.FromSeconds(parsed.GetValue(_goneAfter)),
-            MaxMoves = parsed.GetValue(_moves),
         };
+        if (parsed.GetResult(_moves) is { Implicit: false }) placement = placement with { MaxMoves = parsed.GetValue(_moves) };
         if (parsed.GetValue(_mergeSize) is { } merge) placement = placement with { MergeBytes = (long)merge << 20 };
         return parsed.GetValue(_splitSize) is { } size ? placement with { SplitBytes = (long)size << 20 } : placement;
     }
