@@ -28,7 +28,8 @@ internal sealed record ClusterVerdict(string Level, string Text)
         if (cluster.Retirement is { } retired) return new("failure", $"{char.ToUpperInvariant(retired.Reason[0])}{retired.Reason[1..]}.");
         if (cluster.Standby is { } standby && WarningOfReplicas(cluster, down) is null) return OfStandby(standby, backupProblem, now);
         if (down is [] && RestoreProgress.Describe(status) is { } restore) return new("warning", $"Wait: {restore}.");
-        return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
+        // An overload also makes the controller answer late, so it comes first.
+        return ((down is [] ? WarningOfLoad(status) : null) ?? WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
             ? new("warning", warning)
             : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "
                 + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader."
@@ -40,6 +41,15 @@ internal sealed record ClusterVerdict(string Level, string Text)
         : standby.SecondsBehind(now) is not { } behind ? new("warning", "This standby is loading its first backup.")
         : new(problem is null ? "good" : "warning",
             $"This cluster is a standby, {behind} s behind its destination. It runs no grains until you promote it.");
+
+    private static string? WarningOfLoad(ClusterStatus status)
+    {
+        if (status.Nodes.FirstOrDefault(node => node.Health?.WhySlow is not null) is { } slow)
+            return $"{slow.Node} is slow; {slow.Health!.WhySlow}.";
+        string[] limits = [.. status.Nodes.Where(node => node.Health?.WhyOverloaded is not null)
+            .GroupBy(node => node.Health!.WhyOverloaded, node => node.Node, (why, nodes) => $"On {List([.. nodes])}, {why}.")];
+        return limits is [] ? null : $"The store is overloaded, so calls wait. {string.Join(' ', limits)}";
+    }
 
     private static string? WarningOfReplicas(ClusterPicture cluster, NodeName[] down)
     {

@@ -102,6 +102,8 @@ internal sealed class ClusterAdministration(
         ClockOffset = node.ClockOffset,
         CertificateEnd = node.CertificateEnd,
         Notice = node.Notice,
+        WhyOverloaded = node.WhyOverloaded,
+        WhySlow = node.WhySlow,
         DirectLinks = node.DirectLinks,
         Work = node.Work is [_, ..] work ? Array.ConvertAll(work, ToProgress) : null,
     };

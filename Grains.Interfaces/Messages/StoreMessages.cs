@@ -181,6 +181,13 @@ public sealed record NodeStatusMessage(
     /// <summary>Long work, each as three lines: its name, the share that is done, and the seconds left if known.</summary>
     [Id(20)]
     public string[]? Work { get; init; }
+
+    /// <summary>This member and the next are null before version 0.6.0.</summary>
+    [Id(21)]
+    public string? WhyOverloaded { get; init; }
+
+    [Id(22)]
+    public string? WhySlow { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

@@ -81,6 +81,7 @@ internal sealed class SiloStore : IAsyncDisposable
     {
         Known = _router.Map,
         LaneScheduler = _nodes.Loop,
+        BacklogServed = waited => _nodes.FormedStore?.Control?.Strain?.NoteBacklog(waited),
     };
 
     /// <summary>

@@ -18,12 +18,14 @@ namespace Orleans.Raft.Grains;
 internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost host, TimeProvider time, ILogger logger)
     : IDisposable
 {
+    private const int LongPoolQueue = 256;
+
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
 
     private readonly LinkRequests _asked = new();
     private readonly CancellationTokenSource _closing = new();
-    private readonly LinkPulse _pulse = new(time);
+    private readonly LinkPulse _pulse = new(time, () => host.IsClusterBusy);
     private LinkWriter? _writer;
 
     // The earliest timestamp at which the incoming connection is opened; the largest one while it is open.
@@ -60,7 +62,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
     /// <summary>Sends on a connection that the other silo has opened, until either of them closes it.</summary>
     public async Task ServeAsync(Stream outgoing)
     {
-        using var writer = new LinkWriter(outgoing, host.Loop);
+        using var writer = new LinkWriter(outgoing, host.Loop, IsPoolLate);
         Interlocked.Exchange(ref _writer, writer)?.Dispose();
         try
         {
@@ -75,6 +77,8 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 
     // The source is not disposed of, because the link's thread and tasks may still use its token.
     public void Dispose() => _closing.Cancel();
+
+    private bool IsPoolLate() => host.IsClusterBusy && ThreadPool.PendingWorkItemCount > LongPoolQueue;
 
     /// <summary>Also does what keeps the link up, so that an unused link costs nothing.</summary>
     private LinkWriter? FindWriter()

@@ -23,6 +23,9 @@ internal interface ILinkHost
 {
     NodeLoop Loop { get; }
 
+    /// <summary>Whether a silo of the cluster has more work than it can do.</summary>
+    bool IsClusterBusy { get; }
+
     /// <summary>Whether a silo is still a member of the cluster.</summary>
     bool IsMember(SiloAddress silo);
 

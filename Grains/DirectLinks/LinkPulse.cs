@@ -4,12 +4,16 @@ namespace Orleans.Raft.Grains;
 /// Finds out whether a link carries messages both ways. TCP takes minutes to report a connection that drops everything,
 /// so a ping goes along with the traffic, and the other silo echoes it. Thread-safe.
 /// </summary>
-internal sealed class LinkPulse(TimeProvider time)
+/// <param name="isBusy">Whether a silo has more work than it can do.</param>
+internal sealed class LinkPulse(TimeProvider time, Func<bool>? isBusy = null)
 {
     internal static readonly TimeSpan PingPeriod = TimeSpan.FromMilliseconds(50);
 
     /// <summary>After this long, Orleans' messages take over. That must happen well within an election timeout.</summary>
     internal static readonly TimeSpan EchoLimit = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A busy silo's echo is late because of a pause or a queue. Orleans' messages would wait behind all its calls.</summary>
+    internal static readonly TimeSpan BusyEchoLimit = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
     private uint _lastPing;
@@ -23,7 +27,13 @@ internal sealed class LinkPulse(TimeProvider time)
     {
         get
         {
-            lock (_lock) return _hasEcho && !(_waitsSince is { } since && time.GetElapsedTime(since) > EchoLimit);
+            TimeSpan waited;
+            lock (_lock)
+            {
+                if (!_hasEcho) return false;
+                waited = _waitsSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+            }
+            return waited <= EchoLimit || (waited <= BusyEchoLimit && isBusy?.Invoke() == true);
         }
     }
 

@@ -7,7 +7,11 @@ namespace Orleans.Raft.Grains;
 /// Writes messages to a connection without ever blocking. Those that are added while the loop works, or while a write
 /// is under way, share the next system call. Thread-safe.
 /// </summary>
-internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposable
+/// <param name="isPoolLate">
+/// Whether a write gets a thread of its own. One that finds the socket full would otherwise resume in the thread pool, and all
+/// heartbeats would wait behind the application's calls.
+/// </param>
+internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? isPoolLate = null) : IDisposable
 {
     /// <summary>Senders of frames wait while more than this is unsent. A larger buffer is not kept either.</summary>
     internal const int UsualBytes = 1 << 20;
@@ -33,7 +37,7 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
             lock (_lock)
             {
                 return _isClosed || _waiting.Length <= UsualBytes ? Task.CompletedTask
-                    : (_caughtUp ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+                    : (_caughtUp ??= new()).Task;
             }
         }
     }
@@ -55,8 +59,9 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
             Dispose();
             return false;
         }
+        if (isPoolLate?.Invoke() == true) new Thread(Flush) { IsBackground = true, Name = "raft-link-write" }.UnsafeStart();
         // A write must not resume on a grain's scheduler, because the grain can end first.
-        if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
+        else if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
         else SharedWork.Start(static writer => ((LinkWriter)writer!).FlushAsync(), this, TaskCreationOptions.None, loop);
         return true;
     }
@@ -67,8 +72,8 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
         {
             if (_isClosed) return;
             _isClosed = true;
-            _caughtUp?.TrySetResult();
         }
+        _caughtUp?.TrySetResult();
         stream.Dispose();
     }
 
@@ -100,16 +105,32 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop) : IDisposabl
         }
     }
 
+    private void Flush()
+    {
+        try
+        {
+            for (; TakeWaiting(); s_writes.Add(1)) stream.Write(_writing.Written);
+        }
+        catch (Exception failure) when (DirectLink.IsBroken(failure))
+        {
+            Dispose();
+        }
+    }
+
     private bool TakeWaiting()
     {
         if (_writing.Length > UsualBytes) _writing = new ByteBuffer();
         else _writing.Clear();
+        TaskCompletionSource? caughtUp;
+        bool isFlushing;
         lock (_lock)
         {
             (_waiting, _writing) = (_writing, _waiting);
-            _caughtUp?.TrySetResult();
-            _caughtUp = null;
-            return _isFlushing = _writing.Length > 0;
+            (caughtUp, _caughtUp) = (_caughtUp, null);
+            isFlushing = _isFlushing = _writing.Length > 0;
         }
+        // Senders resume here and not in the thread pool, so the lock must be free.
+        caughtUp?.TrySetResult();
+        return isFlushing;
     }
 }

@@ -31,6 +31,8 @@ internal static class MessageConverter
             CacheHits = status.Health?.Engine?.CacheHits ?? 0,
             CacheMisses = status.Health?.Engine?.CacheMisses ?? 0,
             EngineSlowsWrites = status.Health?.Engine?.SlowsWrites ?? false,
+            WhyOverloaded = status.Health?.WhyOverloaded,
+            WhySlow = status.Health?.WhySlow,
             SlowestFlush = status.Health?.SlowestFlush,
             Work = (status.Health?.Work ?? []).Concat(silo.Work.All ?? []).Select(work =>
                 FormattableString.Invariant($"{work.What}\n{work.Share}\n{work.Left?.TotalSeconds}")).ToArray(),

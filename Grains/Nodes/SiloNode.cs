@@ -164,6 +164,7 @@ public sealed class SiloNode : IAsyncDisposable
             ReplicaWanted = ActivateWanted,
             IsMeasured = true,
             LogsClusterEvents = true,
+            WatchesStrain = true,
             Memory = _silo.Memory,
             Engine = Options.Engine,
             EngineOfNewStores = Options.DiskEngine is null ? StoreEngine.Memory : StoreEngine.Disk,

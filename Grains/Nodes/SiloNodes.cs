@@ -92,6 +92,17 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
         .Select(node => node.Store?.WhyShortOfSpace is { } why ? $"{node.Name}: {why}" : null)
         .FirstOrDefault(why => why is not null);
 
+    /// <summary>Why calls take long: this silo is overloaded, or much slower than its peers.</summary>
+    internal string? WhyStrained => Hosted.Select(node => node.Store?.Control?.Strain switch
+    {
+        { WhySlow: { } why } => $"{node.Name} is slow; {why}",
+        { WhyOverloaded: { } why } => $"{node.Name} is overloaded; {why}",
+        _ => null,
+    }).FirstOrDefault(why => why is not null);
+
+    /// <summary>Whether a silo of the cluster has so much work that its heartbeats may be late.</summary>
+    internal bool IsClusterBusy => FormedStore?.Liveness.Strained.IsAnyBusy == true;
+
     internal OrleansRaftOptions Options { get; }
 
     internal IStoreHost Host { get; }

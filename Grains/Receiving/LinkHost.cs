@@ -19,6 +19,8 @@ internal sealed class LinkHost(SiloNodes nodes, SiloVersions versions, IClusterM
 
     public NodeLoop Loop => nodes.Loop;
 
+    public bool IsClusterBusy => nodes.IsClusterBusy;
+
     public bool IsMember(SiloAddress silo) =>
         membership.CurrentSnapshot.GetSiloStatus(silo) is not (SiloStatus.Dead or SiloStatus.None);
 

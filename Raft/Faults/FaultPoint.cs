@@ -942,4 +942,10 @@ internal enum FaultPoint
 
     /// <summary>An increment drops the deadline. Breaks: an increment is applied once, and keeps the deadline.</summary>
     DeadlineNotKept,
+
+    /// <summary>A busy node does not say so. Breaks: the pauses of a busy node cause no election.</summary>
+    BusyLeaderDeposed,
+
+    /// <summary>A node is slow whatever its peers' lag is. Breaks: when all nodes are slow, none is named.</summary>
+    SlowWithoutComparison,
 }

@@ -54,6 +54,9 @@ internal sealed class SeedGroup : IAsyncDisposable
     /// <summary>Why this seed's storage has stopped; null while it works.</summary>
     public Exception? StorageFailure => _node?.StorageFailure;
 
+    /// <inheritdoc cref="SeedNode.IsClusterBusy"/>
+    public void FollowLoad(Func<bool> isClusterBusy) => _node?.IsClusterBusy = isClusterBusy;
+
     /// <summary>Whether this silo is a seed that has no working replica of the table.</summary>
     public bool LacksTable => _node is not null && !Links.Holders.Contains(_node.Name);
 

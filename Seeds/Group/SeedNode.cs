@@ -49,6 +49,9 @@ internal sealed class SeedNode : IAsyncDisposable
     /// <summary>The record of the group; null until this node is a member.</summary>
     public FormationRecord? Record => Formed?.Formation ?? _stored;
 
+    /// <summary>The seeds keep to old formats, so they learn from the silos' store that heartbeats may be late.</summary>
+    public Func<bool> IsClusterBusy { private get; set; } = static () => false;
+
     /// <summary>Why this node cannot work again until it is restarted; null while it works.</summary>
     public string? Failure => _failure ?? StorageFailure?.Message ?? _store?.Refusal ?? _store?.WhyHung;
 
@@ -144,6 +147,7 @@ internal sealed class SeedNode : IAsyncDisposable
         {
             while (await _ticks.WaitForNextTickAsync())
             {
+                if (IsClusterBusy()) store.Liveness.Strained.Note(store.Name, isBusy: true, isSlow: false, store.Now);
                 store.Tick();
                 if (!store.Formed.IsCompleted) continue;
                 await store.Formed;

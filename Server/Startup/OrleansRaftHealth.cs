@@ -38,6 +38,9 @@ public sealed class OrleansRaftHealth
     /// <summary>Why writes fail or will soon fail, because this silo is short of disk space or memory.</summary>
     public string? WhyShortOfSpace => _store?.Nodes.WhyShortOfSpace;
 
+    /// <summary>Why calls take long: this silo is overloaded, or much slower than its peers. A restart helps with neither.</summary>
+    public string? WhyStrained => _store?.Nodes.WhyStrained;
+
     /// <summary>Why the last scheduled backup has failed or is overdue, and how old the last good one is.</summary>
     public string? WhyNotBackedUp => _backups?.Problem;
 

@@ -45,6 +45,7 @@ internal static class StoreServices
             .Add(Check("live", HealthStatus.Unhealthy, (_, provider) => provider.GetRequiredService<SiloNodes>().WhyNotLive))
             .Add(Check("ready", HealthStatus.Unhealthy, (health, _) => health.AwaitsStore ? null : health.WhyNotReady))
             .Add(Check("space", HealthStatus.Degraded, (health, _) => health.WhyShortOfSpace))
+            .Add(Check("load", HealthStatus.Degraded, (health, _) => health.WhyStrained))
             .Add(Check("backup", HealthStatus.Degraded, (health, _) => health.WhyNotBackedUp, health => health.BackupSummary))
             .Add(Check("jobs", HealthStatus.Degraded, (_, provider) => provider.GetRequiredService<JobBoard>().Problem))
             .Add(Check("redundancy", HealthStatus.Degraded, (health, _) => health.WhyNotRedundant));

@@ -8,7 +8,7 @@ public sealed class FloorTests
     [
         .. Floor("StateMachine", "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State"),
         .. Floor("Replica", "Engine", "Checkpoints", "Requests", "Transport", "Liveness", "Replication"),
-        .. Floor("Cluster", "Space", "Formation", "Placement", "Control", "Recovery", "Nodes"),
+        .. Floor("Cluster", "Space", "Formation", "Placement", "Control", "Strain", "Recovery", "Nodes"),
         .. Floor("Client", "Routing", "Calls", "Maintenance", "Shipping"),
     ];
 

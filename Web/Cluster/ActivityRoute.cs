@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -44,7 +45,8 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
     {
         int span = Array.IndexOf(["minutes", "hour", "day"], call.Text("span") ?? "minutes");
         if (span < 0) throw Refusal.BadArgument("span must be minutes, hour or day.");
-        ClusterStatus status = (await watch.GetAsync(call.Token)).Status;
+        ClusterPicture cluster = await watch.GetAsync(call.Token);
+        ClusterStatus status = cluster.Status;
         NodeName[] up = [.. status.Nodes.Where(node => node.IsUp).Select(node => node.Node)];
         var question = new ActivityQuestion(span, call.Number("since", 0, long.MaxValue) ?? 0,
             call.Flag("keys") ? Math.Max(16, KeysPerSlice / Math.Max(1, up.Length)) : 0);
@@ -56,8 +58,13 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
             [.. told.SelectMany(node => node.Slices).GroupBy(slice => slice.Start).Select(Add)
                 .OrderBy(row => row.Start)],
             [.. told.SelectMany(node => node.Events).OrderBy(one => one.Time)],
-            [.. answers.Where(answer => answer.Told is null).Select(answer => answer.Node.Value)]);
+            [.. answers.Where(answer => answer.Told is null).Select(answer => answer.Node.Value), .. FindTooBusy(cluster)]);
     }
+
+    /// <summary>The nodes that report to the controller, but have not sent their status in time.</summary>
+    private static IEnumerable<string> FindTooBusy(ClusterPicture cluster) => cluster.Status.Nodes
+        .Where(node => !node.IsUp && cluster.Nodes?.Any(known => known.Name == node.Node && known.State == NodeState.Up) == true)
+        .Select(node => node.Node.Value);
 
     private async Task<NodeActivity?> AskAsync(
         NodeName node, ClusterStatus status, ActivityQuestion question, CancellationToken token)

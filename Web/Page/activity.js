@@ -27,7 +27,10 @@ export async function readActivity(span, keys) {
   const last = Math.floor((news.time - (span === "minutes" ? width : 0)) / width) * width;
   const starts = Array.from({ length: SLICES }, (_, position) => last - (SLICES - 1 - position) * width);
   for (const start of kept.slices.keys()) if (start < starts[0]) kept.slices.delete(start);
-  kept.since = last - (span === "minutes" ? OVERLAP_SLICES : 1) * width;
+  // What a silo has not sent is asked for again.
+  const isWhole = news.missing.length === 0;
+  if (isWhole) kept.since = last - (span === "minutes" ? OVERLAP_SLICES : 1) * width;
+  const complete = isWhole ? SLICES : starts.filter((start) => start < kept.since).length;
   known.set(`${span} ${keys}`, kept);
-  return { ...news, slices: starts.map((start) => kept.slices.get(start)), events: [...events.values()] };
+  return { ...news, complete, slices: starts.map((start) => kept.slices.get(start)), events: [...events.values()] };
 }

@@ -22,7 +22,13 @@ export async function overview(cluster) {
   return [
     h("div", { role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
     longWork(cluster),
-    tiles(cluster, isKnown ? activity.slices.at(-1) : undefined),
+    tiles(cluster, isKnown && activity.missing.length === 0 ? activity : undefined),
+    isKnown &&
+      activity.missing.length > 0 &&
+      notice(
+        "warning",
+        `The latest load is unknown, because these silos have not sent theirs: ${activity.missing.join(", ")}.`,
+      ),
     isKnown
       ? columns(
           chart("Requests per second", activity, (load) => load.perSecond, number),
@@ -74,11 +80,12 @@ function contents(cluster) {
     : { "Grain states": countOf()?.text ?? "–" };
 }
 
-/** @param {Cluster} cluster @param {Slice | undefined} now */
-function tiles(cluster, now) {
+/** @param {Cluster} cluster @param {Activity | undefined} activity Missing if the present load is unknown. */
+function tiles(cluster, activity) {
+  const now = activity?.slices.at(-1);
   const all = {
-    "Writes per second": number(Math.round(now?.writes.perSecond ?? 0)),
-    "Reads per second": number(Math.round(now?.reads.perSecond ?? 0)),
+    "Writes per second": activity ? number(Math.round(now?.writes.perSecond ?? 0)) : "–",
+    "Reads per second": activity ? number(Math.round(now?.reads.perSecond ?? 0)) : "–",
     "Write latency, p50": milliseconds(now?.writes.p50Milliseconds),
     ...contents(cluster),
     Data: size(cluster.bytes),
@@ -135,6 +142,8 @@ function silo(node, cluster) {
       ["Runs on", node.silo],
     ]),
     (node.problem ?? health?.notice) && notice(node.problem ? "failure" : "warning", node.problem ?? health?.notice),
+    health?.whyOverloaded && notice("warning", `It is overloaded; ${health.whyOverloaded}.`),
+    health?.whySlow && notice("warning", `It is slow; ${health.whySlow}.`),
     row(
       node.state === "draining" ? act("undrain", "Undrain") : !node.whyNoDrain && act("drain", "Drain"),
       cluster.hasFaults && faults,

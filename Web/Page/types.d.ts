@@ -41,6 +41,8 @@ interface ClusterNode {
     memoryRoomBytes?: number;
     certificateEnd?: string;
     notice?: string;
+    whyOverloaded?: string;
+    whySlow?: string;
     work?: { what: string; share: number; left?: string }[];
   };
 }
@@ -83,6 +85,8 @@ interface Activity {
   sliceMilliseconds: number;
   /** Sixty, the oldest first. A slice without requests is missing. */
   slices: (Slice | undefined)[];
+  /** How many of them all silos have reported. The load of the later ones is unknown. */
+  complete: number;
   events: GroupEvent[];
   missing: string[];
 }

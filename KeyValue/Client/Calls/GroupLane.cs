@@ -157,7 +157,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private void NoteProgress()
     {
-        if (IsBehind) Client.NoteBacklogServed();
+        if (IsBehind) Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline());
         lock (_lock)
         {
             if (_batch.RemoveAll(static o => o.IsEnded) is > 0 and var ended) _backlog?.NoteAnswered(ended, Client.Now);

@@ -36,6 +36,9 @@ internal static partial class ControlFrame
         Outlook = 13,
         Newcomer = 14,
         MergeChanges = 15,
+        StrainNotice = 16,
+        Probe = 17,
+        ProbeEcho = 18,
     }
 
     private enum OrderKind : byte
@@ -81,6 +84,9 @@ internal static partial class ControlFrame
             case NodeNotice notice: Write(buffer, notice); break;
             case Outlook outlook: Write(buffer, outlook); break;
             case Newcomer newcomer: Write(buffer, newcomer); break;
+            case StrainNotice notice: Write(buffer, notice); break;
+            case Probe probe: WriteProbe(buffer, Kind.Probe, probe.Number, probe.Lag); break;
+            case ProbeEcho echo: WriteProbe(buffer, Kind.ProbeEcho, echo.Number, echo.Lag); break;
             default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
         }
         if (buffer.Length > MaxBytes)
@@ -124,6 +130,8 @@ internal static partial class ControlFrame
             Kind.NodeNotice => ReadNodeNotice(ref reader),
             Kind.Outlook => ReadOutlook(ref reader),
             Kind.Newcomer => ReadNewcomer(ref reader),
+            Kind.StrainNotice => ReadStrainNotice(ref reader),
+            Kind.Probe or Kind.ProbeEcho => ReadProbe(ref reader, (Kind)kind),
             _ => null,
         };
         if (message is null)

@@ -52,6 +52,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Controller = new ClusterController(this, controller, options.Logger)
         {
             Shortages = host.Space.Shortages,
+            Strained = host.Liveness.Strained,
             Levels = new LevelKeeper(this, events)
             {
                 UtcNow = options.Time.GetUtcNow,
@@ -64,6 +65,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         LifeCycle = controller.SelfRepair is null ? null : new NodeLifeCycle(host, this, controller);
         Agent = new NodeAgent(this, controller, options.Logger, boot);
         _courier = new MergeCourier(this);
+        Strain = options.WatchesStrain ? new NodeStrain(host, this, events) : null;
         Returning = new ReturningNodes(Agent, FindNode);
         Story = !options.LogsClusterEvents && !options.IsMeasured ? null : new ClusterStory(host, controller, events,
             Controller.Notices, node => FindNode(node) is null or { Intent: NodeIntent.Member }, wasMember, options.Time);
@@ -80,6 +82,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
 
     /// <summary>Null if the node neither logs the cluster's events nor has metrics.</summary>
     public ClusterStory? Story { get; }
+
+    /// <summary>Null unless <see cref="StoreNodeOptions.WatchesStrain"/> is set.</summary>
+    public NodeStrain? Strain { get; }
 
     public NodeName Name => _host.Name;
 
@@ -111,6 +116,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         _courier.Tick(now);
         LifeCycle?.Tick(now);
         Story?.Tick(now);
+        Strain?.Tick(now);
         _host.MissedJoins.Tick(this, now);
         RecordIfNews();
     }
@@ -204,7 +210,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         byte[] frame =
             ControlFrame.Encode(new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store), message);
         bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage
-            or NodeNotice or Outlook or Newcomer;
+            or NodeNotice or Outlook or Newcomer or StrainNotice or Probe or ProbeEcho;
         (isSideTraffic ? _stepSender : _sender).TrySend(to, frame);
     }
 
@@ -463,6 +469,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             case Dismissal dismissal: Agent.Receive(from, dismissal); break;
             case SpaceNotice notice: _host.Space.Shortages.Note(from, notice.State, Now); break;
             case NodeNotice notice: Controller.Receive(from, notice); break;
+            case StrainNotice notice: _host.Liveness.Strained.Note(from, notice.IsBusy, notice.IsSlow, Now); break;
+            case Probe probe: Strain?.Probes.Receive(from, probe); break;
+            case ProbeEcho echo: Strain?.Probes.Receive(from, echo); break;
             case Outlook outlook: LifeCycle?.Receive(outlook); break;
             case RecoveryMessage recovery: Start(() => _host.Recovery.TakeAsync(from, recovery)); break;
         }

@@ -13,7 +13,11 @@ internal static class ProcessCores
     /// Asked while a group's turns take most of the time. If the process does not even get one core then, other
     /// processes have the rest.
     /// </summary>
-    public static bool AreSomeIdle()
+    public static bool AreSomeIdle() => CountUsed() is >= 1 and var used && Environment.ProcessorCount - used >= LeastIdle;
+
+    public static bool AreAllInUse() => CountUsed() >= 0.8 * Environment.ProcessorCount;
+
+    private static double CountUsed()
     {
         lock (s_lock)
         {
@@ -22,7 +26,7 @@ internal static class ProcessCores
                 TimeSpan used = Environment.CpuUsage.TotalTime;
                 (s_used, s_last) = ((used - s_last.Used) / passed, (StoreClock.Instance.GetTimestamp(), used));
             }
-            return s_used >= 1 && Environment.ProcessorCount - s_used >= LeastIdle;
+            return s_used;
         }
     }
 }

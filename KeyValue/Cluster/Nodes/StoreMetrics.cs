@@ -87,6 +87,12 @@ public sealed class StoreMetrics : IDisposable
             "Groups of the cluster that lack a replica since a node went down.");
         ClusterGauge("raft.unavailable_groups", "{group}", static seen => seen.WithoutMajority.Length,
             "Groups of the cluster of which this node reaches no majority.");
+        _meter.CreateObservableGauge("raft.overloaded_nodes", () => _node.Control?.Strain is not { Overload: var limit } ? []
+            : Array.ConvertAll(Enum.GetValues<Bottleneck>(), resource =>
+                new Measurement<long>(resource == limit ? 1 : 0, _tag, new("resource", $"{resource}".ToLowerInvariant()))),
+            "{node}", "1 while calls wait for this resource of the node.");
+        _meter.CreateObservableGauge("raft.slow_nodes", () => Of(_node.Control?.Strain?.WhySlow is null ? 0 : 1), "{node}",
+            "1 while this node answers much later than its peers.");
     }
 
     private void AddStorageGauges()

@@ -30,8 +30,7 @@ public sealed partial class StoreNode : IReplicaHost
 
     double IReplicaHost.SplitOperationsPerSecond => SplitOperationsPerSecond;
 
-    // A simulated node has no real cores.
-    Func<bool>? IReplicaHost.HasIdleCores => _options.Time is StoreClock ? ProcessCores.AreSomeIdle : null;
+    Func<bool>? IReplicaHost.HasIdleCores => HasRealCores ? ProcessCores.AreSomeIdle : null;
 
     bool IReplicaHost.HasLongLogs => _replicas.HasLongLogs;
 

@@ -126,6 +126,9 @@ public sealed partial class StoreNode : IAsyncDisposable
 
     internal FaultPoints Faults => _options.Faults;
 
+    /// <summary>False for a simulated node.</summary>
+    internal bool HasRealCores => _options.Time is StoreClock;
+
     internal TimeSpan Now => _options.Time.GetElapsedTime(_startTimestamp);
 
     /// <summary>
@@ -223,6 +226,7 @@ public sealed partial class StoreNode : IAsyncDisposable
         if (Refusal is not null || Storage.Failure is not null) return;
         if (Liveness.SinceLastTick(Now) > 10 * _options.Replica.ElectionTimeout) return;
         _cluster.LivenessSender?.SendIfOverdue(Now);
+        _control?.Strain?.TellIfDue(Now);
         _replicas.TickOverdueLeaders();
     }
 
@@ -294,6 +298,8 @@ public sealed partial class StoreNode : IAsyncDisposable
                 MemoryRoomBytes = Space.Memory.Budget?.RoomBytes,
                 Engine = States.Engine?.Health(),
                 Notice = Space.Warning,
+                WhyOverloaded = Control?.Strain?.WhyOverloaded,
+                WhySlow = Control?.Strain?.WhySlow,
                 SlowestFlush = Storage.SlowestFlush,
                 ClockOffset = TimeSpan.Zero,
                 Work = (WorkProgress[])[.. Control?.Controller.Work ?? [], .. Counters.Work.All ?? []] is [_, ..] work ? work : null,

@@ -91,6 +91,9 @@ public sealed record StoreNodeOptions
     /// <summary>How long entries wait for a follower that the majority does not need; null to send them at once.</summary>
     internal TimeSpan? LateFollowerDelay { get; init; }
 
+    /// <summary>Whether the node reports that it is busy, overloaded or slow. That needs a <see cref="Controller"/>.</summary>
+    internal bool WatchesStrain { get; init; }
+
     /// <summary>Size of one segment of the write-ahead log; see <see cref="NodeStorageOptions.SegmentBytes"/>. Default
     /// 32 MiB.</summary>
     public int LogSegmentBytes { get; init; } = DefaultLogSegmentBytes;

@@ -36,4 +36,13 @@ internal static partial class StoryLog
 
     [LoggerMessage(609, LogLevel.Information, "The cluster is whole again: every group has all its replicas.")]
     public static partial void IsWhole(ILogger logger);
+
+    [LoggerMessage(610, LogLevel.Warning, "{Node} is overloaded, so calls wait; {Why}.")]
+    public static partial void IsOverloaded(ILogger logger, NodeName node, string why);
+
+    [LoggerMessage(611, LogLevel.Warning, "{Node} is slow, so other nodes should lead its groups; {Why}.")]
+    public static partial void IsSlow(ILogger logger, NodeName node, string why);
+
+    [LoggerMessage(612, LogLevel.Information, "{Node} is no longer slow, and may lead groups again.")]
+    public static partial void IsQuickAgain(ILogger logger, NodeName node);
 }

@@ -50,6 +50,9 @@ public sealed record ModelNode(
     /// <summary>Whether the node joined with an empty disk and is not ready yet.</summary>
     internal bool IsNew { get; init; }
 
+    /// <summary>Whether it answers much later than its peers.</summary>
+    internal bool IsSlow { get; init; }
+
     /// <summary>Whether its liveness frames have ceased, which shows a failure sooner than its reports do.</summary>
     internal bool IsUnheard { get; init; }
 

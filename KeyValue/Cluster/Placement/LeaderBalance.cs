@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Balances leaders. While one node leads at least two groups more than another, it looks for a chain of leadership
+/// Takes the leaders off slow nodes, and balances the others. While one node leads at least two groups more than another, it looks for a chain of leadership
 /// transfers between them, possibly through other nodes. When no such chain is left, no arrangement is more even.
 /// </summary>
 internal sealed class LeaderBalance
@@ -25,6 +25,7 @@ internal sealed class LeaderBalance
 
     public void Run()
     {
+        RelieveSlowNodes();
         // Finish a chain even beyond the limit, because half a chain improves nothing.
         while (_left > 0 && FindWay() is { } way)
         {
@@ -36,6 +37,17 @@ internal sealed class LeaderBalance
                 _round.Transfer(group, to, $"{from.Name} leads {from.Leaders} groups and {to.Name} {to.Leaders}");
                 _groups.Remove(group);
             }
+        }
+    }
+
+    private void RelieveSlowNodes()
+    {
+        foreach (ModelGroup group in _groups.FindAll(group => _round.IsSlow(_round.Node(group.Leader!.Value))))
+        {
+            if (_left <= 0 || _round.Successors(group).MinBy(node => (node.Leaders, node.Name)) is not { } to) continue;
+            _round.Transfer(group, to, $"{group.Leader} is slow");
+            _groups.Remove(group);
+            _left--;
         }
     }
 

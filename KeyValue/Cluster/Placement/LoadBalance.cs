@@ -18,7 +18,7 @@ internal sealed class LoadBalance(PlacementRound round)
 
     /// <summary>The nodes that could take a replica of the group off this one.</summary>
     public static IEnumerable<RoundNode> Takers(PlacementRound round, ModelGroup group, RoundNode from) =>
-        round.Targets.Where(to => to.HasSpareSpace && to.Name != group.GaveUpOn && round.CanMove(group, from, to));
+        round.Targets.Where(to => to.HasSpareSpace && !round.IsSlow(to) && to.Name != group.GaveUpOn && round.CanMove(group, from, to));
 
     private bool TryTransfer(RoundNode from)
     {

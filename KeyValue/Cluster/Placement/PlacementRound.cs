@@ -8,6 +8,7 @@ internal sealed class PlacementRound
     private readonly Dictionary<NodeName, RoundNode> _nodes = [];
     private readonly HashSet<GroupId> _changing = [];
     private readonly List<Decision> _decisions = [];
+    private readonly bool _shunsSlowNodes;
     private int _moves;
 
     public PlacementRound(ClusterModel model, PlacementOptions options)
@@ -20,6 +21,8 @@ internal sealed class PlacementRound
         Groups = [.. model.Groups.OrderBy(group => group.Group)];
         foreach (ModelGroup group in Groups) Count(group);
         Targets = [.. _nodes.Values.Where(node => node.IsTarget).OrderBy(node => node.Name)];
+        // A node stays slow for a while, so several may be. The few others could not lead everything.
+        _shunsSlowNodes = 2 * Targets.Count(node => node.Model.IsSlow) < Targets.Count;
         Loads = new RoundLoads(this, model);
     }
 
@@ -49,6 +52,9 @@ internal sealed class PlacementRound
             _nodes[name] = node = new RoundNode(new ModelNode(name), NodeState.Removed, isAlive: false);
         return node;
     }
+
+    /// <summary>Whether a node should lead no group, and get no load.</summary>
+    public bool IsSlow(RoundNode node) => _shunsSlowNodes && node.Model.IsSlow;
 
     /// <summary>Whether a change to the group is under way or was decided in this round.</summary>
     public bool IsChanging(ModelGroup group) => _changing.Contains(group.Group);
@@ -138,7 +144,7 @@ internal sealed class PlacementRound
     /// <summary>The nodes that could take over the group's leadership now.</summary>
     public IEnumerable<RoundNode> Successors(ModelGroup group) => group.Descriptor.Replicas
         .Where(r => r.Node != group.Leader && r.Role == ReplicaRole.Voter && IsCaughtUp(group, r) && IsAlive(group, r))
-        .Select(r => Node(r.Node)).Where(node => node.IsTarget && node.Model.Unready?.Contains(group.Group) != true);
+        .Select(r => Node(r.Node)).Where(node => node.IsTarget && !IsSlow(node) && node.Model.Unready?.Contains(group.Group) != true);
 
     /// <summary>The best node for a new replica of the group, even if a move to that node cannot start yet.</summary>
     public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets

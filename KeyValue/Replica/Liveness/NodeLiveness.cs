@@ -38,9 +38,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     private long _lastTick = Never;
     private TimeSpan _ran;
 
+    public StrainedNodes Strained { get; } = new();
+
     /// <summary>Advances the clock, and marks peers that have timed out as suspected.</summary>
     public void Tick(TimeSpan now)
     {
+        Strained.ForgetOld(now);
         List<INodeWatcher>? told = null;
         lock (_lock)
         {
@@ -48,9 +51,11 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             _delays.Note(step, now);
             Volatile.Write(ref _lastTick, now.Ticks);
             _ran += step < _longestStep ? step : _longestStep;
-            foreach (Peer peer in _peers.Values)
+            foreach ((NodeName name, Peer peer) in _peers)
             {
                 if (peer.IsSuspected || _ran - peer.HeardAt < timeout) continue;
+                // A silent leader would not tell its followers that it has only paused.
+                if (Strained.IsBusy(name) && _ran - peer.HeardAt < StrainedNodes.BusySlowness * timeout) continue;
                 peer.IsSuspected = true;
                 (told ??= []).AddRange(peer.Watchers);
             }

@@ -35,6 +35,12 @@ public sealed record NodeHealth(string Version)
     /// <summary>A warning, such as of missing TLS or of memory that runs low; null if there is none.</summary>
     public string? Notice { get; init; }
 
+    /// <summary>Which resource is the limit, while calls wait for the silo's capacity; null if they do not.</summary>
+    public string? WhyOverloaded { get; init; }
+
+    /// <summary>How much later than its peers the silo answers, if it is so slow that it gives up its leaders; else null.</summary>
+    public string? WhySlow { get; init; }
+
     /// <summary>
     /// The nodes that this one reaches on a direct link; it reaches the others by Orleans' messages. Null unless the node
     /// is a silo of version 0.4.0 or later.

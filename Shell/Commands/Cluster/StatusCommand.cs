@@ -23,7 +23,8 @@ internal sealed class StatusCommand : ShellCommand
         health node-1 version= disk_free_bytes= disk_reserve_bytes= slowest_flush_ms= clock_offset_ms= certificate_end=
         A health line goes on with memory_limit_bytes= memory_room_bytes=, and ends with notice= if there is a
         warning. With rows on disk it also has engine_disk_bytes= cache_bytes= cache_hits= cache_misses=
-        slows_writes=. A silo adds direct_links=, the nodes that it reaches without Orleans' messages.
+        slows_writes=. A silo adds direct_links=, the nodes that it reaches without Orleans' messages, and overloaded=
+        or slow= while that is so.
         work node-1 what=repair|restore|backup percent= seconds_left=      for each long work under way
         With scheduled backups, or in a standby, the lines of `backups` follow, except those of chains.
         These lines go to standard error; --health prints only them, to standard output. --formats prints
@@ -140,6 +141,8 @@ internal sealed class StatusCommand : ShellCommand
                 $" engine_disk_bytes={engine.DiskBytes} cache_bytes={engine.CacheBytes} cache_hits={engine.CacheHits} "
                 + $"cache_misses={engine.CacheMisses} slows_writes={(engine.SlowsWrites ? "yes" : "no")}"))
             + (health.DirectLinks is { } linked ? $" direct_links={Fields.Of(string.Join(',', linked))}" : "")
+            + (health.WhyOverloaded is null ? "" : $" overloaded={Fields.Of(health.WhyOverloaded)}")
+            + (health.WhySlow is null ? "" : $" slow={Fields.Of(health.WhySlow)}")
             + (health.Notice is null ? "" : $" notice={Fields.Of(health.Notice)}");
     }
 

@@ -27,6 +27,8 @@ internal static class StatusJson
                 .Fraction("clockOffsetMs", health.ClockOffset?.TotalMilliseconds)
                 .Time("certificateEnd", health.CertificateEnd).Number("memoryLimitBytes", health.MemoryLimitBytes)
                 .Number("memoryRoomBytes", health.MemoryRoomBytes).Text("notice", health.Notice);
+            if (health.WhyOverloaded is { } overload) json.Text("whyOverloaded", overload);
+            if (health.WhySlow is { } slow) json.Text("whySlow", slow);
             if (health.DirectLinks is { } linked) json.Texts("directLinks", linked);
             if (health.Work is { } all)
             {

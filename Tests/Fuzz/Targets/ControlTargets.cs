@@ -18,8 +18,11 @@ internal sealed class ControlFrameTarget : FuzzTarget
     {
         var address = new FrameHeader(
             new ClusterId(random.Guid()), new StoreId(random.Guid()), new StoreId(random.Guid()));
-        return ControlFrame.Encode(address, random.Below(14) switch
+        return ControlFrame.Encode(address, random.Below(17) switch
         {
+            16 => new StrainNotice(random.OneIn(2), random.OneIn(2)),
+            15 => new Probe(random.Number(), random.OneIn(2) ? null : new TimeSpan(random.Below(int.MaxValue))),
+            14 => new ProbeEcho(random.Number(), random.OneIn(2) ? null : new TimeSpan(random.Below(int.MaxValue))),
             13 => new MergeChanges(AnyGroup(random), AnyMerge(random), random.Bytes(40)),
             0 or 1 => Report(random),
             2 => AnyOrders(random),

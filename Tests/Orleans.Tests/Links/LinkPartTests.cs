@@ -96,6 +96,42 @@ public sealed class LinkPartTests
     }
 
     [Fact]
+    public void A_busy_cluster_keeps_a_link_whose_echo_is_late_but_not_for_ever()
+    {
+        var pulse = new LinkPulse(_time, isBusy: () => true);
+        pulse.NoteEcho(pulse.TakePing()!.Value);
+        _time.Advance(LinkPulse.PingPeriod);
+        Assert.NotNull(pulse.TakePing());
+        _time.Advance(LinkPulse.BusyEchoLimit);
+        Assert.True(pulse.IsAlive);
+        _time.Advance(LinkPulse.PingPeriod);
+        Assert.False(pulse.IsAlive);
+    }
+
+    [Fact]
+    public async Task Messages_keep_their_order_while_writes_move_between_the_pool_and_threads_of_their_own()
+    {
+        const int Count = 2000;
+        var pipe = new Pipe();
+        var random = new Random(1);
+        using var writer = new LinkWriter(pipe.Writer.AsStream(), TaskScheduler.Default, isPoolLate: () => random.Next(2) == 0);
+        Task<List<uint>> reading = Task.Factory.StartNew(() =>
+        {
+            var reader = new LinkReader(pipe.Reader.AsStream());
+            List<uint> numbers = [];
+            while (numbers.Count < Count && reader.Fill())
+                while (reader.TryRead(out LinkMessage message)) numbers.Add(message.Number);
+            return numbers;
+        }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        for (uint number = 0; number < Count; number++)
+        {
+            Assert.True(writer.TryWrite(LinkMessageKind.Frame, number, [], new byte[10_000]));
+            await writer.CaughtUp;
+        }
+        Assert.Equal(Enumerable.Range(0, Count).Select(number => (uint)number), await reading);
+    }
+
+    [Fact]
     public void No_bytes_crash_or_hang_the_reader()
     {
         using var watch = new HangWatch(hanging => Environment.FailFast($"Input {hanging.Number} does not end."));

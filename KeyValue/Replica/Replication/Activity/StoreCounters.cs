@@ -30,6 +30,9 @@ internal enum StoreCount
     AppliedEntries,
     ReadBatches,
     BusyRequests,
+
+    /// <summary>Times that a client took or kept a place in a leader's waiting line.</summary>
+    RoomWaits,
     Elections,
     TimeoutElections,
     LeaderChanges,

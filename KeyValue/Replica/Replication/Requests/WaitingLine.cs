@@ -72,6 +72,7 @@ internal sealed class WaitingLine(Replica replica)
         // In a line that is too long, the last clients share a place.
         if (index == MaxPlaces) index--;
         else if (index == _places.Count) _places.Add(new Place());
+        if (roomBytes <= 0) replica.Host.Counters.Add(StoreCount.RoomWaits, 1);
         Place place = _places[index];
         End(place, RoomStatus.Full);
         (place.Session, place.Bytes, place.Since) = (session, bytes, replica.Now);

@@ -104,7 +104,7 @@ public sealed partial class Replica
         // The clock is read once, so that a pause which the core sees has also raised its slowness.
         TimeSpan now = Now;
         // The election queue must judge the same deadline as the core, so this comes first.
-        Core.Slowness = Host.Liveness.SlownessAt(now);
+        Core.Slowness = Math.Max(Host.Liveness.SlownessAt(now), HasBusyMember() ? StrainedNodes.BusySlowness : 1);
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
         Core.KeepsOfferOpen = Silence.AwaitsAnswers;
@@ -153,6 +153,15 @@ public sealed partial class Replica
         ReplicaLog.Leaving(Logger, Host.Name, Group, Id, why);
         Halt("it was removed from its group", failed: false);
         Host.Retire(Group, Id);
+    }
+
+    private bool HasBusyMember()
+    {
+        StrainedNodes strained = Host.Liveness.Strained;
+        if (strained.IsEmpty) return false;
+        foreach (Member member in Core.Configuration.Members)
+            if (strained.IsBusy(member.Node)) return true;
+        return false;
     }
 
     private NodeName? NodeOf(ReplicaId replica) => _members.NodeOf(replica);

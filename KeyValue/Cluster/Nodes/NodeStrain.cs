@@ -1,0 +1,95 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Core;
+
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>
+/// Tells the other nodes and the operator when this node is busy, overloaded or slow. Followers wait longer for a busy
+/// leader, and the controller takes the leaders off a slow node. Thread-safe.
+/// </summary>
+internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger logger)
+{
+    /// <summary>Ticks that are this much slower than usual make the node busy, even if no call waits for the store.</summary>
+    private const double BusySlowness = 2;
+
+    /// <summary>A call that waits this long behind others shows an overload.</summary>
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest pauses come when the collector deals with what a burst has allocated.</summary>
+    private static readonly TimeSpan BusyFor = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan NoticePeriod = TimeSpan.FromMilliseconds(500);
+
+    private readonly OverloadWatch _overload = new();
+    private readonly Lock _lock = new();
+    private long _busyUntilTicks;
+    private long _roomWaits;
+    private TimeSpan _tellAt;
+    private (bool IsOverloaded, bool IsSlow) _logged;
+
+    public NodeProbes Probes { get; } = new(control, node.Liveness, node.NextRandom);
+
+    /// <summary>Null unless the node is overloaded.</summary>
+    public Bottleneck? Overload => _overload.Overload;
+
+    public string? WhyOverloaded => Overload switch
+    {
+        null => null,
+        Bottleneck.Processor => "the processor is the limit: add cores or silos",
+        Bottleneck.Disk => "the disk is the limit: use a faster one, or add silos",
+        _ => "replication is the limit: look at the network, and at the other silos",
+    };
+
+    public string? WhySlow => Probes.WhySlow is { } why ? $"{why}: check its host and its network" : null;
+
+    private bool CanTell => node.Ranges.Level >= FeatureLevel.Release060;
+
+    /// <summary>Notes that a group has served calls of this node's own client while further ones wait for it.</summary>
+    public void NoteBacklog(TimeSpan waited)
+    {
+        NoteBusy(node.Now);
+        if (waited >= LongWait) _overload.NoteWaitingCalls();
+    }
+
+    public void Tick(TimeSpan now)
+    {
+        long roomWaits = node.Counters[StoreCount.RoomWaits];
+        bool waitsForCheckpoints = node.Space.Memory.AreWritesAhead;
+        if (Interlocked.Exchange(ref _roomWaits, roomWaits) != roomWaits || waitsForCheckpoints) NoteBacklog(LongWait);
+        TimeSpan flushing = waitsForCheckpoints ? LongWait : node.Storage.StalledFor;
+        _overload.Tick(now, flushing, node.HasRealCores && ProcessCores.AreAllInUse());
+        if (CanTell) Probes.Tick(node.Directory, now);
+        TellIfDue(now);
+    }
+
+    /// <summary>Must also be called while the ticks are late.</summary>
+    public void TellIfDue(TimeSpan now)
+    {
+        if (node.Slowness >= BusySlowness) NoteBusy(now);
+        // The leaders of a node with a hung disk step down, and their followers must not wait for them.
+        bool isBusy = now.Ticks < Volatile.Read(ref _busyUntilTicks) && node.DescribeStall() is null && !node.Faults.Has(FaultPoint.BusyLeaderDeposed);
+        StrainNotice notice;
+        lock (_lock)
+        {
+            if (now < _tellAt) return;
+            notice = new StrainNotice(isBusy, Probes.WhySlow is not null);
+            Log();
+            if (notice is { IsBusy: false, IsSlow: false }) return;
+            _tellAt = now + NoticePeriod;
+        }
+        node.Liveness.Strained.Note(node.Name, notice.IsBusy, notice.IsSlow, now);
+        foreach (FormationNode other in CanTell ? node.Directory.Nodes : [])
+            if (other.Name != node.Name) control.Send(other.Name, notice);
+    }
+
+    private void NoteBusy(TimeSpan now) => Volatile.Write(ref _busyUntilTicks, (now + BusyFor).Ticks);
+
+    private void Log()
+    {
+        (string? overload, string? slow) = (WhyOverloaded, WhySlow);
+        if (overload is not null && !_logged.IsOverloaded) StoryLog.IsOverloaded(logger, node.Name, overload);
+        if (slow is not null && !_logged.IsSlow) StoryLog.IsSlow(logger, node.Name, slow);
+        if (slow is null && _logged.IsSlow) StoryLog.IsQuickAgain(logger, node.Name);
+        _logged = (overload is not null, slow is not null);
+    }
+}
