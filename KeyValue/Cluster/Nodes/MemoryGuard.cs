@@ -30,6 +30,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     // Invariant: at most one measurement runs at a time, and only that measurement changes the fields below it.
     private bool _isMeasuring;
     private readonly WriteReserve _reserve = new();
+    private readonly SplitLoan _splitLoan = new();
     private TimeSpan _measureAt;
     private TimeSpan _remeasureAt;
 
@@ -161,7 +162,9 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
             long room = budget?.RoomBytes ?? long.MaxValue;
             // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
-            long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit);
+            bool isCopying = node.States.Engine is not null && Array.Exists(replicas, replica => replica.Snapshots.Taking.IsSplitOff);
+            long allowedExcess = Math.Max(Math.Clamp(room, logLimit / 4, logLimit),
+                _splitLoan.BytesAt(now, isCopying, use.LogBytes, room / (budget?.Nodes ?? 1)));
             bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + lent + allowedExcess;
             _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
