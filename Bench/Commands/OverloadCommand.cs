@@ -42,9 +42,10 @@ internal static class OverloadCommand
         var table = new MarkdownTable("callers", "writes/s", "against 256", "failed calls", "elections", "dead silos",
             "a silo's peak MB", "normal after s");
         CartLoad probe = usual with { Callers = 1, Grains = 0, Seconds = 0.25 };
-        double normal = (await cluster.RunAsync(probe with { Seconds = 2 }, token)).P99Milliseconds, first = 0;
+        double normal = (await cluster.RunAsync(probe with { Seconds = 2 }, token)).P99Milliseconds;
         CartLoad[] loads = [usual with { Fills = true }, usual, usual with { Callers = usual.Grains / 5, Seconds = 8 },
-            usual with { Callers = usual.Grains, HasOneGrainEach = true, Seconds = 10 }];
+            usual with { Callers = usual.Grains, HasOneGrainEach = true, Seconds = 10 }, usual];
+        List<(CartLoad Load, double Rate, string[] Cells)> rows = [];
         foreach (CartLoad load in loads)
         {
             double elections = Elections(await cluster.CountAsync(token));
@@ -55,12 +56,15 @@ internal static class OverloadCommand
             while (await cluster.TryRunAsync(probe, token) is var after && !(after.Calls > 0 && after.P50Milliseconds <= normal)
                 && recovery < LongestRecovery);
             Dictionary<string, double>[] counts = await cluster.CountAsync(token);
-            if (load == usual) first = run.PerSecond;
-            table.Add([load.Fills ? "filling" : $"{load.Callers:N0}", $"{run.PerSecond:N0}", load.Fills ? "" : $"{run.PerSecond / first:0.00}",
-                run.Failures.Count == 0 ? "none" : string.Join(", ", run.Failures.Select(kind => $"{kind.Value:N0} {kind.Key}")),
+            rows.Add((load, run.PerSecond,
+                [run.Failures.Count == 0 ? "none" : string.Join(", ", run.Failures.Select(kind => $"{kind.Value:N0} {kind.Key}")),
                 $"{Elections(counts) - elections}", $"{counts.Max(silo => silo[SiloCounts.DeadSilos])}",
-                $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0}", $"{recovery.TotalSeconds:0.0}"]);
+                $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0}", $"{recovery.TotalSeconds:0.0}"]));
         }
+        // A split or a checkpoint can halve one such row, which would flatter the others.
+        double best = rows.Where(row => row.Load == usual).Max(row => row.Rate);
+        foreach ((CartLoad load, double rate, string[] cells) in rows)
+            table.Add([load.Fills ? "filling" : $"{load.Callers:N0}", $"{rate:N0}", load.Fills ? "" : $"{rate / best:0.00}", .. cells]);
         table.Write(Console.Out);
     }
 

@@ -9,12 +9,13 @@ internal static class PausesCommand
     {
         Option<int> keys = BenchOptions.Count("--keys", 2, 100_000_000, "How many keys the split divides.", 987_000);
         Option<int> deleted = BenchOptions.Count("--deleted", 1, 100_000_000, "How many keys are deleted.", 250_000);
+        Option<int> writers = BenchOptions.Count("--writers", 0, 10_000, "Further callers, who put values of 4 KB without a pause.", 0);
         var silo = new Option<FileInfo>("--silo") { Description = "A published Orleans.Raft.Silo.dll." };
         silo.AcceptExistingOnly();
         var command = new Command("pauses",
-            "The slowest put while a group of three silos deletes a range of rows on disk, and while it splits.")
+            "The slowest put while a group of three silos deletes a range of rows on disk, splits, and moves.")
         {
-            keys, deleted, silo, options.Data,
+            keys, deleted, writers, silo, options.Data,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -24,7 +25,7 @@ internal static class PausesCommand
                 Silo = parsed.GetValue(silo)?.FullName,
                 Bystanders = 0,
             };
-            return PutPauses.RunAsync(plan, parsed.GetValue(deleted), cancellation);
+            return PutPauses.RunAsync(plan, parsed.GetValue(deleted), parsed.GetValue(writers), cancellation);
         });
         return command;
     }

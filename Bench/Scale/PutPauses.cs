@@ -2,20 +2,22 @@ using System.Diagnostics;
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>Measures how long single puts wait while their group deletes a large range, splits, or gets another leader.</summary>
+/// <summary>Measures how long single puts wait while their group deletes a large range, moves a replica, splits, or gets another leader.</summary>
 /// <param name="clients">The first one asks for the work.</param>
+/// <param name="writers">How many further callers keep the group busy.</param>
 internal sealed class PutPauses(
-    IKeyValueStore[] clients, IClusterAdministration administration, CancellationToken cancellation)
+    IKeyValueStore[] clients, IClusterAdministration administration, int writers, CancellationToken cancellation)
 {
     private const int ValueBytes = 256;
     private const int BatchRows = 900;
     private const int WarmUpRows = 20_000;
 
     /// <summary>Puts continue so long after the work, to meet the followers' count and the next checkpoint.</summary>
-    private static readonly TimeSpan s_afterwards = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_afterwards = TimeSpan.FromSeconds(15);
 
     /// <summary>One key stays in the group at its split, and the other goes to the new group.</summary>
     private static readonly byte[][] s_probes = ["a"u8.ToArray(), "z"u8.ToArray()];
@@ -23,20 +25,20 @@ internal sealed class PutPauses(
     private NodeName? _formerLeader;
 
     /// <summary>Fills a new cluster of one group, deletes its first rows, and splits the rest in the middle.</summary>
-    public static async Task RunAsync(ScalePlan plan, int deleted, CancellationToken cancellation)
+    public static async Task RunAsync(ScalePlan plan, int deleted, int writers, CancellationToken cancellation)
     {
         using var scratch = ScratchDirectory.Create(plan.Directory, "pauses");
         await using ScaleCluster cluster = await ScaleCluster.StartAsync(
             plan, scratch.Path, ["--engine", "Disk", "--groups", "1", "--split-size", "1048576"], cancellation);
         await using SiloClient other =
             await SiloClient.ConnectAsync(cluster.Silos.Gateways, TimeSpan.FromMinutes(1), cancellation);
-        var pauses = new PutPauses([cluster.Store, other.Silos.Store], cluster.Administration, cancellation);
+        var pauses = new PutPauses([cluster.Store, other.Silos.Store], cluster.Administration, writers, cancellation);
         // The controller would move a leader after each split. That has a row of its own.
         await cluster.Administration.AdministerAsync(new SwitchBalanceRequest(On: false), cancellation);
         await pauses.FillAsync(deleted + plan.Keys, KeyOf);
         await pauses.FillAsync(2 * WarmUpRows, WarmUpKeyOf);
         // The first of each in a process also waits for the JIT compiler, so these get a row of their own.
-        string[] first = await pauses.MeasureAsync($"first move, delete and split, of {WarmUpRows:N0} rows", async () =>
+        string[] first = await pauses.MeasureAsync($"first transfer, delete and split, of {WarmUpRows:N0} rows", async () =>
         {
             await pauses.MoveLeaderAsync();
             await pauses.DeleteAsync(WarmUpRows, WarmUpKeyOf);
@@ -44,13 +46,17 @@ internal sealed class PutPauses(
         });
 
         var table = new MarkdownTable("work", "ms", "slowest put of the same client, low key, ms", "high key",
-            "of another client, low key", "high key");
+            "of another client, low key", "high key", "the writers' puts/s", "new terms");
         table.Add(first);
         table.Add(await pauses.MeasureAsync("none", () => Task.CompletedTask));
         table.Add(await pauses.MeasureAsync($"delete of {deleted:N0} rows", () => pauses.DeleteAsync(deleted, KeyOf)));
-        table.Add(await pauses.MeasureAsync($"split of {(long)plan.Keys * ScaleRows.RowBytes >> 20:N0} MiB",
+        long mebibytes = (long)plan.Keys * ScaleRows.RowBytes >> 20;
+        int added = cluster.Silos.Join();
+        await cluster.Silos.Ready(added).WaitAsync(cancellation);
+        table.Add(await pauses.MeasureAsync($"move of {mebibytes:N0} MiB", () => pauses.MoveReplicaAsync(new NodeName(SiloCluster.NameOf(added)))));
+        table.Add(await pauses.MeasureAsync($"split of {mebibytes:N0} MiB",
             () => pauses.SplitAsync(KeyOf(deleted + (plan.Keys / 2)))));
-        table.Add(await pauses.MeasureAsync("move of the leader", pauses.MoveLeaderAsync));
+        table.Add(await pauses.MeasureAsync("transfer of the leadership", pauses.MoveLeaderAsync));
         table.Write(Console.Out);
     }
 
@@ -78,6 +84,16 @@ internal sealed class PutPauses(
     }
 
     private Task SplitAsync(byte[] key) => AskAsync(new SplitRequest(key), new SplitRequest(key) { IsRepeat = true });
+
+    /// <summary>Moves the replica of the follower that has never led.</summary>
+    private async Task MoveReplicaAsync(NodeName to)
+    {
+        ClusterStatus status = await administration.GetStatusAsync(cancellation);
+        GroupStatus first = status.Groups.First(group => group.Group.Value == 1);
+        NodeName from = status.Nodes.Select(node => node.Node).Except([first.Leader!.Value, _formerLeader!.Value, to]).First();
+        var move = new MoveReplicaRequest(first.Group, from, to);
+        await AskAsync(move, move);
+    }
 
     /// <summary>Moves the first group's leader between two silos.</summary>
     private async Task MoveLeaderAsync()
@@ -112,10 +128,27 @@ internal sealed class PutPauses(
             return time;
         }
 
+        long terms = await CountTermsAsync();
         Task<TimeSpan> running = WorkAsync();
+        Task<int[]> puts = Task.WhenAll(Enumerable.Range(0, writers).Select(_ => WriteAsync(running)));
         TimeSpan[] slowest =
             await Task.WhenAll(clients.SelectMany(client => s_probes.Select(key => ProbeAsync(client, key, running))));
-        return [name, .. slowest.Prepend(await running).Select(time => $"{time.TotalMilliseconds:N0}")];
+        return [name, .. slowest.Prepend(await running).Select(time => $"{time.TotalMilliseconds:N0}"),
+            $"{(await puts).Sum() / (await running + s_afterwards).TotalSeconds:N0}", $"{await CountTermsAsync() - terms}"];
+    }
+
+    /// <summary>An election or a transfer begins a term. The first term of a group does not count.</summary>
+    private async Task<long> CountTermsAsync() =>
+        (await administration.GetStatusAsync(cancellation)).Groups.Sum(group => (long)group.Term.Value - 1);
+
+    private async Task<int> WriteAsync(Task until)
+    {
+        byte[] value = new byte[4000];
+        Random.Shared.NextBytes(value);
+        int puts = 0;
+        for (; !until.IsCompleted; puts++)
+            await clients[0].PutAsync((byte[])[.. s_probes[puts % 2], .. KeyOf(Random.Shared.Next(1000))], value, cancellationToken: cancellation);
+        return puts;
     }
 
     /// <summary>Returns the longest put. The pause between puts leaves the processors to the silos.</summary>

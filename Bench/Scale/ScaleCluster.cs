@@ -47,9 +47,11 @@ internal sealed class ScaleCluster : IAsyncDisposable
         {
             // As in production. Only silos with seeds have direct links.
             int[] seeds = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
-            for (int silo = 0; silo < SiloCluster.Count; silo++)
+            // One more may join later.
+            for (int silo = 0; silo <= SiloCluster.Count; silo++)
             {
-                silos.UseArguments(silo, "--seeds", string.Join(',', seeds.Select(port => $"127.0.0.1:{port}")), "--seed-port", $"{seeds[silo]}");
+                silos.UseArguments(silo, "--seeds", string.Join(',', seeds.Select(port => $"127.0.0.1:{port}")),
+                    "--seed-port", $"{(silo < seeds.Length ? seeds[silo] : Ports.FreePort())}");
                 if (plan.Silo is not null) silos.UseProgram(silo, plan.Silo);
             }
             silos.StartMissing();
