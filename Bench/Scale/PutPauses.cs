@@ -133,6 +133,7 @@ internal sealed class PutPauses(
         Task<int[]> puts = Task.WhenAll(Enumerable.Range(0, writers).Select(_ => WriteAsync(running)));
         TimeSpan[] slowest =
             await Task.WhenAll(clients.SelectMany(client => s_probes.Select(key => ProbeAsync(client, key, running))));
+        Console.Error.WriteLine($"Measured: {name}");
         return [name, .. slowest.Prepend(await running).Select(time => $"{time.TotalMilliseconds:N0}"),
             $"{(await puts).Sum() / (await running + s_afterwards).TotalSeconds:N0}", $"{await CountTermsAsync() - terms}"];
     }

@@ -25,12 +25,13 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private volatile SpaceState _state;
     private volatile bool _isStopped;
     private long _logLimitBytes = options.Replica.NodeLogBytes;
+    private long _lendableBytes;
     private double _bytesPerStoredByte = 1;
 
     // Invariant: at most one measurement runs at a time, and only that measurement changes the fields below it.
     private bool _isMeasuring;
     private readonly WriteReserve _reserve = new();
-    private readonly SplitLoan _splitLoan = new();
+    private readonly CopyLoan _loan = new();
     private TimeSpan _measureAt;
     private TimeSpan _remeasureAt;
 
@@ -45,6 +46,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     public MemoryBudget? Budget => _budget;
 
     public long LogLimitBytes => Volatile.Read(ref _logLimitBytes);
+
+    public long LendableBytes => Volatile.Read(ref _lendableBytes);
 
     public bool AreWritesAhead => _state == SpaceState.Shrinking;
 
@@ -132,8 +135,10 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private void LimitCaches(MemoryUse use, MemoryBudget? budget)
     {
         if (node.States.Engine is not { } engine) return;
+        // A limit that is set holds during a copy too, so the caches give what the logs borrow.
+        long borrowed = options.Replica.MemoryLimitBytes is null ? 0 : Math.Clamp(use.LogBytes - (2 * use.MostLogBytes), 0, _loan.Bytes);
         (long rows, long blocks) =
-            EngineBudgetOf(budget).CacheBytes(options.Replica, use.DataBytes, engine.Engine.Status.DiskBytes);
+            EngineBudgetOf(budget).CacheBytes(options.Replica, use.DataBytes + borrowed, engine.Engine.Status.DiskBytes);
         engine.Cache.Limit(options.RowCacheBytes ?? rows);
         engine.Engine.LimitCache(blocks);
     }
@@ -158,13 +163,12 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             if (stored > SnapshotOverheadBytes && node.States.Engine is null)
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
-            long logRoom = (logLimit * 3 / 4) + lent - use.LogBytes;
-            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
             long room = budget?.RoomBytes ?? long.MaxValue;
+            long kept = Lend(replicas, use, room / (budget?.Nodes ?? 1), now);
+            long logRoom = (logLimit * 3 / 4) + lent + kept - use.LogBytes;
+            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
             // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
-            bool isCopying = node.States.Engine is not null && Array.Exists(replicas, replica => replica.Snapshots.Taking.IsSplitOff);
-            long allowedExcess = Math.Max(Math.Clamp(room, logLimit / 4, logLimit),
-                _splitLoan.BytesAt(now, isCopying, use.LogBytes, room / (budget?.Nodes ?? 1)));
+            long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit) + _loan.Bytes;
             bool writesOutrunSnapshots = shrinks && use.LogBytes > logLimit + lent + allowedExcess;
             _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
             Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
@@ -175,6 +179,17 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         {
             Volatile.Write(ref _isMeasuring, false);
         }
+    }
+
+    /// <returns>How much of the loan the logs take that are kept for followers. Checkpoints cannot shorten those.</returns>
+    private long Lend(Replica[] replicas, MemoryUse use, long roomBytes, TimeSpan now)
+    {
+        if (node.States.Engine is null) return 0;
+        Replica[] keepers = Array.FindAll(replicas, replica => replica.Snapshots.Taking.KeepsLog);
+        bool isCopying = keepers.Length > 0 || space.IsReceiving || Array.Exists(replicas, replica => replica.Snapshots.Taking.IsSplitOff);
+        _loan.Update(now, isCopying, use.LogBytes, roomBytes);
+        Volatile.Write(ref _lendableBytes, _loan.MaxBytes / Math.Max(1, keepers.Length));
+        return Math.Min(keepers.Sum(replica => replica.LogBytes), _loan.Bytes);
     }
 
     private SpaceState Judge(MemoryBudget? budget, TimeSpan now)

@@ -48,6 +48,9 @@ internal sealed class SpaceGuard
     /// <summary>Whether the node's data grows because it is starting or receives snapshots.</summary>
     public bool AreReplicasArriving => _isReceiving || Memory.IsStarting;
 
+    /// <summary>Whether the node receives a snapshot, or has only just received one.</summary>
+    public bool IsReceiving => _isReceiving;
+
     private SpaceState State => Array.IndexOf(Order, Disk.State) > Array.IndexOf(Order, Memory.State)
         ? Disk.State
         : Memory.State;

@@ -8,6 +8,9 @@ internal interface IMemoryGuard
     /// <summary>The log bytes that the node's replicas may keep together.</summary>
     long LogLimitBytes { get; }
 
+    /// <summary>The free memory that one replica may borrow to keep its log for a follower that receives a snapshot.</summary>
+    long LendableBytes { get; }
+
     /// <summary>Whether the node's logs and unsaved changes are so large that writes wait for its snapshots.</summary>
     bool AreWritesAhead { get; }
 

@@ -45,8 +45,11 @@ public sealed class LargeGroupTests
         Assert.Equal(64 << 20, (unset with { SplitBytes = 64 << 20 }).OnDisk().SplitBytes);
     }
 
-    [Fact]
-    public void A_follower_needs_only_one_snapshot_although_its_leader_takes_checkpoints_while_sending_it()
+    [Theory]
+    [InlineData(256 << 20)]
+    // What is written during the copy exceeds this limit.
+    [InlineData(64 << 10)]
+    public void A_follower_needs_only_one_snapshot_although_its_leader_takes_checkpoints_while_sending_it(int nodeLogBytes)
     {
         const int Rows = 400;
         string value = new('x', 1000);
@@ -54,6 +57,7 @@ public sealed class LargeGroupTests
         {
             Replica = new ReplicaOptions
             {
+                NodeLogBytes = nodeLogBytes,
                 SnapshotLogBytes = 4096,
                 SnapshotChunkBytes = 1024,
                 SnapshotBytesPerSecond = 64 << 10,

@@ -22,13 +22,17 @@ internal sealed class SnapshotSender(Replica replica)
     // Followers that wait for a snapshot which is still being taken.
     private readonly HashSet<ReplicaId> _awaiting = [];
 
-    // A follower that has received a whole snapshot installs it and asks for the next entries by this time.
-    private TimeSpan? _installedBy;
+    // Followers that have received a whole snapshot and may still lack older entries, with the time by which each has installed it.
+    private readonly List<(ReplicaId Follower, TimeSpan InstalledBy)> _catchingUp = [];
 
     public bool IsIdle => _sending.Count == 0;
 
-    /// <summary>Whether a follower receives a snapshot, or has only just received one.</summary>
-    public bool HasSentLately => !IsIdle || (_installedBy is { } time && replica.Now < time);
+    /// <summary>Whether a follower receives a snapshot, or still fetches the entries that were written meanwhile.</summary>
+    public bool NeedsLog()
+    {
+        if (_catchingUp.Count > 0) _catchingUp.RemoveAll(one => replica.Now >= one.InstalledBy && !LacksOldEntries(one.Follower));
+        return !IsIdle || _catchingUp.Count > 0;
+    }
 
     public void Start(ReplicaId follower)
     {
@@ -92,7 +96,7 @@ internal sealed class SnapshotSender(Replica replica)
         }
         // The follower's next answers show whether it installed the snapshot.
         _sending.Remove(from);
-        _installedBy = replica.Now + (2 * replica.Options.SnapshotRetryInterval);
+        _catchingUp.Add((from, replica.Now + (2 * replica.Options.SnapshotRetryInterval)));
         End(sending);
         replica.Core.ReportSnapshotEnded(from, replica.Now);
     }
@@ -122,6 +126,9 @@ internal sealed class SnapshotSender(Replica replica)
         _sending.Clear();
         _awaiting.Clear();
     }
+
+    private bool LacksOldEntries(ReplicaId follower) => replica.Core.GetProgress(follower) is { } progress
+        && progress.Match < replica.Storage.Snapshot?.Last.Index && replica.Now - progress.LastHeard < 10 * replica.Options.ElectionTimeout;
 
     /// <summary>
     /// Takes a snapshot for a follower if possible. A new replica needs one even if the log is short.

@@ -128,8 +128,9 @@ internal sealed class SnapshotTaking
     public void NoteLogBytes()
     {
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
-        KeepsLog = _isOnDisk && _replica.Snapshots.Sender.HasSentLately
-            && bytes < _replica.Host.Memory.LogLimitBytes / 2;
+        // A log that is larger than the group takes longer to send than another snapshot.
+        KeepsLog = _replica.Snapshots.Sender.NeedsLog() && _isOnDisk
+            && bytes < (_replica.Host.Memory.LogLimitBytes / 2) + Math.Min(_replica.Host.Memory.LendableBytes, _replica.State.SnapshotBytes);
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);
         _notedLogBytes = bytes;
