@@ -14,19 +14,22 @@ internal static class CapacityCommand
             groups = Number("--groups", 0, "The groups that states begin with; 0 for those of a new store."),
             gigabytes = Number("--gigabytes", 0, "Begins with the groups of a store of this size, without its data."),
             slowdown = Number("--slowdown", 1, "Multiplies the costs of each write, which makes a long run quick and its rates meaningless."),
+            cores = Number("--cores", 0, "Cores that all nodes share evenly; 0 for one each."),
             seconds = Number("--seconds", 60, "Simulated seconds.");
         var keys = new Option<KeyPattern>("--keys") { Description = "Which keys are written." };
         var places = new Option<bool>("--place-by-state") { Description = "Runs each grain on the leader of its state's group." };
         var command = new Command("capacity", "Keeps nodes of limited capacity busy, and prints their rate.")
         {
-            nodes, seed, clients, callers, groups, gigabytes, slowdown, seconds, keys, places,
+            nodes, seed, clients, callers, groups, gigabytes, slowdown, cores, seconds, keys, places,
         };
         command.SetAction(parsed =>
         {
             (int count, KeyPattern pattern) = (parsed.GetValue(nodes), parsed.GetValue(keys));
             int? first = parsed.GetValue(gigabytes) is > 0 and var size ? CapacityRun.GroupsOf(size * 1_000_000_000L, count)
                 : parsed.GetValue(groups) is > 0 and var given ? given : null;
-            var run = new CapacityRun(count, pattern, (ulong)parsed.GetValue(seed), Costs.Fitted.Times(parsed.GetValue(slowdown)), first);
+            Costs costs = Costs.Fitted.Times(parsed.GetValue(slowdown));
+            if (parsed.GetValue(cores) is > 0 and var shared) costs = costs with { CoreShare = Math.Min(1, (double)shared / count) };
+            var run = new CapacityRun(count, pattern, (ulong)parsed.GetValue(seed), costs, first);
             run.PlacesByState = parsed.GetValue(places);
             run.StartCallers(count * parsed.GetValue(callers),
                 parsed.GetValue(clients) is > 0 and var chosen ? chosen : pattern >= KeyPattern.States ? count : 3);

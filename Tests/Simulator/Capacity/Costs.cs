@@ -16,6 +16,9 @@ internal sealed record Costs(double Call, double Operation, double Request, doub
     /// <summary>A byte that is sent, received or stored. It is assumed, and adds under 2 % to the writes that were fitted.</summary>
     public double Byte { get; init; } = 0.001;
 
+    /// <summary>How much of a core each node gets. The real silos of <c>Bench -- costs</c> have two thirds each.</summary>
+    public double CoreShare { get; init; } = 1;
+
     /// <summary>Dearer writes, few of which keep a node busy. Tests use them to save time. No figure of capacity does.</summary>
     public Costs Times(double factor) => this with { Call = Call * factor, Operation = Operation * factor, Byte = Byte * factor };
 }

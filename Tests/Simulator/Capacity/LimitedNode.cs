@@ -45,7 +45,7 @@ internal sealed class LimitedNode
     public NodeScheduler Application { get; }
 
     public NodeWork Work => new(_counters[StoreCount.WriteBatches], _counters[StoreCount.ProposedBatches], _frames, _turns,
-        _ticks, _core.Used.TotalMicroseconds);
+        _ticks, _core.Used.TotalMicroseconds * _costs.CoreShare);
 
     /// <summary>The node pays after its next task.</summary>
     public void Spend(double microseconds) => _microseconds += microseconds;
@@ -76,6 +76,6 @@ internal sealed class LimitedNode
         (long turns, long ticks) = (_counters[StoreCount.Turns], _counters[StoreCount.Ticks]);
         double cost = _microseconds + ((turns - _turns) * _costs.Turn) + ((ticks - _ticks) * _costs.Tick);
         (_microseconds, _turns, _ticks) = (0, turns, ticks);
-        return TimeSpan.FromMicroseconds(cost);
+        return TimeSpan.FromMicroseconds(cost / _costs.CoreShare);
     }
 }
