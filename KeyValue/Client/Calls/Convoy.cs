@@ -20,6 +20,9 @@ internal sealed class Convoy : IDisposable
     /// </summary>
     public const int MostDeparturesAlone = 32;
 
+    /// <summary>With so many lanes, each batch has only a few calls, and shared frames are worth a longer wait.</summary>
+    public const int ManyLanes = 32;
+
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly Lock _lock = new();
@@ -94,10 +97,10 @@ internal sealed class Convoy : IDisposable
     /// <summary>
     /// After a round trip of up to 2 ms, a lane waits twice as long: messages are then most of the silos' work, and
     /// waiting saves messages. A longer round trip is due to distance or to large batches. Waiting then pays only for
-    /// lanes that are answered at about the same time.
+    /// lanes that are answered at about the same time, unless there are many.
     /// </summary>
-    private static TimeSpan WaitAfter(TimeSpan roundTrip) =>
-        StragglerWait.After(roundTrip, TimeSpan.FromMilliseconds(1), StragglerWait.Least + (roundTrip / 4));
+    private TimeSpan WaitAfter(TimeSpan roundTrip) => StragglerWait.After(
+        roundTrip, TimeSpan.FromMilliseconds(1), _away.Count >= ManyLanes ? StragglerWait.Most : StragglerWait.Least + (roundTrip / 4));
 
     /// <summary>Starts the wait for the other lanes. The caller holds the lock.</summary>
     private void StartWaiting(long departed)

@@ -42,9 +42,11 @@ public sealed class ConvoyTests
     [InlineData(8, 6)]
     [InlineData(60, 19)]
     [InlineData(300, 50)]
-    public void A_lane_waits_for_twice_a_short_round_trip_and_for_a_part_of_a_long_one(double away, double wait)
+    [InlineData(8, 16, Convoy.ManyLanes)]
+    [InlineData(300, 50, Convoy.ManyLanes)]
+    public void A_lane_waits_for_twice_a_short_round_trip_and_for_a_part_of_a_long_one_unless_many_are_away(double away, double wait, int others = 1)
     {
-        Depart("a", "b");
+        Depart(["a", .. Enumerable.Range(0, others).Select(other => $"{other}")]);
         _time.Advance(Milliseconds(away));
         Task a = _convoy.ReturnAsync("a");
         _time.Advance(Milliseconds(wait) - TimeSpan.FromTicks(1));
