@@ -28,8 +28,7 @@ internal sealed record ClusterVerdict(string Level, string Text)
         if (cluster.Retirement is { } retired) return new("failure", $"{char.ToUpperInvariant(retired.Reason[0])}{retired.Reason[1..]}.");
         if (cluster.Standby is { } standby && WarningOfReplicas(cluster, down) is null) return OfStandby(standby, backupProblem, now);
         if (down is [] && RestoreProgress.Describe(status) is { } restore) return new("warning", $"Wait: {restore}.");
-        // An overload also makes the controller answer late, so it comes first.
-        return ((down is [] ? WarningOfLoad(status) : null) ?? WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
+        return (WarningOfReplicas(cluster, down) ?? WarningOfUpkeep(cluster, backupProblem, now)) is { } warning
             ? new("warning", warning)
             : new("good", $"All is well: {Count(status.Groups.Count, "group")} on "
                 + $"{Count(status.Nodes.Count(node => node.IsUp), "silo")}, each with a leader."
@@ -61,7 +60,7 @@ internal sealed record ClusterVerdict(string Level, string Text)
         if (cluster.Status.Replicas.FirstOrDefault(replica => replica.Role == "failed") is { } failed)
             return $"The replica of {failed.Group} on {failed.Node} has failed ({failed.Reason}): restart that silo.";
         if (cluster.Nodes is null)
-            return "The controller does not answer, so nothing is repaired: check the silos that hold g0.";
+            return WarningOfLoad(cluster.Status) ?? "The controller does not answer, so nothing is repaired: check the silos that hold g0.";
         if (cluster.Nodes.FirstOrDefault(node => node is { State: NodeState.Suspect or NodeState.Gone, Replicas: > 0 })
             is { } silent)
             return $"{silent.Name} does not reach the others, and all keys are still served: check its network.";
@@ -83,9 +82,9 @@ internal sealed record ClusterVerdict(string Level, string Text)
         {
             if (node.Health?.CertificateEnd is { } end && end - now < CertificateWarning)
                 return $"The certificate of {node.Node} ends on {end.UtcDateTime:s}Z: replace its files.";
-            if (node.Health?.Notice is { } notice) return $"Look at {node.Node}: {notice.TrimEnd('.')}.";
         }
-        return null;
+        return WarningOfLoad(cluster.Status) ?? cluster.Status.Nodes.Where(node => node.Health?.Notice is not null)
+            .Select(node => $"Look at {node.Node}: {node.Health!.Notice!.TrimEnd('.')}.").FirstOrDefault();
     }
 
     private static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";

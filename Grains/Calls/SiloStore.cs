@@ -30,7 +30,10 @@ internal sealed class SiloStore : IAsyncDisposable
             Slowness = () => nodes.Slowness,
         };
         // This client bypasses the request joiner, because it already batches all calls made on this silo.
-        Client = CreateClient(_connection, nodes.Options.Client.ForCallersThatWait(messaging.Value.ResponseTimeout));
+        Client = CreateClient(_connection, nodes.Options.Client.ForCallersThatWait(messaging.Value.ResponseTimeout) with
+        {
+            BacklogServed = waited => nodes.FormedStore?.Control?.Strain?.NoteBacklog(waited),
+        });
         Memory = new CallMemory(CallMemory.HeapBytes / 10, gateway);
         Calls = new KvCalls(Client, new OpenWatches(Client, lifetime.ApplicationStopping), Memory.Reserve);
         Administration = new Raft.Client.ClusterAdministration(
@@ -81,7 +84,6 @@ internal sealed class SiloStore : IAsyncDisposable
     {
         Known = _router.Map,
         LaneScheduler = _nodes.Loop,
-        BacklogServed = waited => _nodes.FormedStore?.Control?.Strain?.NoteBacklog(waited),
     };
 
     /// <summary>

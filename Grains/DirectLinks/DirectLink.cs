@@ -25,7 +25,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 
     private readonly LinkRequests _asked = new();
     private readonly CancellationTokenSource _closing = new();
-    private readonly LinkPulse _pulse = new(time, () => host.IsClusterBusy);
+    private readonly LinkPulse _pulse = new(time, () => host.IsEitherBusy(silo));
     private LinkWriter? _writer;
 
     // The earliest timestamp at which the incoming connection is opened; the largest one while it is open.
@@ -78,7 +78,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
     // The source is not disposed of, because the link's thread and tasks may still use its token.
     public void Dispose() => _closing.Cancel();
 
-    private bool IsPoolLate() => host.IsClusterBusy && ThreadPool.PendingWorkItemCount > LongPoolQueue;
+    private bool IsPoolLate() => host.IsEitherBusy(silo) && ThreadPool.PendingWorkItemCount > LongPoolQueue;
 
     /// <summary>Also does what keeps the link up, so that an unused link costs nothing.</summary>
     private LinkWriter? FindWriter()

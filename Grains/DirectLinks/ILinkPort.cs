@@ -23,8 +23,8 @@ internal interface ILinkHost
 {
     NodeLoop Loop { get; }
 
-    /// <summary>Whether a silo of the cluster has more work than it can do.</summary>
-    bool IsClusterBusy { get; }
+    /// <summary>Whether this silo or the other one has more work than it can do.</summary>
+    bool IsEitherBusy(SiloAddress other);
 
     /// <summary>Whether a silo is still a member of the cluster.</summary>
     bool IsMember(SiloAddress silo);

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Grains;
 /// Finds out whether a link carries messages both ways. TCP takes minutes to report a connection that drops everything,
 /// so a ping goes along with the traffic, and the other silo echoes it. Thread-safe.
 /// </summary>
-/// <param name="isBusy">Whether a silo has more work than it can do.</param>
+/// <param name="isBusy">Whether the silo at either end has more work than it can do.</param>
 internal sealed class LinkPulse(TimeProvider time, Func<bool>? isBusy = null)
 {
     internal static readonly TimeSpan PingPeriod = TimeSpan.FromMilliseconds(50);
@@ -13,7 +13,7 @@ internal sealed class LinkPulse(TimeProvider time, Func<bool>? isBusy = null)
     internal static readonly TimeSpan EchoLimit = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A busy silo's echo is late because of a pause or a queue. Orleans' messages would wait behind all its calls.</summary>
-    internal static readonly TimeSpan BusyEchoLimit = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan BusyEchoLimit = TimeSpan.FromSeconds(1.5);
 
     private readonly Lock _lock = new();
     private uint _lastPing;

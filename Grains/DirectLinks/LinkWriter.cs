@@ -59,7 +59,8 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
             Dispose();
             return false;
         }
-        if (isPoolLate?.Invoke() == true) new Thread(Flush) { IsBackground = true, Name = "raft-link-write" }.UnsafeStart();
+        if (isPoolLate?.Invoke() == true)
+            _ = Task.Factory.StartNew(Flush, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         // A write must not resume on a grain's scheduler, because the grain can end first.
         else if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
         else SharedWork.Start(static writer => ((LinkWriter)writer!).FlushAsync(), this, TaskCreationOptions.None, loop);
@@ -111,9 +112,10 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
         {
             for (; TakeWaiting(); s_writes.Add(1)) stream.Write(_writing.Written);
         }
-        catch (Exception failure) when (DirectLink.IsBroken(failure))
+        catch (Exception failure)
         {
             Dispose();
+            if (!DirectLink.IsBroken(failure)) throw;
         }
     }
 

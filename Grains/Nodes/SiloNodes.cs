@@ -101,7 +101,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     }).FirstOrDefault(why => why is not null);
 
     /// <summary>Whether a silo of the cluster has so much work that its heartbeats may be late.</summary>
-    internal bool IsClusterBusy => FormedStore?.Liveness.Strained.IsAnyBusy == true;
+    internal bool IsClusterBusy => FormedStore?.Liveness.Strained.Busy.Any() == true;
 
     internal OrleansRaftOptions Options { get; }
 

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Grains;
 /// Sends a node's heartbeats and runs its loop while the thread pool is late. In the pool, timers and turns wait behind
 /// all calls of an overloaded application, so groups would lose their leaders and writes would time out.
 /// </summary>
-/// <remarks>Orleans' messages still need the pool, and so does a direct link whose socket is full.</remarks>
+/// <remarks>Orleans' messages still need the pool.</remarks>
 /// <param name="serving">Completes once all groups of the node have had a leader.</param>
 internal sealed class SpareThread(StoreNode store, NodeLoop loop, Task serving, TimeSpan heartbeatInterval)
 {

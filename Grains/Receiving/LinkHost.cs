@@ -6,7 +6,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>Connects the direct links to this silo's node, which has the silo's name.</summary>
-internal sealed class LinkHost(SiloNodes nodes, SiloVersions versions, IClusterMembershipService membership,
+internal sealed class LinkHost(SiloNodes nodes, NodePlaces places, SiloVersions versions, IClusterMembershipService membership,
     SiloTransportClient transports, ILocalSiloDetails self, ILogger<DirectLinks> logger) : ILinkHost
 {
     /// <summary>
@@ -19,7 +19,8 @@ internal sealed class LinkHost(SiloNodes nodes, SiloVersions versions, IClusterM
 
     public NodeLoop Loop => nodes.Loop;
 
-    public bool IsClusterBusy => nodes.IsClusterBusy;
+    public bool IsEitherBusy(SiloAddress other) => nodes.FormedStore?.Liveness.Strained is { IsEmpty: false } strained
+        && strained.Busy.Any(node => node == _node || other.Equals(places.Find(node)));
 
     public bool IsMember(SiloAddress silo) =>
         membership.CurrentSnapshot.GetSiloStatus(silo) is not (SiloStatus.Dead or SiloStatus.None);

@@ -147,7 +147,7 @@ internal sealed class SeedNode : IAsyncDisposable
         {
             while (await _ticks.WaitForNextTickAsync())
             {
-                if (IsClusterBusy()) store.Liveness.Strained.Note(store.Name, isBusy: true, isSlow: false, store.Now);
+                store.Liveness.Strained.Note(store.Name, IsClusterBusy(), isSlow: false, store.Now);
                 store.Tick();
                 if (!store.Formed.IsCompleted) continue;
                 await store.Formed;

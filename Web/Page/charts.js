@@ -41,9 +41,8 @@ export const drawing = (label, viewBox, style, content) =>
 /** @param {string} title @param {Activity} activity @param {(load: Load) => number | undefined} measure
  * @param {(value: number) => string} format */
 export function chart(title, activity, measure, format) {
-  const known = activity.slices.slice(0, activity.complete);
-  const series = KINDS.map((kind) => known.map((slice) => (slice && measure(slice[kind])) ?? 0));
-  const peak = Math.max(0, ...series.flat());
+  const series = KINDS.map((kind) => activity.slices.map((slice) => (slice && measure(slice[kind])) ?? 0));
+  const peak = Math.max(...series.flat());
   const top = roundUp(peak || 1);
   const lines = series.map((values, position) => {
     const points = values.map((value, x) => `${x},${(100 - (100 * value) / top).toFixed(1)}`).join(" ");
@@ -68,12 +67,9 @@ export function chart(title, activity, measure, format) {
       ),
       drawing(`${title}, at most ${format(peak)}`, `0 0 ${SLICES - 1} 100`, "chart", [
         svg("path", { class: "grid", d: `M0,50 H${SLICES - 1} M${(SLICES - 1) / 2},0 V100` }),
-        known.length > 0 && lines,
-        known.length < SLICES &&
-          svg("path", {
-            class: "unknown",
-            d: `M${Math.max(0, known.length - 1)},0 H${SLICES} V100 H${Math.max(0, known.length - 1)}`,
-          }),
+        lines,
+        activity.complete < SLICES &&
+          svg("path", { class: "unknown", d: `M${SLICES},0 V100 H${activity.complete - 1} V0` }),
       ]),
       timeAxis(SLICES * activity.sliceMilliseconds),
     ),

@@ -27,7 +27,7 @@ export async function overview(cluster) {
       activity.missing.length > 0 &&
       notice(
         "warning",
-        `The latest load is unknown, because these silos have not sent theirs: ${activity.missing.join(", ")}.`,
+        `The load in the grey part is too low, because these silos have not sent theirs: ${activity.missing.join(", ")}.`,
       ),
     isKnown
       ? columns(

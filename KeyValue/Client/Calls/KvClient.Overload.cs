@@ -6,14 +6,11 @@ public sealed partial class KvClient
     // When a group last answered a batch while further calls waited for it, in ticks of Now; 0 for never.
     private long _backlogServedAt;
 
-    /// <summary>Is told how long a call has waited, whenever a group has answered it while further calls wait.</summary>
-    internal Action<TimeSpan>? BacklogServed { private get; init; }
-
     /// <param name="deadline">Of the oldest call that was answered.</param>
     internal void NoteBacklogServed(TimeSpan deadline)
     {
         Volatile.Write(ref _backlogServedAt, Now.Ticks);
-        BacklogServed?.Invoke(Now - (deadline - Options.BoundedTimeout));
+        Options.BacklogServed?.Invoke(Now - (deadline - Options.BoundedTimeout));
     }
 
     /// <summary>

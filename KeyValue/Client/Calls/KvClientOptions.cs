@@ -50,6 +50,9 @@ public sealed record KvClientOptions
     /// <summary>See <see cref="Operation.DeleteRange"/>. Tests lower it, to make large ranges of few rows.</summary>
     internal int MostListedRows { get; init; } = Operation.MostListedRows;
 
+    /// <summary>Is told how long a call has waited, whenever a group has answered it while further calls wait.</summary>
+    internal Action<TimeSpan>? BacklogServed { get; init; }
+
     /// <summary><see cref="Timeout"/>, but at most a century, so that computing a deadline cannot overflow.</summary>
     internal TimeSpan BoundedTimeout => new(Math.Min(Timeout.Ticks, 36_500 * TimeSpan.TicksPerDay));
 

@@ -45,7 +45,7 @@ internal sealed partial class ClusterController
         new(registry, options.SelfRepair?.RefillsEmptyDisks == true, node.Faults);
 
     private ModelNode Complete(ModelNode known, TimeSpan now) =>
-        (Notices?.Complete(known, now) ?? known) with { Space = Shortages.Of(known.Name), IsSlow = Strained.IsSlow(known.Name) };
+        (Notices?.Complete(known, now) ?? known) with { Space = Shortages.Of(known.Name), IsSlow = node.IsSlow(known.Name) };
 
     /// <summary>Whether every node that is up has sent a full report, so that listening longer would add nothing.
     /// </summary>

@@ -61,8 +61,6 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     /// <summary>The nodes that get no further replicas, because their disks are nearly full.</summary>
     public SpaceShortages Shortages { get; init; } = new();
 
-    public StrainedNodes Strained { private get; init; } = new();
-
     public LevelKeeper Levels { private get; init; } = new(node, logger);
 
     /// <summary>Null unless this is the controller, and replicas are being copied.</summary>

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Tells all nodes, again and again, that the sender is busy or slow. It lapses unless it is repeated.</summary>
+/// <summary>Tells all nodes, again and again, that the sender is busy or slow, and once that it is neither. It lapses unless it is repeated.</summary>
 /// <param name="IsBusy">Whether its heartbeats may be late, because it has more work than it can do.</param>
 /// <param name="IsSlow">Whether it answers much later than its peers, so that it should lead no group.</param>
 internal sealed record StrainNotice(bool IsBusy, bool IsSlow) : ControlMessage;

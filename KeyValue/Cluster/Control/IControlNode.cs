@@ -47,6 +47,9 @@ internal interface IControlNode
     /// <summary>Writes rows atomically; false unless the write is known to have succeeded.</summary>
     Task<bool> WriteRowsAsync(IReadOnlyList<WriteOperation> rows);
 
+    /// <summary>Whether a node has said that it answers much later than its peers.</summary>
+    bool IsSlow(NodeName node);
+
     /// <summary>Sends a message without retrying; it may be lost.</summary>
     void Send(NodeName to, ControlMessage message);
 

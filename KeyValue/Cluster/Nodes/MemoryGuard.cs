@@ -186,8 +186,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     {
         if (node.States.Engine is null) return 0;
         Replica[] keepers = Array.FindAll(replicas, replica => replica.Snapshots.Taking.KeepsLog);
-        bool isCopying = keepers.Length > 0 || space.IsReceiving || Array.Exists(replicas, replica => replica.Snapshots.Taking.IsSplitOff);
-        _loan.Update(now, isCopying, use.LogBytes, roomBytes);
+        long copied = replicas.Where(replica => replica.Snapshots.Taking.IsSplitOff).Concat(keepers).Sum(replica => replica.SnapshotBytes);
+        _loan.Update(now, copied + space.ArrivedBytes, use.LogBytes, roomBytes);
         Volatile.Write(ref _lendableBytes, _loan.MaxBytes / Math.Max(1, keepers.Length));
         return Math.Min(keepers.Sum(replica => replica.LogBytes), _loan.Bytes);
     }

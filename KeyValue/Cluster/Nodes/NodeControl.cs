@@ -37,8 +37,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     // retries after a failure.
     private FormationNode[]? _members;
     private bool _isRecording;
-    private bool _isInDoubt;
-    private TimeSpan _recordAt;
+
+    // Null unless the last attempt has failed.
+    private TimeSpan? _recordAgainAt;
 
     /// <param name="wasMember">Whether the node was part of its cluster before this start.</param>
     public NodeControl(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot, bool wasMember)
@@ -52,7 +53,6 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Controller = new ClusterController(this, controller, options.Logger)
         {
             Shortages = host.Space.Shortages,
-            Strained = host.Liveness.Strained,
             Levels = new LevelKeeper(this, events)
             {
                 UtcNow = options.Time.GetUtcNow,
@@ -120,6 +120,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         _host.MissedJoins.Tick(this, now);
         RecordIfNews();
     }
+
+    public bool IsSlow(NodeName node) => _host.Liveness.Strained.IsSlow(node);
 
     public void NoteGroupChanged() => Agent.NoteChange();
 
@@ -401,14 +403,14 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         GroupDescriptor meta = Agent.Meta;
         lock (_lock)
         {
-            if (_isRecording || Now < _recordAt || !IsNews(meta)) return;
+            if (_isRecording || Now < _recordAgainAt || !IsNews(meta)) return;
             _isRecording = true;
         }
         Start(RecordAsync);
     }
 
     // The caller holds the lock.
-    private bool IsNews(GroupDescriptor meta) => _isInDoubt || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
+    private bool IsNews(GroupDescriptor meta) => _recordAgainAt is not null || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
         || (_members is { } members && !WithoutExpelled(members).SequenceEqual(_host.Directory.Nodes));
 
     private IEnumerable<FormationNode> WithoutExpelled(FormationNode[] nodes) =>
@@ -429,7 +431,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             try
             {
                 await _host.RecordClusterAsync(members, meta.ConfigVersion > 1 ? meta : null);
-                lock (_lock) _isInDoubt = false;
+                lock (_lock) _recordAgainAt = null;
             }
             // A failed storage or a stopping node is reported elsewhere. In any other case the write is retried.
             catch (Exception failure) when (failure is IOException or InvalidOperationException)
@@ -437,9 +439,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
                 ControlLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
                 lock (_lock)
                 {
-                    _isInDoubt = true;
                     _isRecording = false;
-                    _recordAt = Now + RecordAgainAfter;
+                    _recordAgainAt = Now + RecordAgainAfter;
                 }
                 return;
             }

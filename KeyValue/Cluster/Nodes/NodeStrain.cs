@@ -10,7 +10,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger logger)
 {
     /// <summary>Ticks that are this much slower than usual make the node busy, even if no call waits for the store.</summary>
-    private const double BusySlowness = 2;
+    private const double LeastBusySlowness = 2;
 
     /// <summary>A call that waits this long behind others shows an overload.</summary>
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
@@ -20,12 +20,15 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
 
     private static readonly TimeSpan NoticePeriod = TimeSpan.FromMilliseconds(500);
 
+    private static readonly TimeSpan WarningPeriod = TimeSpan.FromMinutes(1);
+
     private readonly OverloadWatch _overload = new();
     private readonly Lock _lock = new();
     private long _busyUntilTicks;
     private long _roomWaits;
     private TimeSpan _tellAt;
-    private (bool IsOverloaded, bool IsSlow) _logged;
+    private StrainNotice _told = new(IsBusy: false, IsSlow: false);
+    private TimeSpan _warnAt;
 
     public NodeProbes Probes { get; } = new(control, node.Liveness, node.NextRandom);
 
@@ -47,7 +50,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
     /// <summary>Notes that a group has served calls of this node's own client while further ones wait for it.</summary>
     public void NoteBacklog(TimeSpan waited)
     {
-        NoteBusy(node.Now);
+        if (waited >= node.ReplicaOptions.HeartbeatInterval) NoteBusy(node.Now);
         if (waited >= LongWait) _overload.NoteWaitingCalls();
     }
 
@@ -65,7 +68,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
     /// <summary>Must also be called while the ticks are late.</summary>
     public void TellIfDue(TimeSpan now)
     {
-        if (node.Slowness >= BusySlowness) NoteBusy(now);
+        if (node.Slowness >= LeastBusySlowness) NoteBusy(now);
         // The leaders of a node with a hung disk step down, and their followers must not wait for them.
         bool isBusy = now.Ticks < Volatile.Read(ref _busyUntilTicks) && node.DescribeStall() is null && !node.Faults.Has(FaultPoint.BusyLeaderDeposed);
         StrainNotice notice;
@@ -73,9 +76,9 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
         {
             if (now < _tellAt) return;
             notice = new StrainNotice(isBusy, Probes.WhySlow is not null);
-            Log();
-            if (notice is { IsBusy: false, IsSlow: false }) return;
-            _tellAt = now + NoticePeriod;
+            if (notice is { IsBusy: false, IsSlow: false } && notice == _told) return;
+            Log(notice, now);
+            (_told, _tellAt) = (notice, now + NoticePeriod);
         }
         node.Liveness.Strained.Note(node.Name, notice.IsBusy, notice.IsSlow, now);
         foreach (FormationNode other in CanTell ? node.Directory.Nodes : [])
@@ -84,12 +87,12 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
 
     private void NoteBusy(TimeSpan now) => Volatile.Write(ref _busyUntilTicks, (now + BusyFor).Ticks);
 
-    private void Log()
+    private void Log(StrainNotice notice, TimeSpan now)
     {
-        (string? overload, string? slow) = (WhyOverloaded, WhySlow);
-        if (overload is not null && !_logged.IsOverloaded) StoryLog.IsOverloaded(logger, node.Name, overload);
-        if (slow is not null && !_logged.IsSlow) StoryLog.IsSlow(logger, node.Name, slow);
-        if (slow is null && _logged.IsSlow) StoryLog.IsQuickAgain(logger, node.Name);
-        _logged = (overload is not null, slow is not null);
+        if (!_told.IsSlow && WhySlow is { } slow) StoryLog.IsSlow(logger, node.Name, slow);
+        if (_told.IsSlow && !notice.IsSlow) StoryLog.IsQuickAgain(logger, node.Name);
+        if (now < _warnAt || WhyOverloaded is not { } overload) return;
+        _warnAt = now + WarningPeriod;
+        StoryLog.IsOverloaded(logger, node.Name, overload);
     }
 }

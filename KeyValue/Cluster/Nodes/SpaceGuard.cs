@@ -48,8 +48,8 @@ internal sealed class SpaceGuard
     /// <summary>Whether the node's data grows because it is starting or receives snapshots.</summary>
     public bool AreReplicasArriving => _isReceiving || Memory.IsStarting;
 
-    /// <summary>Whether the node receives a snapshot, or has only just received one.</summary>
-    public bool IsReceiving => _isReceiving;
+    /// <summary>The bytes of the snapshots that the node is receiving, or has only just received.</summary>
+    public long ArrivedBytes { get; private set; }
 
     private SpaceState State => Array.IndexOf(Order, Disk.State) > Array.IndexOf(Order, Memory.State)
         ? Disk.State
@@ -72,8 +72,10 @@ internal sealed class SpaceGuard
         Shortages.ForgetOld(now);
         if (!_node.ReplicaOptions.GuardsSpace) return;
         long received = _node.Counters[StoreCount.SnapshotReceivedBytes];
-        if (received != _received.Bytes) _received = (received, now);
+        long added = received - _received.Bytes;
+        if (added != 0) _received = (received, now);
         _isReceiving = now - _received.At < InstallationTime;
+        ArrivedBytes = _isReceiving ? ArrivedBytes + added : 0;
         Disk.Tick(now);
         Memory.Tick(now);
     }

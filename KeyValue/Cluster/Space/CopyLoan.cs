@@ -14,6 +14,7 @@ internal sealed class CopyLoan
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30), HalfLife = TimeSpan.FromSeconds(10);
 
     private TimeSpan _graceEnd = TimeSpan.MinValue;
+    private long _copiedBytes;
     private (long Bytes, TimeSpan At) _peak;
 
     /// <summary>What the free memory allows.</summary>
@@ -22,11 +23,14 @@ internal sealed class CopyLoan
     /// <summary>By how much the logs may exceed their limit now.</summary>
     public long Bytes { get; private set; }
 
+    /// <param name="copiedBytes">The size of what is being copied. The loan is at most twice that.</param>
     /// <param name="roomBytes">The node's share of the memory that is free.</param>
-    public void Update(TimeSpan now, bool isCopying, long logBytes, long roomBytes)
+    public void Update(TimeSpan now, long copiedBytes, long logBytes, long roomBytes)
     {
-        if (isCopying) _graceEnd = now + Grace;
-        if (now < _graceEnd) _peak = (2 * logBytes, now);
+        _copiedBytes = Math.Max(copiedBytes, now < _graceEnd ? _copiedBytes : 0);
+        // Smaller copies do not prolong the loan of a large one.
+        if (copiedBytes > _copiedBytes / 2) _graceEnd = now + Grace;
+        if (now < _graceEnd) _peak = (2 * Math.Min(logBytes, _copiedBytes), now);
         MaxBytes = Math.Max(0, roomBytes / RoomPerLentByte);
         Bytes = Math.Min((long)(_peak.Bytes * Math.Pow(2, -(now - _peak.At) / HalfLife)), MaxBytes);
     }

@@ -18,13 +18,17 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
     /// <summary>A node that is unheard for this long is down, and no longer counts.</summary>
     private static readonly TimeSpan AbsentAfter = TimeSpan.FromSeconds(3);
 
-    /// <summary>Without its leaders a node may look quick, so it stays slow for this long after the last finding.</summary>
-    private static readonly TimeSpan SlowFor = TimeSpan.FromSeconds(30);
+    /// <summary>
+    /// Without its leaders a node may look quick, so it stays slow for a while after the last finding. That time doubles whenever
+    /// the node is soon found slow again, so that a hot group does not keep wandering.
+    /// </summary>
+    private static readonly TimeSpan LeastSlowFor = TimeSpan.FromSeconds(30), MaxSlowFor = TimeSpan.FromMinutes(8);
 
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, EchoLag> _probed = [];
     private readonly SortedDictionary<NodeName, (TimeSpan? Lag, TimeSpan At)> _probers = [];
     private (TimeSpan Own, TimeSpan Peers, TimeSpan At)? _finding;
+    private (TimeSpan Length, TimeSpan? EndedAt) _slowFor = (LeastSlowFor, null);
     private TimeSpan _probeAt;
     private ulong _number;
 
@@ -92,9 +96,12 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
 
     private void Judge(TimeSpan now)
     {
-        if (now - _finding?.At > SlowFor) _finding = null;
+        if (now - _finding?.At > _slowFor.Length) (_finding, _slowFor.EndedAt) = (null, now);
         if (OwnLag is not { } own || own <= HarmlessLag || _probed.Count < Probers || _probed.Values.Any(peer => peer.ToldLag is null)) return;
         TimeSpan peers = _probed.Values.Max(peer => peer.ToldLag!.Value);
-        if (own > SlowFactor * peers || node.Faults.Has(FaultPoint.SlowWithoutComparison)) _finding = (own, peers, now);
+        if (own <= SlowFactor * peers && !node.Faults.Has(FaultPoint.SlowWithoutComparison)) return;
+        if (_finding is null)
+            _slowFor.Length = now - _slowFor.EndedAt < MaxSlowFor ? new(Math.Min(2 * _slowFor.Length.Ticks, MaxSlowFor.Ticks)) : LeastSlowFor;
+        _finding = (own, peers, now);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class OverloadWatch
     }
 
     /// <param name="flushing">How long the present flush has taken.</param>
-    /// <param name="hasNoIdleCore">Whether the machine's processors are all in use.</param>
+    /// <param name="hasNoIdleCore">Whether this process uses all cores that it may.</param>
     public void Tick(TimeSpan now, TimeSpan flushing, bool hasNoIdleCore)
     {
         lock (_lock)

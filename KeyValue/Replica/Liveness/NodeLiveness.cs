@@ -38,7 +38,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     private long _lastTick = Never;
     private TimeSpan _ran;
 
-    public StrainedNodes Strained { get; } = new();
+    public StrainedNodes Strained { get; } = new(timeout);
 
     /// <summary>Advances the clock, and marks peers that have timed out as suspected.</summary>
     public void Tick(TimeSpan now)
@@ -55,7 +55,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             {
                 if (peer.IsSuspected || _ran - peer.HeardAt < timeout) continue;
                 // A silent leader would not tell its followers that it has only paused.
-                if (Strained.IsBusy(name) && _ran - peer.HeardAt < StrainedNodes.BusySlowness * timeout) continue;
+                if (Strained.IsBusy(name) && _ran - peer.HeardAt < StrainedNodes.TimeoutFactor * timeout) continue;
                 peer.IsSuspected = true;
                 (told ??= []).AddRange(peer.Watchers);
             }
@@ -66,6 +66,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// <summary>The factor for this node's timeouts, from how late its own ticks have been.</summary>
     /// <remarks>
     /// Other nodes' delays do not count, so that a healthy node replaces a leader that is dead or slow as soon as ever.
+    /// Only a leader that has said that it is busy gets more time; see <see cref="Strained"/>.
     /// </remarks>
     public double SlownessAt(TimeSpan now)
     {

@@ -4,35 +4,35 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The nodes that have said that they are busy or slow, this one included. Thread-safe.</summary>
-internal sealed class StrainedNodes
+internal sealed class StrainedNodes(TimeSpan electionTimeout)
 {
     /// <summary>
-    /// A replica of a group with a busy node waits this many times longer before it campaigns or steps down. A node that
+    /// A replica waits this many times longer for a busy node before it campaigns or steps down. A node that
     /// collects the garbage of a burst is silent for longer than an election timeout, and another leader would be no better.
     /// </summary>
-    public const double BusySlowness = 4;
+    public const double TimeoutFactor = 4;
 
     /// <summary>
-    /// A node that does not repeat its notice is down, or no longer strained. This outlasts the longer election timeouts.
+    /// A node that does not repeat its notice is down. This outlasts the longer election timeouts.
     /// Otherwise the followers of a dead node would all campaign when its notice lapses, and split the vote.
     /// </summary>
-    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(5);
+    private readonly TimeSpan _lifetime = 13 * electionTimeout;
 
     private ImmutableDictionary<NodeName, (bool IsBusy, bool IsSlow, TimeSpan At)> _nodes = [];
 
     public bool IsEmpty => _nodes.IsEmpty;
 
-    public bool IsAnyBusy => !IsEmpty && _nodes.Values.Any(node => node.IsBusy);
+    public IEnumerable<NodeName> Busy => IsEmpty ? [] : _nodes.Where(node => node.Value.IsBusy).Select(node => node.Key);
 
     public bool IsBusy(NodeName node) => _nodes.GetValueOrDefault(node).IsBusy;
 
     public bool IsSlow(NodeName node) => _nodes.GetValueOrDefault(node).IsSlow;
 
     public void Note(NodeName node, bool isBusy, bool isSlow, TimeSpan now) =>
-        ImmutableInterlocked.Update(ref _nodes, nodes => nodes.SetItem(node, (isBusy, isSlow, now)));
+        ImmutableInterlocked.Update(ref _nodes, nodes => isBusy || isSlow ? nodes.SetItem(node, (isBusy, isSlow, now)) : nodes.Remove(node));
 
     public void ForgetOld(TimeSpan now)
     {
-        if (!IsEmpty) ImmutableInterlocked.Update(ref _nodes, nodes => nodes.RemoveRange(nodes.Keys.Where(node => now - nodes[node].At > Lifetime)));
+        if (!IsEmpty) ImmutableInterlocked.Update(ref _nodes, nodes => nodes.RemoveRange(nodes.Keys.Where(node => now - nodes[node].At > _lifetime)));
     }
 }

@@ -38,7 +38,7 @@ public sealed record NodeHealth(string Version)
     /// <summary>Which resource is the limit, while calls wait for the silo's capacity; null if they do not.</summary>
     public string? WhyOverloaded { get; init; }
 
-    /// <summary>How much later than its peers the silo answers, if it is so slow that it gives up its leaders; else null.</summary>
+    /// <summary>How much later than its peers the silo answers, if it is so slow that it should lead no group; else null.</summary>
     public string? WhySlow { get; init; }
 
     /// <summary>

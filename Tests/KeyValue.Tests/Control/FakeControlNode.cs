@@ -96,6 +96,8 @@ internal sealed class FakeControlNode : IControlNode
 
     FaultPoints IControlNode.Faults => default;
 
+    bool IControlNode.IsSlow(NodeName node) => false;
+
     public IReadOnlyList<MergeTrouble> MergeTroubles() => [];
 
     public int KnownLevel => FeatureLevel.Highest.Number;

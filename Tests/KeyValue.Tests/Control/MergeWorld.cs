@@ -234,6 +234,8 @@ internal sealed class MergeWorld : IControlNode
 
     int IControlNode.KnownLevel => 0;
 
+    bool IControlNode.IsSlow(NodeName node) => false;
+
     void IControlNode.LearnLevel(int level)
     {
     }

@@ -10,31 +10,29 @@ public sealed class StrainMutations
 {
     private const int Groups = 6;
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Detects_an_election_while_a_busy_leader_pauses(bool isSilent) => Mutation.IsFound(
-        FaultPoint.BusyLeaderDeposed, "an election", faults =>
+    [Fact]
+    public void Detects_an_election_while_a_busy_leader_pauses() =>
+        Mutation.IsFound(FaultPoint.BusyLeaderDeposed, "an election", faults => PauseBusyNodes(faults, isSilent: false));
+
+    [Fact]
+    public void The_pauses_of_a_busy_node_do_not_wake_its_silent_groups() => PauseBusyNodes(faults: default, isSilent: true);
+
+    [Fact]
+    public void A_busy_follower_does_not_delay_the_replacement_of_an_idle_leader()
     {
-        StoreCluster cluster = Start(seed: 1, faults, isSilent: isSilent, balances: false);
-        long before = Elections(cluster);
-        var random = new Random(1);
-        for (int pause = 0; pause < 12; pause++)
-        {
-            NodeName[] paused = [.. cluster.Names.OrderBy(_ => random.Next()).Take(1 + (pause % 2))];
-            foreach (NodeName node in paused) KeepBusy(cluster, node, seconds: 0.6);
-            foreach (NodeName node in paused) cluster.Pause(node);
-            cluster.RunFor(Seconds(1.5));
-            foreach (NodeName node in paused) cluster.Resume(node);
-        }
-        Assert.True(Elections(cluster) == before, "a pause has caused an election");
-    });
+        StoreCluster cluster = Start(seed: 1, isSilent: false);
+        (NodeName leader, NodeName busy) = (cluster.Leader(), cluster.Followers()[0]);
+        KeepBusy(cluster, busy, seconds: 1);
+        cluster.CrashNode(leader);
+        KeepBusy(cluster, busy, seconds: 1.1);
+        Assert.NotEqual(leader, cluster.Leader());
+    }
 
     [Theory]
-    [InlineData("crashes", 5.5)]
+    [InlineData("crashes", 6)]
     [InlineData("receives nothing", 7.5)]
-    [InlineData("sends nothing", 5.5)]
-    [InlineData("has a hung disk", 9)]
+    [InlineData("sends nothing", 6)]
+    [InlineData("has a hung disk", 5.5)]
     public void A_busy_leader_that_fails_is_replaced_within_seconds(string failure, double seconds)
     {
         StoreCluster cluster = Start(seed: 2);
@@ -138,11 +136,27 @@ public sealed class StrainMutations
         return cluster;
     }
 
+    private static void PauseBusyNodes(FaultPoints faults, bool isSilent)
+    {
+        StoreCluster cluster = Start(seed: 1, faults, isSilent: isSilent, balances: false);
+        long before = Elections(cluster);
+        var random = new Random(1);
+        for (int pause = 0; pause < 12; pause++)
+        {
+            NodeName[] paused = [.. cluster.Names.OrderBy(_ => random.Next()).Take(1 + (pause % 2))];
+            foreach (NodeName node in paused) KeepBusy(cluster, node, seconds: 0.6);
+            foreach (NodeName node in paused) cluster.Pause(node);
+            cluster.RunFor(Seconds(1.5));
+            foreach (NodeName node in paused) cluster.Resume(node);
+        }
+        Assert.True(Elections(cluster) == before, "a pause has caused an election");
+    }
+
     private static void KeepBusy(StoreCluster cluster, NodeName node, double seconds)
     {
         for (int tenth = 0; tenth < 10 * seconds; tenth++)
         {
-            cluster.Nodes.GetValueOrDefault(node)?.Control!.Strain!.NoteBacklog(TimeSpan.Zero);
+            cluster.Nodes.GetValueOrDefault(node)?.Control!.Strain!.NoteBacklog(Seconds(0.2));
             cluster.RunFor(Seconds(0.1));
         }
     }

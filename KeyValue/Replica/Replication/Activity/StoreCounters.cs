@@ -31,7 +31,7 @@ internal enum StoreCount
     ReadBatches,
     BusyRequests,
 
-    /// <summary>Times that a client took or kept a place in a leader's waiting line.</summary>
+    /// <summary>Times that a leader has found a client that had long been in its waiting line.</summary>
     RoomWaits,
     Elections,
     TimeoutElections,

@@ -49,6 +49,7 @@ internal sealed class WaitingLine(Replica replica)
         if (IsEmpty) return;
         TimeSpan now = replica.Now;
         _places.RemoveAll(place => place.Question is null && now - place.Since >= Timeout);
+        if (_places is [var first, ..] && now - first.EnteredAt >= Timeout) replica.Host.Counters.Add(StoreCount.RoomWaits, 1);
         foreach (Place place in _places)
         {
             if (roomBytes > 0 || now - place.Since >= Timeout) End(place, roomBytes > 0 ? RoomStatus.Kept : RoomStatus.Full);
@@ -71,8 +72,7 @@ internal sealed class WaitingLine(Replica replica)
         for (; index < _places.Count && _places[index].Session != session; index++) roomBytes -= _places[index].Bytes;
         // In a line that is too long, the last clients share a place.
         if (index == MaxPlaces) index--;
-        else if (index == _places.Count) _places.Add(new Place());
-        if (roomBytes <= 0) replica.Host.Counters.Add(StoreCount.RoomWaits, 1);
+        else if (index == _places.Count) _places.Add(new Place { EnteredAt = replica.Now });
         Place place = _places[index];
         End(place, RoomStatus.Full);
         (place.Session, place.Bytes, place.Since) = (session, bytes, replica.Now);
@@ -91,6 +91,8 @@ internal sealed class WaitingLine(Replica replica)
 
     private sealed class Place
     {
+        public required TimeSpan EnteredAt { get; init; }
+
         public SessionId Session { get; set; }
 
         /// <summary>The size of the client's next batch.</summary>

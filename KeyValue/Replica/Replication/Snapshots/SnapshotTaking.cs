@@ -129,7 +129,7 @@ internal sealed class SnapshotTaking
     {
         long bytes = _replica.StopReason is null ? _replica.Core.LogBytes : 0;
         // A log that is larger than the group takes longer to send than another snapshot.
-        KeepsLog = _replica.Snapshots.Sender.NeedsLog() && _isOnDisk
+        KeepsLog = _replica.Snapshots.Sender.NeedsLog() && _isOnDisk && !_replica.Core.IsSilent
             && bytes < (_replica.Host.Memory.LogLimitBytes / 2) + Math.Min(_replica.Host.Memory.LendableBytes, _replica.State.SnapshotBytes);
         if (bytes == _notedLogBytes) return;
         _replica.Host.NoteLogBytes(bytes - _notedLogBytes);

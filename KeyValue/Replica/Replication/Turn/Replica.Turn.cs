@@ -104,7 +104,7 @@ public sealed partial class Replica
         // The clock is read once, so that a pause which the core sees has also raised its slowness.
         TimeSpan now = Now;
         // The election queue must judge the same deadline as the core, so this comes first.
-        Core.Slowness = Math.Max(Host.Liveness.SlownessAt(now), HasBusyMember() ? StrainedNodes.BusySlowness : 1);
+        Core.Slowness = Math.Max(Host.Liveness.SlownessAt(now), WaitsForBusyNode() ? StrainedNodes.TimeoutFactor : 1);
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
         Core.KeepsOfferOpen = Silence.AwaitsAnswers;
@@ -155,10 +155,12 @@ public sealed partial class Replica
         Host.Retire(Group, Id);
     }
 
-    private bool HasBusyMember()
+    /// <summary>A follower does not wait for another follower, so a leader that was not busy is replaced as soon as ever.</summary>
+    private bool WaitsForBusyNode()
     {
         StrainedNodes strained = Host.Liveness.Strained;
         if (strained.IsEmpty) return false;
+        if (Core.Role != Role.Leader && LeaderNode is { } leader) return strained.IsBusy(leader) || strained.IsBusy(Host.Name);
         foreach (Member member in Core.Configuration.Members)
             if (strained.IsBusy(member.Node)) return true;
         return false;
