@@ -187,7 +187,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         if (node.States.Engine is null) return 0;
         Replica[] keepers = Array.FindAll(replicas, replica => replica.Snapshots.Taking.KeepsLog);
         long copied = replicas.Where(replica => replica.Snapshots.Taking.IsSplitOff).Concat(keepers).Sum(replica => replica.SnapshotBytes);
-        _loan.Update(now, copied + space.ArrivedBytes, use.LogBytes, roomBytes);
+        _loan.NoteArrived(space.ArrivedBytes, now);
+        _loan.Update(now, copied, use.LogBytes, isWithinLimit: use.LogBytes <= LogLimitBytes, roomBytes);
         Volatile.Write(ref _lendableBytes, _loan.MaxBytes / Math.Max(1, keepers.Length));
         return Math.Min(keepers.Sum(replica => replica.LogBytes), _loan.Bytes);
     }

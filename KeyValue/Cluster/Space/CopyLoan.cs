@@ -10,12 +10,13 @@ internal sealed class CopyLoan
     /// <summary>The rest of the free memory is for the batches in which the checkpoints then write these changes.</summary>
     private const int RoomPerLentByte = 3;
 
-    /// <summary>The entries and checkpoints that follow a copy need time too, so the loan lasts longer, and is paid back slowly.</summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30), HalfLife = TimeSpan.FromSeconds(10);
+    /// <summary>How long a follower may take for the entries that follow its snapshot.</summary>
+    private static readonly TimeSpan CatchUpTime = TimeSpan.FromSeconds(30);
 
-    private TimeSpan _graceEnd = TimeSpan.MinValue;
-    private long _copiedBytes;
-    private (long Bytes, TimeSpan At) _peak;
+    /// <summary>The checkpoints after a copy need time too. Writes that keep outrunning them must lose the loan nevertheless.</summary>
+    private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(10);
+
+    private (long Bytes, TimeSpan At) _arrived, _peak;
 
     /// <summary>What the free memory allows.</summary>
     public long MaxBytes { get; private set; }
@@ -23,15 +24,22 @@ internal sealed class CopyLoan
     /// <summary>By how much the logs may exceed their limit now.</summary>
     public long Bytes { get; private set; }
 
-    /// <param name="copiedBytes">The size of what is being copied. The loan is at most twice that.</param>
-    /// <param name="roomBytes">The node's share of the memory that is free.</param>
-    public void Update(TimeSpan now, long copiedBytes, long logBytes, long roomBytes)
+    /// <summary>Notes the size of the snapshots that the node is receiving.</summary>
+    public void NoteArrived(long bytes, TimeSpan now)
     {
-        _copiedBytes = Math.Max(copiedBytes, now < _graceEnd ? _copiedBytes : 0);
-        // Smaller copies do not prolong the loan of a large one.
-        if (copiedBytes > _copiedBytes / 2) _graceEnd = now + Grace;
-        if (now < _graceEnd) _peak = (2 * Math.Min(logBytes, _copiedBytes), now);
+        if (bytes > _arrived.Bytes / 2 || now - _arrived.At > CatchUpTime) _arrived = (bytes, now);
+    }
+
+    /// <param name="copiedBytes">The size of the groups that are split off or sent. The loan is at most twice what is copied.</param>
+    /// <param name="isWithinLimit">Whether the logs need no loan now.</param>
+    /// <param name="roomBytes">The node's share of the memory that is free.</param>
+    public void Update(TimeSpan now, long copiedBytes, long logBytes, bool isWithinLimit, long roomBytes)
+    {
+        copiedBytes += _arrived.Bytes;
+        long wanted = 2 * Math.Min(logBytes, copiedBytes);
+        long left = isWithinLimit ? 0 : (long)(_peak.Bytes * Math.Pow(2, -(now - _peak.At) / HalfLife));
+        if (wanted >= left) _peak = (wanted, now);
         MaxBytes = Math.Max(0, roomBytes / RoomPerLentByte);
-        Bytes = Math.Min((long)(_peak.Bytes * Math.Pow(2, -(now - _peak.At) / HalfLife)), MaxBytes);
+        Bytes = Math.Min(Math.Max(wanted, left), MaxBytes);
     }
 }
