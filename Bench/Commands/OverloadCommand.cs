@@ -55,13 +55,15 @@ internal static class OverloadCommand
             do recovery = clock.Elapsed;
             while (await cluster.TryRunAsync(probe, token) is var after && !(after.Calls > 0 && after.P50Milliseconds <= normal)
                 && recovery < LongestRecovery);
+            // The filling ends in a split, whose copy would halve the rate of whichever row comes next.
+            if (load.Fills) await cluster.WaitForQuietDisksAsync(TimeSpan.FromSeconds(2), token);
             Dictionary<string, double>[] counts = await cluster.CountAsync(token);
             rows.Add((load, run.PerSecond,
                 [run.Failures.Count == 0 ? "none" : string.Join(", ", run.Failures.Select(kind => $"{kind.Value:N0} {kind.Key}")),
                 $"{Elections(counts) - elections}", $"{counts.Max(silo => silo[SiloCounts.DeadSilos])}",
                 $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0}", $"{recovery.TotalSeconds:0.0}"]));
         }
-        // A split or a checkpoint can halve one such row, which would flatter the others.
+        // A compaction can lower one such row, which would flatter the others.
         double best = rows.Where(row => row.Load == usual).Max(row => row.Rate);
         foreach ((CartLoad load, double rate, string[] cells) in rows)
             table.Add([load.Fills ? "filling" : $"{load.Callers:N0}", $"{rate:N0}", load.Fills ? "" : $"{rate / best:0.00}", .. cells]);

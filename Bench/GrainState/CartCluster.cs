@@ -65,7 +65,7 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
         (long network, long disk, TimeSpan before) = (NetworkBytes, DiskBytes, ProcessorTime);
         CartRun run = await AskAsync(_silos[0], load, token);
         await Task.Delay(Aftermath, token);
-        if (load is { Lines: > 0, Settles: true }) await SettleAsync(token);
+        if (load is { Lines: > 0, Settles: true }) await WaitForQuietDisksAsync(QuietTime, token);
         run = run with { ProcessorTime = ProcessorTime - before, DiskBytes = DiskBytes - disk, NetworkBytes = NetworkBytes - network };
         // The ticks of groups that are still awake must not count for the next run.
         if (load is { Groups: > 1, Settles: true }) await Task.Delay(SilenceTime, token);
@@ -75,6 +75,18 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     /// <summary>The counters of each silo.</summary>
     public Task<Dictionary<string, double>[]> CountAsync(CancellationToken token) => Task.WhenAll(
         _silos.Select(async silo => (await AskAsync(silo, new CartLoad(default, Callers: 0, Activates: false, Seconds: 0), token)).Counts));
+
+    /// <summary>Large states leave checkpoints, compactions and rewrites of Redis' log behind.</summary>
+    public async Task WaitForQuietDisksAsync(TimeSpan time, CancellationToken token)
+    {
+        long before;
+        do
+        {
+            before = DiskBytes;
+            await Task.Delay(time, token);
+        }
+        while (DiskBytes - before > QuietBytes);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -89,18 +101,6 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
         return await silo.StandardOutput.ReadLineAsync(token) is ['{', ..] answer
             ? JsonSerializer.Deserialize<CartRun>(answer)!
             : throw new BenchException("A silo has ended; its error is above.");
-    }
-
-    /// <summary>Large states leave checkpoints, compactions and rewrites of Redis' log behind.</summary>
-    private async Task SettleAsync(CancellationToken token)
-    {
-        long before;
-        do
-        {
-            before = DiskBytes;
-            await Task.Delay(QuietTime, token);
-        }
-        while (DiskBytes - before > QuietBytes);
     }
 
     private Process StartSilo(CartSilo silo)

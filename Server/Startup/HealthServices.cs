@@ -13,7 +13,7 @@ internal static class HealthServices
         .AddJobRunner()
         .AddSingleton(provider => new OrleansRaftHealth(
             provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
-        .AddSingleton<StoreProgress>().AddSingleton<StopSurvey>()
+        .AddSingleton<StoreProgress>().AddSingleton<StopSurvey>().AddSingleton<BusyMembership>()
         .AddGrainService<ServingPeer>().QuietGrainService<ServingPeer>().AddSingleton<ServingPeers>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LastSave>()
         .AddSingleton(provider => new ClusterName(provider.GetOptions<Configuration.ClusterOptions>().ClusterId))

@@ -58,7 +58,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         Publish(Driver.State, Driver.State);
         // A probe must not create the store: that would fix the silo's address before it has read the membership table.
         services.GetRequiredService<OrleansRaftHealth>().Follow(progress, services.GetRequiredService<StopSurvey>());
-        services.GetService<Seeds.SeedGroup>()?.FollowLoad(() => progress.Nodes.IsClusterBusy);
+        services.GetRequiredService<BusyMembership>().Follow(services.GetService<Seeds.SeedGroup>());
         health.Store = Driver.Client;
         lifetime.ApplicationStopping.Register(Driver.BeginStop);
         lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));
