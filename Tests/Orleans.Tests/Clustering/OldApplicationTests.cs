@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;
@@ -98,5 +99,7 @@ public sealed class OldApplicationTests : IAsyncLifetime
     private Task<IHost> StartAsync(string folder, StoreEngine? engine = null) => _silos.StartAsync(folder,
         options => options.Engine = engine, builder => builder
         .UseOrleansRaft().AddOrleansRaftGrainDirectory(NoteGrain.DirectoryName).AddOrleansRaftDistributedCache()
-        .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions());
+        .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions()
+        // Orleans would remove the old silo's row, which is over a week old.
+        .Configure<ClusterMembershipOptions>(membership => membership.DefunctSiloCleanupPeriod = null));
 }

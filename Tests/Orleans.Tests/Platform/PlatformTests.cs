@@ -117,30 +117,48 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
         static byte[] KeyOf(int number) => [(byte)"#A[z"[number % 4], (byte)number];
     }
 
+    /// <summary>
+    /// The silos are killed, because the wait for a silo that has announced its stop is 40 s whatever the settings.
+    /// <c>SelfRepairTests</c> has those restarts, in simulated time.
+    /// </summary>
     [Fact, Trait(Tier.Name, Tier.Thorough)]
-    public async Task Restarts_copy_nothing_and_a_killed_silo_is_rebuilt_and_forgotten()
+    public async Task Restarts_copy_nothing()
     {
-        await _platform.BeginAsync(silos: 4);
-        string before = "";
-        await RaftTestCluster.WaitAsync("the replicas are spread", async () =>
-            (before = await ReplicasAsync()).Split("s3").Length == 4 && !before.Contains("Learner")
-                && !before.Contains("going") && !before.Contains("coming"));
+        const string Patient = "OrleansRaft:GoneAfter=86400";
+        string before = await BeginWithFourAsync(Patient);
 
-        await _platform.StopAsync("s0");
-        await _platform.StartAsync("s0", _platform.Seeds[0]);
+        await _platform.KillAsync("s0");
+        await _platform.StartAsync("s0", _platform.Seeds[0], Patient);
         Assert.Equal(before, await ReplicasAsync());
 
-        await _platform.StopAsync("s0", "s1", "s2", "s3");
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(number => _platform.StartAsync($"s{number}",
-            number < 3 ? _platform.Seeds[number] : null, "OrleansRaft:GoneAfter=45", "OrleansRaft:ForgetAfter=50")));
+        await _platform.KillAsync("s0", "s1", "s2", "s3");
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(number =>
+            _platform.StartAsync($"s{number}", number < 3 ? _platform.Seeds[number] : null, Patient)));
         Assert.Equal(before, await ReplicasAsync());
+        await _platform.CheckAsync();
+    }
 
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task A_killed_silo_is_rebuilt_and_forgotten()
+    {
+        await BeginWithFourAsync("OrleansRaft:GoneAfter=45", "OrleansRaft:ForgetAfter=50");
         await _platform.KillAsync("s1");
         await RaftTestCluster.WaitAsync("s1 is forgotten",
             async () => (await _platform.StatusAsync()).Nodes.Count == 3);
         Assert.DoesNotContain("s1", await ReplicasAsync());
         await _platform.ReachAsync("s0", "Healthy");
         await _platform.CheckAsync();
+    }
+
+    /// <summary>Returns the replicas, once the fourth silo has its share.</summary>
+    private async Task<string> BeginWithFourAsync(params string[] settings)
+    {
+        await _platform.BeginAsync(silos: 4, settings);
+        string replicas = "";
+        await RaftTestCluster.WaitAsync("the replicas are spread", async () =>
+            (replicas = await ReplicasAsync()).Split("s3").Length == 4 && !replicas.Contains("Learner")
+                && !replicas.Contains("going") && !replicas.Contains("coming"));
+        return replicas;
     }
 
     private async Task<string> ReplicasAsync() => string.Join(' ', (await _platform.StatusAsync()).Members

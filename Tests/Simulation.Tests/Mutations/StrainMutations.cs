@@ -11,8 +11,8 @@ public sealed class StrainMutations
     private const int Groups = 6;
 
     [Fact]
-    public void Detects_an_election_while_a_busy_leader_pauses() =>
-        Mutation.IsFound(FaultPoint.BusyLeaderDeposed, "an election", faults => PauseBusyNodes(faults, isSilent: false));
+    public void Detects_an_election_while_a_busy_leader_pauses() => Mutation.IsFound(
+        FaultPoint.BusyLeaderDeposed, "an election", faults => PauseBusyNodes(faults, isSilent: false));
 
     [Fact]
     public void The_pauses_of_a_busy_node_do_not_wake_its_silent_groups() => PauseBusyNodes(faults: default, isSilent: true);
