@@ -59,7 +59,7 @@ internal sealed class EmbeddedArguments
     public RootCommand Root { get; }
 
     public Option<int?> Http { get; } = StrictCommandLine.Number("--http", 1, ushort.MaxValue,
-        "The port of the page and the HTTP API, on loopback (default: none). If the input is no terminal, the program "
+        "The port of the dashboard and the HTTP API, on loopback (default: none). If the input is no terminal, the program "
         + "then serves until it is stopped.");
 
     public Option<bool> NoColor { get; } = new("--no-color") { Description = "No colours on a terminal." };

@@ -6,7 +6,7 @@ using Orleans.Raft.Web;
 
 namespace Orleans.Raft.Embedded;
 
-/// <summary>Serves the page and the API of an embedded cluster.</summary>
+/// <summary>Serves the dashboard and the API of an embedded cluster.</summary>
 internal static class EmbeddedWeb
 {
     /// <exception cref="IOException">The port is in use.</exception>
@@ -16,7 +16,7 @@ internal static class EmbeddedWeb
                 .AddSingleton<IKeyValueStore>(cluster.Client).AddSingleton<IClusterAdministration>(cluster)
                 .AddSingleton<IFaultControl>(cluster).BuildServiceProvider(),
             new OpenGate(), new IPEndPoint(IPAddress.Loopback, port), loggers);
-        await Console.Error.WriteLineAsync($"The page is at {server.Address}/");
+        await Console.Error.WriteLineAsync($"The dashboard is at {server.Address}/");
         return server;
     }
 }

@@ -77,7 +77,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
             if (settings.Clustering.UsesSeeds) await host.StartAsync(cancellationToken);
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
-            // The page must also show a cluster that cannot serve.
+            // The dashboard must also show a cluster that cannot serve.
             await StartWebAsync(host.Services, endpoints);
             SiloNodes nodes = host.Services.GetRequiredService<SiloNodes>();
             await host.Services.GetRequiredService<ServingHost>()
@@ -120,7 +120,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     {
         if (endpoints.Http is not { } http) return;
         _web = await SiloWeb.StartAsync(services, http, settings.Network.Hosts);
-        await Console.Error.WriteLineAsync($"The page is at {_web.Address}/");
+        await Console.Error.WriteLineAsync($"The dashboard is at {_web.Address}/");
     }
 
     private async Task EnterClusterAsync(IHost host, SiloEndpoints endpoints, CancellationToken cancellationToken)

@@ -6,11 +6,11 @@ using Orleans.Raft.Web;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the page and the HTTP API of Orleans.Raft to an application.</summary>
+/// <summary>Adds the dashboard and the HTTP API of Orleans.Raft to an application.</summary>
 public static class OrleansRaftEndpointExtensions
 {
     /// <summary>
-    /// Serves the page at a path, and the API below it. Without a policy, it serves only callers on the same machine,
+    /// Serves the dashboard at a path, and the API below it. Without a policy, it serves only callers on the same machine,
     /// and only in the Development environment.
     /// </summary>
     /// <exception cref="InvalidOperationException">The application is neither a silo nor a client of the store.

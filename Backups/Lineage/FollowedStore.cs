@@ -16,7 +16,7 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
     private string? _rival;
     private bool _hasWarned;
 
-    /// <summary>Why the followed history may be the wrong one; null if it is the only one.</summary>
+    /// <summary>Why the followed timeline may be the wrong one; null if it is the only one.</summary>
     /// <param name="isFinal">Whether a promotion depends on the answer.</param>
     public async Task<string?> FindRivalAsync(bool isFinal, CancellationToken token)
     {
@@ -31,7 +31,7 @@ internal sealed class FollowedStore(KvClient client, IBackupPlace place, string 
             if (family.Find(store) is null && isFinal) throw new IOException($"'{place.Describe(folder)}' has no backups any more.");
         }
         _lookedAt = client.Time.GetTimestamp();
-        // The log itself says which standby was promoted.
+        // The archive itself says which standby was promoted.
         return _rival = other is null || record.Successor is { IsPromotion: true } ? null
             : $"{other} holds another timeline of the store, from a restore or a copy; to follow that, begin with empty data "
                 + "directories. To keep this one, move the other out of the destination, or run `promote --this-history`";

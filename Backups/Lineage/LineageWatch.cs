@@ -4,14 +4,14 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Backups;
 
 /// <summary>
-/// Tells restores that the store runs, and looks for other histories and for standbys. Every silo answers, so that
+/// Tells restores that the store runs, and looks for other timelines and for standbys. Every silo answers, so that
 /// neither a long backup nor a dead silo makes the store seem lost. The two calls may overlap each other.
 /// </summary>
 internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, string seeds, FaultPoints faults)
 {
     public static readonly TimeSpan AnswerPeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>Only silos of 0.4.0 begin another history without changing the store's record.</summary>
+    /// <summary>Only silos of 0.4.0 begin another timeline without changing the store's record.</summary>
     public static readonly TimeSpan SurveyPeriod = TimeSpan.FromMinutes(1);
 
     /// <summary>The search for restores of earlier releases lists the whole destination.</summary>

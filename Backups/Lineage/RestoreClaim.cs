@@ -14,7 +14,7 @@ internal sealed class RestoreClaim(
     private const int Polls = 4;
 
     /// <returns>False if the destination has changed, so that the backup must be chosen again.</returns>
-    /// <exception cref="BackupException">This cluster must not continue that history.</exception>
+    /// <exception cref="BackupException">This cluster must not continue that timeline.</exception>
     public async Task<bool> TryClaimAsync(BackupFile backup, CancellationToken token)
     {
         StoreOrigin? origin = new(backup.Head.Store is { } first ? [first] : [], Replaces: 0);
@@ -44,7 +44,7 @@ internal sealed class RestoreClaim(
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException
             && !backup.Path.StartsWith(place.Describe($"{store:N}"), StringComparison.Ordinal))
         {
-            // A new destination need not work yet. The backups report its failure, and any other history in it.
+            // A new destination need not work yet. The backups report its failure, and any other timeline in it.
             return null;
         }
     }
@@ -56,7 +56,7 @@ internal sealed class RestoreClaim(
             client, record => record ?? new(BackupRecords.NewId(client)), token)).Store;
         StoreFamily.Member[] heirs = family.Current.Contains(from) ? [from]
             : Array.FindAll(family.Current, member => member.Line.Contains(from.Store));
-        // If two histories continue the named backup, this store replaces neither.
+        // If two timelines continue the named backup, this store replaces neither.
         StoreFamily.Member? last = heirs is [var one] ? one : null;
         string? promoted = last?.Record.Origin?.Seeds;
         if (!source.IsNamed && last?.Store != own)

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 
 namespace Orleans.Raft.Backups;
 
-/// <summary>What a destination knows about the history of one store.</summary>
-/// <param name="Relatives">The other stores here that are known to share a part of its history.</param>
+/// <summary>What a destination knows about the timeline of one store.</summary>
+/// <param name="Relatives">The other stores here that are known to share a part of its timeline.</param>
 internal sealed record LineageRecord(Guid[] Relatives)
 {
     /// <summary>Null if the store began empty, or before version 0.5.0.</summary>

@@ -1,14 +1,14 @@
 namespace Orleans.Raft.Backups;
 
 /// <summary>
-/// The stores in a destination that share a history. Those that nothing has replaced are current. If several are, the
+/// The stores in a destination that share a timeline. Those that nothing has replaced are current. If several are, the
 /// destination is contested.
 /// </summary>
 internal sealed class StoreFamily(IReadOnlyList<StoreFamily.Member> members)
 {
     public IReadOnlyList<Member> Members => members;
 
-    /// <summary>A restored successor no longer counts once a person has removed its whole history.</summary>
+    /// <summary>A restored successor no longer counts once a person has removed its whole timeline.</summary>
     public Member[] Current { get; } = [.. members.Where(member => !member.IsReplacedByStandby && !(member.HasEnded
         && members.Any(other => other.Line.Contains(member.Record.Successor!.Store))))];
 

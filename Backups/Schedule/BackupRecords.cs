@@ -168,7 +168,7 @@ internal sealed record StandbyRecord(Guid Store)
 }
 
 /// <summary>Asks for a backup before one is due, or for a promotion.</summary>
-/// <param name="ChoosesHistory">Whether a standby is promoted even if the destination holds another history.</param>
+/// <param name="ChoosesHistory">Whether a standby is promoted even if the destination holds another timeline.</param>
 internal sealed record BackupWish(Guid Id, string? Caller = null, bool ChoosesHistory = false);
 
 /// <summary>What the store knows of its lineage. Silos of 0.4.0 would drop these fields from their own rows.</summary>
@@ -189,7 +189,7 @@ internal sealed record LineageStatus
     /// <summary>Says that this folder has vanished.</summary>
     public string? Missing { get; init; }
 
-    /// <summary>Says that the destination holds another history.</summary>
+    /// <summary>Says that the destination holds another timeline.</summary>
     public string? Contest { get; init; }
 
     /// <summary>Whether a standby has lately reported that it is current.</summary>

@@ -82,7 +82,7 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
         if ((await BackupRecords.Standby.ReadAsync(store, token)).Record is { IsPromoted: false })
             throw new BackupException("Refused", "this cluster is a standby; demote the one that it follows");
         LineageStatus? lineage = (await BackupRecords.Lineage.ReadAsync(store, token)).Record;
-        // In a contest the standby stands still, and it may follow the other history.
+        // In a contest the standby stands still, and it may follow the other timeline.
         if (lineage?.Problem is { } problem) throw new BackupException("Refused", $"this cluster keeps serving, because {problem}");
         return (await BackupRecords.Schedule.ReadAsync(store, token)).Record switch
         {

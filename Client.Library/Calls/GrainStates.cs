@@ -67,7 +67,7 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
     }
 
     private static InvalidOperationException NoStorage(string provider) =>
-        new($"Orleans.Raft has no storage with the name '{provider}', or a move to or from it is under way.");
+        new($"Orleans.Raft has no storage with the name '{provider}', or a migration to or from it is under way.");
 
     private static async IAsyncEnumerable<StoredState<T>> PagesAsync<T>(
         Func<string?, CancellationToken, Task<StatePage<T>>> read, string? after,

@@ -45,7 +45,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
 
     public string SiloName { get; }
 
-    /// <summary>Runs the replicas, journals and links of all these nodes.</summary>
+    /// <summary>Runs the replicas, write-ahead logs and links of all these nodes.</summary>
     internal NodeLoop Loop { get; } =
         new(TaskScheduler.Default, TimeProvider.System, Math.Max(4, Environment.ProcessorCount));
 

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Seeds;
 
-/// <summary>The setting <c>OrleansRaft:Instance</c>, which keeps copies of an application on one machine apart.</summary>
+/// <summary>The setting <c>OrleansRaft:Instance</c>, which keeps instances of an application on one machine apart.</summary>
 internal static class Instances
 {
     /// <summary>The gateway's port then stays below those that Linux gives to outgoing connections.</summary>

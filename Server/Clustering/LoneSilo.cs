@@ -35,7 +35,7 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
     private static partial void LogAlone(ILogger logger, string directory);
 
     [LoggerMessage(664, LogLevel.Warning, "OrleansRaft:Instance is {Instance}, so this silo begins a new store in {Directory}, "
-        + "without the data of any other copy. To use the first copy's data, stop that copy and leave out the setting.")]
+        + "without the data of any other instance. To use the first instance's data, stop it and leave out the setting.")]
     private static partial void LogNewInstance(ILogger logger, int instance, string directory);
 
     [LoggerMessage(505, LogLevel.Warning, "This silo runs alone, with its own store in {Directory}. {Reason}")]

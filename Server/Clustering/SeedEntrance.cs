@@ -105,7 +105,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
         if (endpoint is not null && LocalMachine.WhyNotFree(endpoint) is { } failure)
             throw OrleansRaftSiloOptions.Refuse(key, endpoint.Port,
                 $"a port on which this silo can listen at its address {endpoint.Address} ({failure.Message}). "
-                + "If this application is still running, stop it first. For a second copy, which starts without the first one's data, "
-                + "set OrleansRaft:Instance to 1");
+                + "If this application is still running, stop it first. For a second instance, which starts without "
+                + "the first one's data, set OrleansRaft:Instance to 1");
     }
 }

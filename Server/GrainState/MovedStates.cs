@@ -45,7 +45,7 @@ internal sealed class MovedStates(string provider, IServiceProvider services)
                 _ => false,
             };
             if (!isThere) continue;
-            throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} {(hasMove ? "has moved into" : "is in")} "
+            throw new InvalidOperationException($"The state '{state.Name}' of {state.Grain} {(hasMove ? "was migrated into" : "is in")} "
                 + $"the grain storage '{storage}', where {call} does not read it. To keep such states, use that storage "
                 + $"instead of that call. {OtherProviders.HowToBeginEmpty(hasMove ? storage : provider)}");
         }

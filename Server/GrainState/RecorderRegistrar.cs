@@ -35,7 +35,7 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
         if (rules.HasRecorders && !_classes.IsDone(rules)) await _classes.RunAsync(rules, AddAsync, token);
     }
 
-    /// <summary>Whether this silo's build has a recorder of the catalog.</summary>
+    /// <summary>Whether this silo's build declares this history or feed.</summary>
     public async Task<bool> HasAsync(Recorder recorder, CancellationToken token) =>
         await states.FindRulesAsync(recorder.Class, token) is { } rules && (recorder.Feed is { } stream
             ? rules.Feeds.Exists(feed => (feed.Provider, feed.Namespace) == (stream.Provider, stream.Namespace))

@@ -55,7 +55,7 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
     {
         if (services.GetService<IReminderTable>() is not RaftReminderTable)
         {
-            throw new InvalidOperationException("This silo's reminders are in another provider, or move from or to one, so they cannot "
+            throw new InvalidOperationException("This silo's reminders are in another provider, or are being migrated, so they cannot "
                 + "join a state's commit. Nothing was changed. Use RegisterOrUpdateReminder.");
         }
     }

@@ -23,7 +23,7 @@ internal static class SourceKeys
             .. Encoding.UTF8.GetBytes(state.Name)])],
         AzureTable => [new(AzureTable, $"{ForTable($"{state.Grain}")}/{ForTable(state.Name)}")],
         AzureBlob => [.. BlobNames($"{state.Name}-{state.Grain}.json").Select(name => new SourceKey(AzureBlob, name))],
-        _ => throw new InvalidDataException($"A move has kept rows of the unknown kind '{scheme}'. Upgrade this silo."),
+        _ => throw new InvalidDataException($"A migration has kept rows of the unknown kind '{scheme}'. Upgrade this silo."),
     };
 
     /// <param name="key">What follows <c>SERVICE/state/</c>.</param>

@@ -38,7 +38,8 @@ internal static class StateBridges
         return Read(shared, "Store") switch
         {
             RaftGrainStorage => Read(state, "_grainState") ?? throw Refuse($"{name} has not been read yet."),
-            IMovingStorage => throw Refuse($"{name} is in a grain storage with a move. Finish the move, and remove it from the silos."),
+            IMovingStorage => throw Refuse(
+                $"{name} is in a grain storage with a migration. Finish the migration, and remove it from the silos."),
             var other => throw Refuse($"{name} is in another provider ({other?.GetType().Name}), which cannot join the store's commit."),
         };
     }

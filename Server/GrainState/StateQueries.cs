@@ -91,7 +91,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
             || rules.Indexes.Find(index => index.Shape.Name == query.Index) is not ({ } own, var valueOf))
             return null;
         if (!await states.HaveArrivedAsync(token))
-            throw new UnavailableException($"The index '{own.Name}' is built once the states have finished moving in.");
+            throw new UnavailableException($"The index '{own.Name}' is built once the states' migration has finished.");
         if (await Rows.Layout.IsUnusedAsync(token)) return new([], Next: null);
         await Rows.Layout.RequireMovedAsync(token);
         await states.Indexes.RegisterAsync(rules, token);

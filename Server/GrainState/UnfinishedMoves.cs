@@ -31,7 +31,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others,
         if (LacksMove(storage) && await LeavesBehindAsync(storage, token))
         {
             throw new InvalidOperationException($"The states of the grain storage '{storage}' are in another provider, and "
-                + $"have not moved. Start the silos with that provider and MoveIntoOrleansRaft(\"{storage}\"). "
+                + $"have not been migrated. Start the silos with that provider and MoveIntoOrleansRaft(\"{storage}\"). "
                 + OtherProviders.HowToBeginEmpty(storage));
         }
         if (silo is not null) await silo.RequireAcceptedAsync(token);
@@ -44,7 +44,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others,
         if (_finished.ContainsKey(storage)) return;
         if (LacksMove(storage) && await guard.MoveOf(storage).FindAsync(token) is { IsFinished: false })
         {
-            throw new InvalidOperationException($"The move into the grain storage '{storage}' has not finished, so "
+            throw new InvalidOperationException($"The migration into the grain storage '{storage}' has not finished, so "
                 + "states may be missing. Start the silos with the old provider and MoveIntoOrleansRaft again, and "
                 + "finish it.");
         }

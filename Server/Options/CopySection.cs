@@ -23,8 +23,8 @@ internal sealed record CopySection(string SectionPath)
             .Select(service => ((CopySection)service.ImplementationInstance!).SectionPath)];
         return all.GetChildren()
             .Where(section => IsSet(section) && !read.Contains(section.Path, StringComparer.OrdinalIgnoreCase))
-            .Select(section => $"{section.Path} is set, but no grain storage '{section.Key}' moves in. If its move has "
-                + "finished, remove the setting. To begin one, add the package Orleans.Raft.Migration and call "
-                + $"MoveIntoOrleansRaft(\"{section.Key}\").");
+            .Select(section => $"{section.Path} is set, but no grain storage '{section.Key}' has a migration. "
+                + "If it has finished, remove the setting. To begin one, add the package Orleans.Raft.Migration "
+                + $"and call MoveIntoOrleansRaft(\"{section.Key}\").");
     }
 }

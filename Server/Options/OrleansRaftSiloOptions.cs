@@ -35,7 +35,7 @@ public sealed class OrleansRaftSiloOptions
     /// directory holds a store. Default: Orleans' <c>SiloName</c> if that is set, or else the host name.</summary>
     public string? Name { get; set; }
 
-    /// <summary>Keeps copies of an application on one machine apart, 0 to 99. Instance N adds 10 times N to each of its
+    /// <summary>Keeps instances of an application on one machine apart, 0 to 99. Instance N adds 10 times N to each of its
     /// three ports and <c>-N</c> to its name, and uses the folder <c>instance-N</c> of <see cref="DataDirectory"/>.
     /// Default: 0, which changes nothing.</summary>
     public int Instance { get; set; }

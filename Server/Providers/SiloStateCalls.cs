@@ -45,7 +45,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         OrleansRaftGrainStorageOptions options = states.OptionsOf(address.Kind)!;
         IMovingStorage? move = states.MoveOf(address.Kind);
         if (move is not null && await move.IsElsewhereAsync(token))
-            throw new AdministrationRefusedException("The other provider has this state until its move has begun.");
+            throw new AdministrationRefusedException("The other provider has this state until its migration has begun.");
         StateFacts facts = value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None;
         if (value is { } edited && options.GrainStorageSerializer is StateJson json && JsonText.IsJson(edited.Span)
             && options.FormerSerializerOf?.Invoke(edited) is null
@@ -123,7 +123,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
             throw new OutcomeUnknownException(
-                $"The change has reached the store, but not the provider that its states move to. {failure.Message}");
+                $"The change has reached the store, but not the provider that its states migrate to. {failure.Message}");
         }
     }
 }

@@ -74,19 +74,21 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         return refusal switch
         {
             ProviderRefusal.MoveHasBegun =>
-                $"The {what} are written to the store since their move began, but this silo has only the old provider. It "
-                + $"would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{storage}\") after that provider. To go "
+                $"The {what} are written to the store since their migration began, but this silo has only the old "
+                + $"provider. It would serve old data, and lose its writes. Add MoveIntoOrleansRaft(\"{storage}\") "
+                + "after that provider. To go "
                 + $"back to the provider, deploy MoveOutOfOrleansRaft(\"{storage}\") instead, and copy out. If this silo never "
-                + "uses the provider, call GrainStateMove.BeginAsync on one that has the move.",
+                + "uses the provider, call GrainStateMove.BeginAsync on one that has the migration.",
             ProviderRefusal.MoveIsUnfinished =>
-                "The move of the reminders into the store has not finished, so some may be missing. Start the silos with "
+                "The migration of the reminders into the store has not finished, so some may be missing. Start the silos with "
                 + "the old provider and MoveIntoOrleansRaft again, and finish it.",
             _ when provider.Use == ProviderUse.Moving =>
-                $"The {what} are in another provider, but the move of the grain storage '{storage}' has finished without them, "
-                + "and cannot begin again. Keep that provider, and add it without a move, or after the move's call. "
+                $"The {what} are in another provider, but the migration of the grain storage '{storage}' has finished "
+                + "without them, and cannot begin again. Keep that provider, and add it without a migration, or after "
+                + "the migration's call. " + OtherProviders.HowToBeginEmpty(provider.Name),
+            _ => "This silo keeps reminders in the store, but they are in another provider and have not been "
+                + "migrated. Start the silos with that provider, and add MoveIntoOrleansRaft() after it. "
                 + OtherProviders.HowToBeginEmpty(provider.Name),
-            _ => "This silo keeps reminders in the store, but they are in another provider and have not moved. Start the silos "
-                + "with that provider, and add MoveIntoOrleansRaft() after it. " + OtherProviders.HowToBeginEmpty(provider.Name),
         };
     }
 
@@ -128,6 +130,7 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         + "because the setting BeginEmpty names one of the two.")]
     private static partial void LogWaived(ILogger logger, string provider, string storage);
 
-    [LoggerMessage(564, LogLevel.Information, "This silo starts without checking its providers against the moves. {Reason}")]
+    [LoggerMessage(564, LogLevel.Information,
+        "This silo starts without checking its providers against the migrations. {Reason}")]
     private static partial void LogNotChecked(ILogger logger, string reason);
 }

@@ -33,7 +33,7 @@ internal sealed class SubscriptionStorages(IServiceCollection registered)
         {
             if (await guard.MoveOf(name).FindAsync(token) is not null)
             {
-                return $"The subscriptions of the stream provider '{name}' have moved with the grain storage of that name, "
+                return $"The subscriptions of the stream provider '{name}' were migrated with the grain storage of that name, "
                     + $"which this silo lacks. Add AddOrleansRaftGrainStorage(\"{name}\").";
             }
             if (await guard.JudgeAsync(new(name, ProviderUse.Own), token) != ProviderRefusal.None)

@@ -11,7 +11,7 @@ using Orleans.Raft.Web;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Serves the page and the API with the TLS and the access rules of the silo's gateway.</summary>
+/// <summary>Serves the dashboard and the API with the TLS and the access rules of the silo's gateway.</summary>
 internal sealed class SiloWeb(AccessRules rules, IEnumerable<string> hosts) : Gate
 {
     protected override IEnumerable<string> Hosts => hosts;

@@ -18,7 +18,7 @@ internal sealed record NetworkSettings
     /// <summary>The port for health probes; null if the silo answers none.</summary>
     public int? HealthPort { get; init; }
 
-    /// <summary>The port of the page and the HTTP API; null if the silo serves neither.</summary>
+    /// <summary>The port of the dashboard and the HTTP API; null if the silo serves neither.</summary>
     public int? HttpPort { get; init; }
 
     /// <summary>The host names under which anonymous callers may use <see cref="HttpPort"/> without TLS.</summary>

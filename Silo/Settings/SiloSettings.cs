@@ -40,7 +40,7 @@ internal sealed record SiloSettings
         .. SecuritySettings.All,
         ("HealthPort", "--health-port", "The port of the probes under /health and of /metrics, on all addresses "
             + "(default: none)."),
-        ("Http", "--http", "The port of the page and the HTTP API. Unless callers need a token or a certificate, it is "
+        ("Http", "--http", "The port of the dashboard and the HTTP API. Unless callers need a token or a certificate, it is "
             + "open on loopback only (default: none)."),
         ("Hosts", "--hosts", "The host names under which anonymous callers may use --http without TLS, such as a "
             + "proxy's, comma-separated. IP addresses and localhost always work (default: none)."),
@@ -75,7 +75,7 @@ internal sealed record SiloSettings
             "of the heap's limit, or a quarter with rows on disk)."),
         ("Engine", "--engine", "Where the silo keeps its rows: Disk or Memory. A directory of the other engine is " +
             "converted (default: Disk for a new directory; others keep theirs)."),
-        ("LogSegment", "--log-segment", "The size of one file of the silo's log, in MiB (default 32)."),
+        ("LogSegment", "--log-segment", "The size of one file of the silo's write-ahead log, in MiB (default 32)."),
         ("SnapshotAfter", "--snapshot-after", "How much a group's log grows until the next snapshot, in MiB "
             + "(default 32)."),
         ("Replicas", "--replicas", "How many replicas each group has. Of 3 replicas any one may fail, of 5 any two "

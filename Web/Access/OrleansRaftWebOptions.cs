@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Web;
 
-/// <summary>Who may use the page and the API. Once one policy is set, a kind of request without its policy is refused.
+/// <summary>Who may use the dashboard and the API. Once one policy is set, a kind of request without its policy is refused.
 /// </summary>
 public sealed class OrleansRaftWebOptions
 {

@@ -22,10 +22,10 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
         OfSwitch("promote", "Makes a standby serve.",
             (control, token) => control.PlanPromotionAsync(token), (control, token) => control.PromoteAsync(Guid.NewGuid(), token),
-            new Parameter(ThisHistory, "Whether to promote it although the destination holds another history.", "boolean")),
+            new Parameter(ThisHistory, "Whether to promote it although the destination holds another timeline.", "boolean")),
         OfSwitch("demote", "Makes the cluster stop serving for good, and ships its last writes for its standby.",
             (control, token) => control.PlanDemotionAsync(token), (control, token) => control.DemoteAsync(token)),
-        Of<StorageBody>("finish-move", "Ends a move from another provider.", (body, _) => FinishMove(body)),
+        Of<StorageBody>("finish-move", "Ends a migration from another provider.", (body, _) => FinishMove(body)),
         Of<LetterBody>("resend-letter", "Sends a dead letter to its subscriber again.", (body, _) => Resend(body)),
         Of<LetterBody>("discard-letter", "Deletes a dead letter.", (body, _) => Discard(body)),
         .. backend.Faults is { } faults ? OfFaults(faults) : [],
@@ -186,7 +186,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         {
             var keys = new MoveKeys(ProviderKeys.PartOrSelf(body.Service), ProviderKeys.PartOrSelf(body.Storage));
             if (!await new MoveRows(backend.Store, new RecordStore(backend.Store), keys).TryFinishAsync(token))
-                throw new Refusal(409, "Refused", "This storage has no move whose last copy is complete.");
+                throw new Refusal(409, "Refused", "This storage has no migration whose last copy is complete.");
         });
 
     private Plan Resend(LetterBody body) => new("The event goes to its subscriber again, after the stream's later events. "

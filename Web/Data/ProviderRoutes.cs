@@ -17,7 +17,7 @@ internal sealed class ProviderRoutes(Backend backend, StateNames names)
             Parameter.Limit, Parameter.After),
         Route.Get("/v1/leaders", "Lists the elections that have a leader.", call => HeldAsync(call, "leaders"),
             Parameter.Limit, Parameter.After),
-        Route.Get("/v1/moves", "Lists the moves from other providers, each with its last copy's report.", MovesAsync),
+        Route.Get("/v1/moves", "Lists the migrations from other providers, each with its last copy's report.", MovesAsync),
     ];
 
     private static string PartOf(KeyValueEntry row, int position) =>

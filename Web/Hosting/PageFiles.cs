@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace Orleans.Raft.Web;
 
-/// <summary>Serves the files of the page, which hold no data.</summary>
+/// <summary>Serves the files of the dashboard, which hold no data.</summary>
 internal static class PageFiles
 {
     private const string Index = "index.html";
@@ -17,14 +17,14 @@ internal static class PageFiles
 
     public static IEnumerable<Route> Routes =>
     [
-        new("GET", "/", Right.None, "The page.", ServeIndexAsync),
+        new("GET", "/", Right.None, "The dashboard.", ServeIndexAsync),
         new("GET", "/sign-in", Right.Read, "Lets the application ask a browser to sign in.",
             call => Redirect(call, "./"))
         {
             IsHarmless = true,
         },
         .. Own.GetManifestResourceNames().Where(name => name != Index).Select(
-            name => new Route("GET", $"/page/{name}", Right.None, "A file of the page.",
+            name => new Route("GET", $"/page/{name}", Right.None, "A file of the dashboard.",
                 call => ServeAsync(call, name))),
     ];
 
@@ -34,7 +34,7 @@ internal static class PageFiles
         return Task.CompletedTask;
     }
 
-    /// <remarks>The page's addresses are relative, so its own must end with a slash.</remarks>
+    /// <remarks>The dashboard's addresses are relative, so its own must end with a slash.</remarks>
     private static Task ServeIndexAsync(Call call) =>
         (call.Request.PathBase + call.Request.Path).ToUriComponent().Split('/')[^1] is [_, ..] last
             ? Redirect(call, $"./{last}/")

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Web;
 
-/// <summary>Maps the routes and the page. Every request passes the gate, and every failure becomes a problem.</summary>
+/// <summary>Maps the routes and the dashboard. Every request passes the gate, and every failure becomes a problem.</summary>
 internal sealed partial class Site(Backend backend, Gate gate, RequestMemory memory)
 {
     /// <summary>Whether no other routes or files are served below the site's path.</summary>

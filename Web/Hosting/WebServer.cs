@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Web;
 
-/// <summary>The page and the API on a port of their own, for the programs that are no web applications.</summary>
+/// <summary>The dashboard and the API on a port of their own, for the programs that are no web applications.</summary>
 internal sealed class WebServer(WebApplication application) : IAsyncDisposable
 {
     /// <summary>Fits a range whose two longest keys are percent-encoded.</summary>

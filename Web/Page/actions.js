@@ -120,13 +120,13 @@ export function offerAction(name, title, bodyOf, ...fields) {
 export function offerPromotion() {
   /** @param {Values} values @param {boolean} dryRun */
   const ask = async ({ thisHistory }, dryRun) => (await post("actions/promote", { dryRun, thisHistory }, {})).text;
-  const choice = " If the destination holds another history, this cluster will not have its writes.";
+  const choice = " If the destination holds another timeline, this cluster will not have its writes.";
   offer({
     title: "Promote this standby",
     verb: "Promote",
     isDangerous: true,
     fields: [
-      select("If the destination holds another history of the store", "thisHistory", "false", [
+      select("If the destination holds another timeline of the store", "thisHistory", "false", [
         ["false", "Refuse the promotion"],
         ["true", "Promote this standby's history anyway"],
       ]),

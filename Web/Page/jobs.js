@@ -1,4 +1,4 @@
-// The work that silos do in the background: their jobs, the builds of indexes, and moves from other providers.
+// The work that silos do in the background: their jobs, the builds of indexes, and migrations from other providers.
 
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
@@ -82,12 +82,12 @@ function copyOf(move, now) {
 /** @param {Move[]} rows @param {Cluster} cluster */
 function movesCard(rows, cluster) {
   /** @param {Move} move */
-  const finish = ({ storage, service }) => offerAction("finish-move", "Finish the move", () => ({ storage, service }));
+  const finish = ({ storage, service }) => offerAction("finish-move", "Finish the migration", () => ({ storage, service }));
   const problems = rows.flatMap((move) => move.problems.map((text) => ({ storage: move.storage, text })));
   return card(
-    "Moves from other providers",
+    "Migrations from other providers",
     table(
-      "Moves from other providers",
+      "Migrations from other providers",
       rows,
       {
         Storage: (move) => `${move.storage} (${move.service})`,
@@ -100,7 +100,7 @@ function movesCard(rows, cluster) {
             .join(", "),
         Action: (move) => move.stage === "moving" && move.copy === "complete" && button("Finish", () => finish(move)),
       },
-      "No grain storage moves.",
+      "No grain storage has a migration.",
     ),
     problems.length > 0 && [
       h("h3", {}, "Problems"),

@@ -1,7 +1,7 @@
 # Three silos for a developer's machine, without a database.
 #   docker compose -f deploy/docker/compose.local.yaml up --build --detach --wait
 #   kv --gateways 127.0.0.1:30000,127.0.0.1:30001,127.0.0.1:30002 put greeting hello
-# The page is at http://localhost:8081. It and all clients need the token: export OrleansRaft__Token=local-development-only
+# The dashboard is at http://localhost:8081. It and all clients need the token: export OrleansRaft__Token=local-development-only
 name: orleans-raft-local
 
 x-silo: &silo

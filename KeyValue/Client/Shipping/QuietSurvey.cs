@@ -48,7 +48,7 @@ internal sealed class QuietSurvey
         }
         finally
         {
-            // Without this node's word, its groups get a mark, which is always right.
+            // If the node did not answer, its groups count as changed. That is safe.
             lock (_lock)
             {
                 ends.ForEach(Note);

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The surviving state of a cluster, built from the surveys of all nodes that answer. It holds each group's best copy,
+/// The surviving state of a cluster, built from the surveys of all nodes that answer. It holds each group's best replica,
 /// which groups have a majority, and which group owns which keys. Immutable.
 /// </summary>
 internal sealed class ClusterRemains
@@ -49,7 +49,7 @@ internal sealed class ClusterRemains
     /// <summary>For each group, the copy with the most recent log. Raft §5.4.1. That of a failed replica comes last.</summary>
     public IReadOnlyDictionary<GroupId, GroupCopy> Best => _best;
 
-    /// <summary>The best copy of the meta group; empty if none is left.</summary>
+    /// <summary>The best replica of the meta group; empty if none is left.</summary>
     public MetaState Meta { get; } = new();
 
     /// <summary>
@@ -113,7 +113,7 @@ internal sealed class ClusterRemains
     private RangeMap FindOwners()
     {
         // This bit ranks a group that is still serving above all other copies. The group then keeps its keys even if an
-        // uncommitted entry in another copy claims them.
+        // uncommitted entry in another replica claims them.
         const ulong Serves = 1UL << 63;
         var owners = new RangeMap([GroupDescriptor.Unknown(GroupId.Meta)]);
         foreach (GroupCopy copy in _best.Values.Where(copy => copy.Group != GroupId.Meta))

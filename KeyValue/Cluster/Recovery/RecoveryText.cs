@@ -30,7 +30,7 @@ internal static class RecoveryText
                 yield return $"  It has {open} open transaction(s). One whose decision is lost is rolled back here.";
         }
         if (chosen.Any(revival => revival.Copy is null) && remains.Surveys.Any(survey => survey.Failed.Count > 0))
-            yield return "Failed replicas count as no copy, and are deleted. See 'status', and try a restart first.";
+            yield return "Failed replicas are not used, and are deleted. See 'status', and try a restart first.";
         if (chosen.Any(revival => revival.Group != GroupId.Meta))
             yield return "Where writes are missing, deleted keys can be back and transactions can be applied in part.";
         if (restore.Warning is { } warning) yield return warning;
@@ -54,7 +54,7 @@ internal static class RecoveryText
                 $" {revival.Node}. May be missing: what 'node drain', 'move' and 'balance' last asked for.";
         }
         if (revival.Copy is not { } copy)
-            return $"No copy is left of {Keys(revival)}. ALL of them are missing; a new, empty group takes the range.";
+            return $"No replica is left of {Keys(revival)}. ALL of them are missing; a new, empty group takes the range.";
         return $"{copy.Group} goes on from {copy.Node}{(copy.Group == revival.Group ? "" : " as a new group")}, " +
             $"which has {copy.Keys} keys and the log up to entry {copy.Last.Index.Value}. " +
             $"May be missing: writes to {Keys(revival)} after version {copy.LastVersion}.";

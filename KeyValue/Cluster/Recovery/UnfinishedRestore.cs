@@ -42,7 +42,7 @@ internal sealed class UnfinishedRestore
         }
         else if (isUnfinished || (silos.Length > 0 && !hasMajority && remains.Best.Values.Any(MayBeRestored)))
         {
-            Warning = (isUnfinished ? "The best copy says that this cluster's restore has not ended, or that it is a standby. "
+            Warning = (isUnfinished ? "The best replica says that this cluster's restore has not ended, or that it is a standby. "
                     : "Nothing that is left rules out that this cluster has an unfinished restore, or is a standby. ")
                 + "ANY group may lack rows of the backup, of any version. After the recovery, the silos serve what they have.";
         }

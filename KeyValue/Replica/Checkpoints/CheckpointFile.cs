@@ -30,7 +30,7 @@ internal static class CheckpointFile
         var reader = new ByteReader(content);
         if (!reader.TryUInt32(out uint magic) || magic != Magic || !reader.TryUInt32(out uint version)
             || !reader.TryUInt64(out ulong space) || !reader.IsAtEnd)
-            throw new InvalidDataException("The checkpoint's file is malformed.");
+            throw new InvalidDataException("The checkpoint's file is malformed. Check the disk, and replace this node.");
         return version == EngineFormat.Version ? space : throw new InvalidDataException(
             $"The checkpoint has version {version}; this program understands {EngineFormat.Version} only. "
             + "Start a program of the version that wrote it.");

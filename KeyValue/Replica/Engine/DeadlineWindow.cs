@@ -1,8 +1,9 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Says which saved deadlines are in memory: those before <paramref name="Next"/> whose keys are below
-/// <paramref name="KeyEnd"/>. The engine sorts deadlines by time, but rows must expire in key order.
+/// The engine may hold more deadlines than fit in memory, so only the earliest are loaded: those before
+/// <paramref name="Next"/>. Rows must expire in key order. So if too many are due at once, only those with keys below
+/// <paramref name="KeyEnd"/> are loaded.
 /// </summary>
 /// <param name="KeyEnd">Null unless so many rows were due that the higher keys were left out.</param>
 /// <param name="LeftOutFrom">No row that was left out has an earlier deadline.</param>

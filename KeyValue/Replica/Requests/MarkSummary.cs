@@ -15,7 +15,7 @@ internal sealed record MarkSummary(ImageSummary Image, ChangeSummary Changes, Lo
         return reader.TryVarint(out ulong index) && reader.TryPositive(out long time) && reader.TryByte(out byte isSealed)
             && isSealed <= 1 && reader.TryBlock(out ReadOnlySpan<byte> image)
             ? new(ImageSummary.Decode(image), ChangeSummary.Decode(reader.Rest), new LogIndex(index), time, isSealed == 1)
-            : throw new InvalidDataException("A group's description of its mark is malformed.");
+            : throw new InvalidDataException("A group's summary of a cut for the continuous backup is malformed.");
     }
 
     public byte[] Encode()

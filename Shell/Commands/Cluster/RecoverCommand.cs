@@ -14,7 +14,7 @@ internal sealed class RecoverCommand : ShellCommand
 
     public override string Usage => "recover GROUP|all [--accept-loss] [--give-up KEY...]";
 
-    public override string Summary => "Resumes a group that has permanently lost its majority, from the best copy left.";
+    public override string Summary => "Resumes a group that has permanently lost its majority, from the best replica left.";
 
     public override string Details => """
         Prints what it would do and what may be missing, and acts only with --accept-loss.

@@ -13,15 +13,15 @@ internal sealed class BackupsCommand : ShellCommand
 
     public override string Details => """
         backup store= place= last= age_seconds= kind= rows= bytes= writer=      and failures= problem= after a failure
-        That line ends with not_removed= if the place refuses to remove outdated backups.
+        That line ends with not_removed= if the destination refuses to remove outdated backups.
         chain first= last= files= bytes=      a full backup and the backups of changes that build on it
         continuous first= every_cut_from= last= at_risk_seconds= files= bytes=      and warning= after a hole
         standby follows= state=loading|following|complete moment= behind_seconds=      and problem= if it has one
-        lineage problem=      if the destination holds another history, or has lost the folder
+        lineage problem=      if the destination holds another timeline, or has lost the folder
         retired state=demoted|replaced      if the cluster serves no more
-        With PLACE, a folder or a bucket's URL, the kv tool needs no cluster, and prints a line for each file:
+        With PLACE, a destination's folder or URL, the kv tool needs no cluster, and prints a line for each file:
         file taken= kind=full|changes bytes= restorable=yes|no path=
-        log first= last= files= bytes= restorable=yes|no path=      for all files of a continuous backup
+        log first= last= files= bytes= restorable=yes|no path=      for the archive of a continuous backup
         unreadable path= problem=      for a folder that cannot be listed
         restorable=yes does not rule out damage inside a file, or an encrypted file that is cut short.
         """;

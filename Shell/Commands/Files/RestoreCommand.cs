@@ -16,7 +16,7 @@ internal sealed class RestoreCommand : ShellCommand
         Rows keep their versions, column families and the time that they had left. - is standard input.
         A backup taken with --since needs the earlier ones: name them too, or keep them in the same folder.
         If a restore is interrupted, run it again.
-        PLACE is a folder or a bucket's URL with scheduled backups: the latest counts, or the last one up to --at.
+        PLACE is a destination, a folder or a bucket's URL. Of its backups the latest counts, or the last one up to --at.
         TIME is like 2026-03-01T14:30:00Z, '2026-03-01 23:30 +09' or '10m ago'. Without a zone it is UTC.
         --prefix brings only those keys back, into a running cluster and with new versions. It prints what it would
         overwrite, and writes only with --yes. Keys that the backup lacks stay.

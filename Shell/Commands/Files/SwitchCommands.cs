@@ -12,7 +12,7 @@ internal sealed class PromoteCommand : SwitchCommand
         Without --yes it only says which moment the standby will serve. The first cluster stops serving for good as soon as it
         sees the promotion in the destination. If it cannot reach the destination, you must stop it.
         To lose no write, run `demote` in the first cluster before.
-        It is refused while the destination holds another history of the store, unless you add --this-history.
+        It is refused while the destination holds another timeline of the store, unless you add --this-history.
         """;
 
     public override string Usage => "promote [--yes] [--this-history]";

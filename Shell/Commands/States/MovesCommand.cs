@@ -11,11 +11,11 @@ internal sealed class MovesCommand : ShellCommand
 
     public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--spares] [--all]";
 
-    public override string Summary => "Shows the moves of grain storages from other providers, and finishes them.";
+    public override string Summary => "Shows the migrations of grain storages from other providers, and finishes them.";
 
     public override string Details => $"""
         moves                  storage= service= stage= copy= and the last copy's counts, then its problems
-        moves finish STORAGE   ends a move whose copy is complete
+        moves finish STORAGE   ends a migration whose copy is complete
         moves kept STORAGE     lists N (default {DefaultLimit}) kept rows without a known grain; --all adds the spares
         moves discard STORAGE  deletes the kept rows: --spares those with a known grain, --all all of them. Even a spare can
                                be the only copy of a state that a grain makes itself, or whose class is not in this build.
@@ -49,8 +49,8 @@ internal sealed class MovesCommand : ShellCommand
             return;
         }
         MoveRows one = moves is [var only] ? only : throw new ShellException("BadArgument", moves is []
-            ? $"the storage {arguments[1].Quoted} has no move; type moves to list them, and add MoveIntoOrleansRaft to begin one"
-            : $"several services move a storage {arguments[1].Quoted}; name one with --service");
+            ? $"the storage {arguments[1].Quoted} has no migration; type moves to list them, and add MoveIntoOrleansRaft to begin one"
+            : $"several services migrate a storage {arguments[1].Quoted}; name one with --service");
         await (Means(arguments[0], "finish") ? FinishAsync(context, one, cancellationToken)
             : Means(arguments[0], "kept") ? ListKeptAsync(context, one, arguments, cancellationToken)
             : DiscardAsync(context, one, arguments, cancellationToken));
@@ -94,7 +94,7 @@ internal sealed class MovesCommand : ShellCommand
     {
         if (!await move.TryFinishAsync(token))
             throw new AdministrationRefusedException(await move.ExplainRefusalAsync(token)
-                ?? "The move needs a complete copy first; type moves to see its problems.");
+                ?? "The migration needs a complete copy first; type moves to see its problems.");
         if (context.Output.Json is null) context.Output.Line("OK");
     }
 
@@ -126,7 +126,7 @@ internal sealed class MovesCommand : ShellCommand
             throw new ShellException("BadArgument", "a grain that has not read its kept row yet would begin empty, even if "
                 + "the row is a spare; add --spares or --all if no such grain matters");
         if (await move.ReadStageAsync(token) != MoveStage.Finished)
-            throw new AdministrationRefusedException("The move has not finished; finish it before you discard rows.");
+            throw new AdministrationRefusedException("The migration has not finished; finish it before you discard rows.");
         long count = await move.Kept.DiscardAsync(row => all || row.IsSpare, token);
         if (context.Output.Json is { } json) json.Number("discarded", count);
         else context.Output.Line($"discarded={count}");

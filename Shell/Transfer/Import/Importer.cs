@@ -116,7 +116,7 @@ internal sealed class Importer(
             {
                 TransferRow next = await reader.ReadAsync(cancellationToken)
                     ?? throw new BadLineException("the file ends here");
-                // Without their times to live and their states' versions, such rows would stay for good, and out of order.
+                // History rows are skipped: an import has no times to live or versions, so they would never expire.
                 if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span)) await window.AddAsync(reader.LineNumber, next);
             }
             catch (Exception exception)

@@ -53,7 +53,7 @@ public sealed class RandomRecoveryTests
     }
 
     private static bool HasNoCopy(string plan, string key) => Regex
-        .Matches(plan, "No copy is left of (?:all|the) keys(?: from \"(.*?)\")?(?:(?: to)? below \"(.*?)\")?")
+        .Matches(plan, "No replica is left of (?:all|the) keys(?: from \"(.*?)\")?(?:(?: to)? below \"(.*?)\")?")
         .Any(range => KeyRange.Between(range.Groups[1].Value, range.Groups[2].Value).Contains(Bytes.Of(key)));
 
     /// <summary>Asks for a split or a merge, and runs until some moment in the middle of it.</summary>

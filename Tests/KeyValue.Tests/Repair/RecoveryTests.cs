@@ -228,7 +228,7 @@ public sealed class RecoveryTests
         Assert.ThrowsAny<IOException>(
             () => cluster.Run(() => cluster.Nodes[Survivor].OpenReplicaAsync(second, cluster.SchedulerOf(Survivor))));
 
-        Assert.Contains("No copy is left of the keys from", cluster.Recover());
+        Assert.Contains("No replica is left of the keys from", cluster.Recover());
         cluster.Refill(Lost);
         Assert.Equal(("kept", null), (cluster.Get(client, "A"), cluster.Get(client, "z")));
         Assert.True(cluster.Write(client, "z", "new") > version);

@@ -41,7 +41,7 @@ public sealed class BackgroundCopyTests
     }
 
     [Theory]
-    [InlineData("Copy:Defualt:Source=Redis", "no grain storage 'Defualt' moves in. If its move has finished, remove the")]
+    [InlineData("Copy:Defualt:Source=Redis", "no grain storage 'Defualt' has a migration. If it has finished, remove the")]
     [InlineData("Copy=Redis", "OrleansRaft:Copy takes no value")]
     [InlineData("Copy:Other:Source=", null)]
     public void A_source_for_a_storage_that_does_not_move_in_is_refused(string setting, string? problem)

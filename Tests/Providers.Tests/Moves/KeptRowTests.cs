@@ -71,9 +71,9 @@ public sealed class KeptRowTests : IAsyncLifetime
         await _cluster.Move.FinishAsync();
 
         await _cluster.DeployAsync(Own);
-        Assert.Contains("has moved into the grain storage 'Default'",
+        Assert.Contains("was migrated into the grain storage 'Default'",
             $"{await Assert.ThrowsAnyAsync<Exception>(() => Transactional.Append("new"))}");
-        Assert.Contains("has moved into the grain storage 'Default'", await _cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
+        Assert.Contains("was migrated into the grain storage 'Default'", await _cluster.Grains.GetGrain<IMovedJournal>(1).AwaitIssue());
         await _cluster.Grains.GetGrain<IMovedJournal>(2).Raise();
 
         await _cluster.DeployAsync(silo => silo.UseTransactions());

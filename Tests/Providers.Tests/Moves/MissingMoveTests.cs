@@ -104,7 +104,7 @@ public sealed class MissingMoveTests
         await using var cluster = new MovingCluster();
         await cluster.DeployAsync((Action<ISiloBuilder>)other.AddRemindersTo + (silo => silo.MoveIntoOrleansRaft()));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync(_ => { }));
-        Assert.Contains("The move of the reminders into the store has not finished", $"{refusal}");
+        Assert.Contains("The migration of the reminders into the store has not finished", $"{refusal}");
     }
 
     [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]

@@ -88,7 +88,7 @@ public sealed class LateRecorderTests : IAsyncLifetime
         await _silo.DeployAsync(silo => silo.AddMemoryGrainStorageAsDefault().MoveIntoOrleansRaft());
         await Grain("a").DoAsync(async own =>
         {
-            Assert.Contains("Finish the move", (await Assert.ThrowsAsync<InvalidOperationException>(() => own.WriteBothAsync("a"))).Message);
+            Assert.Contains("Finish the migration", (await Assert.ThrowsAsync<InvalidOperationException>(() => own.WriteBothAsync("a"))).Message);
             Assert.Equal((null, null, ""), await own.ReadStoredAsync());
         });
     }

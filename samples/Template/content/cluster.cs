@@ -32,6 +32,6 @@ Process Start(int instance)
         "--OrleansRaft:Name=silo", $"--OrleansRaft:Instance={instance}",
         $"--OrleansRaft:Seeds={host}:11120,{host}:11130,{host}:11140",
     ]) { WorkingDirectory = app, RedirectStandardOutput = true })!;
-    Console.WriteLine($"Silo {instance} is process {silo.Id}. Its page is at {url}/raft");
+    Console.WriteLine($"Silo {instance} is process {silo.Id}. Its dashboard is at {url}/raft");
     return silo;
 }

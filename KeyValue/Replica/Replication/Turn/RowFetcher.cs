@@ -73,7 +73,7 @@ internal sealed class RowFetcher(Replica replica)
 
     private async Task PostAfterAsync(Task fetch, ReplicaInput input)
     {
-        // The input throws any failure within the turn.
+        // A failure is not thrown here. The posted input throws it, in the replica's turn.
         await fetch.ConfigureAwait(
             ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
         replica.Post(input);

@@ -121,7 +121,7 @@ internal sealed class StateMember : IValueProvider
         : Fills(initial) && OwnObjects.TryTake(initial) ? initial
         : Comparers.EmptyLike(initial);
 
-    /// <summary>The own object that <see cref="InitialOf"/> would take; null if there is none.</summary>
+    /// <summary>The member's initial object, if a read would fill it in place; otherwise null.</summary>
     /// <remarks>It calls no getter, which might fail or cache its result while the other members lack their values.</remarks>
     /// <param name="target">Null stands for a new instance.</param>
     public object? PeekFilled(object? target) =>
@@ -250,7 +250,7 @@ internal sealed class StateMember : IValueProvider
             ? field
             : null;
 
-    /// <remarks>An initial object needs no new twin: it was compared with one when its holder was made.</remarks>
+    /// <remarks>An initial object was already checked against a second instance when its owner was constructed.</remarks>
     private bool TryKeep(object target, object copy, object stored, object?[]? arguments) =>
         KeptCollections.TryKeep(copy, stored, () => arguments is null
             ? !OwnObjects.Has(copy)
