@@ -15,7 +15,7 @@ x-silo: &silo
     OrleansRaft__Nodes: silo-1,silo-2,silo-3
     OrleansRaft__Seeds: silo-1,silo-2,silo-3
     OrleansRaft__Http: "8081"
-    # Unless data needs a token too, the page listens only inside its container.
+    # Unless data needs a token too, the dashboard listens only inside its container.
     OrleansRaft__AdminToken: local-development-only
     OrleansRaft__DataToken: local-development-data
   healthcheck:

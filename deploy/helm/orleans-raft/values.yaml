@@ -79,7 +79,7 @@ standby:
   follow: ""
 
 page:
-  # The Silo program serves the page and the HTTP API with TLS, as the service RELEASE-page.
+  # The Silo program serves the dashboard and the HTTP API with TLS, as the service RELEASE-page.
   enabled: false
 
 # These need the Prometheus operator.
@@ -95,7 +95,7 @@ alerts:
 # Only this release's pods reach the silos' own port. Each list holds peers as in a NetworkPolicy's "from".
 networkPolicy:
   enabled: true
-  # Who reaches the gateway, the seeds and the page: by default, the pods of this namespace.
+  # Who reaches the gateway, the seeds and the dashboard: by default, the pods of this namespace.
   clients:
     - podSelector: {}
   # Who reaches port 8080, with probes, metrics and an application's endpoints. An empty list admits everybody.

@@ -26,7 +26,7 @@ spec:
     - { name: gateway, port: 30000, targetPort: gateway }
 {{- if .Values.page.enabled }}
 ---
-# The page must also show a cluster that cannot serve.
+# The dashboard must also show a cluster that cannot serve.
 apiVersion: v1
 kind: Service
 metadata:
