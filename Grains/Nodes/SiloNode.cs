@@ -153,7 +153,6 @@ public sealed class SiloNode : IAsyncDisposable
             SplitKeys = Options.SplitKeys,
             Limits = Options.Limits,
             Replica = Options.Replica,
-            LateFollowerDelay = Options.Slots is null ? PromptFollowers.UsualDelay : null,
             ReplicationFactor = Options.Controller.Placement.ReplicaCount,
             Controller = Options.Controller,
             LogSegmentBytes = Options.LogSegmentBytes,

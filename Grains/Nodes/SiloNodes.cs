@@ -62,7 +62,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     public string? WhyNotReady => IsLeaving ? $"{SiloName} is about to stop"
         : _end.Reason ?? Hosted.Where(node => !node.IsExpelledSlot).Select(node => node.WhyNotReady)
             .FirstOrDefault(why => why is not null)
-            ?? (_serving.Task.IsCompletedSuccessfully ? Host.Gate.WhyNotReady ?? _surroundings.WhyNotSeated
+            ?? (_serving.Task.IsCompletedSuccessfully ? Host.Gate.WhyNotReady ?? _surroundings.WhyNoTableReplica
                 : Options.StoresData ? $"{SiloName} starts"
                 : $"{SiloName} stores no data, and no silo that holds the store has answered yet");
 
@@ -81,7 +81,7 @@ public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDis
     internal TimeSpan TimeLeaving => IsLeaving ? TimeProvider.System.GetElapsedTime(_leavingSince) : TimeSpan.Zero;
 
     /// <summary>Why no other silo should stop yet: this one is about to get replicas that are missing.</summary>
-    internal string? WhyNotFilled => FormedStore?.WhyNotFilled ?? _surroundings.WhyNotSeated;
+    internal string? WhyNotFilled => FormedStore?.WhyNotFilled ?? _surroundings.WhyNoTableReplica;
 
     /// <summary>The replicas on this silo, except those of the meta group.</summary>
     internal IEnumerable<Replica> DataReplicas =>

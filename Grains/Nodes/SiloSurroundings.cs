@@ -8,7 +8,7 @@ namespace Orleans.Raft.Grains;
 internal interface ISeedRecords
 {
     /// <summary>Why this new silo is not ready as a seed; null if it is, and from then on.</summary>
-    string? WhyNotSeated { get; }
+    string? WhyNoTableReplica { get; }
 
     bool HasReplicaOn(string silo);
 
@@ -27,7 +27,7 @@ internal sealed class SiloSurroundings(SiloAddresses silos, SiloNetwork network,
 
     public SiloVersions Versions => versions;
 
-    public string? WhyNotSeated => seeds?.WhyNotSeated;
+    public string? WhyNoTableReplica => seeds?.WhyNoTableReplica;
 
     /// <summary>The other silos that are up.</summary>
     public IEnumerable<NodeName> Contacts() =>

@@ -825,11 +825,6 @@ internal enum FaultPoint
     ReadAfterSeal,
 
     /// <summary>
-    /// A leader keeps its first ranking of voters. Breaks: only one write waits when a prompt voter slows down.
-    /// </summary>
-    FirstRankingKept,
-
-    /// <summary>
     /// The controller counts on every node that it does not suspect. Breaks: readiness and stops count only on nodes
     /// that ran after the notice.
     /// </summary>

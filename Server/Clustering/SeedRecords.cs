@@ -7,17 +7,18 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells the store what the seeds know. Thread-safe.</summary>
 internal sealed class SeedRecords(SeedGroup seeds, SeedList list) : ISeedRecords
 {
-    private volatile bool _isSeated;
+    private volatile bool _holdsTableReplica;
 
     /// <summary>How many seeds should answer and hold the table.</summary>
     public int WantedHolders => Math.Max(list.Holders, Math.Min(list.Replicas, seeds.ReplicaCount));
 
-    public string? WhyNotSeated
+    public string? WhyNoTableReplica
     {
         get
         {
-            if (!_isSeated) _isSeated = !seeds.IsNew || !seeds.LacksTable || seeds.Links.Holders.Count >= WantedHolders;
-            return _isSeated ? null : "the membership table lacks a replica that this silo is about to get";
+            if (!_holdsTableReplica)
+                _holdsTableReplica = !seeds.IsNew || !seeds.LacksTable || seeds.Links.Holders.Count >= WantedHolders;
+            return _holdsTableReplica ? null : "the membership table lacks a replica that this silo is about to get";
         }
     }
 

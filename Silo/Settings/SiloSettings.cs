@@ -81,7 +81,7 @@ internal sealed record SiloSettings
         ("Replicas", "--replicas", "How many replicas each group has. Of 3 replicas any one may fail, of 5 any two "
             + "(default 3)."),
         ("SplitSize", "--split-size", "The size of a group's keys and values above which it is split, in MiB. Without "
-            + "it: 256 if all rows are on disk, else 64."),
+            + "it: 256 to 2048, growing with the store, if all rows are on disk; else 64."),
         ("MergeSize", "--merge-size", "The size below which two neighbouring groups together are merged, in MiB; at "
             + "most half of --split-size. 0: never. Without it, only empty groups and those split for load merge."),
         ("GoneAfter", "--gone-after", "After how many seconds without an answer a silo's replicas are replaced "

@@ -40,8 +40,7 @@ public class ReplayTests
         SimulationOptions[] runs = [.. Enumerable.Range(1, 500).Select(seed => new SimulationOptions { Seed = (ulong)seed })];
         foreach (Features one in SimulationOptions.EachFeature)
             Assert.All(SimulationOptions.EachFeature, other => Assert.Contains(runs, run => run.Has(one) && run.Has(other)));
-        Func<SimulationOptions, bool>[] defaults =
-            [run => run.Has(Features.LateFollowers), run => run.Has(Features.Platform), run => run.EngineUsed == EngineLayout.Disk];
+        Func<SimulationOptions, bool>[] defaults = [run => run.Has(Features.Platform), run => run.EngineUsed == EngineLayout.Disk];
         Assert.All(defaults, isDefault => Assert.InRange(runs.Count(isDefault), 251, 400));
     }
 
@@ -50,8 +49,8 @@ public class ReplayTests
     {
         for (ulong seed = 1; seed <= 20; seed++)
         {
-            SimulationOptions run = SimulatorCommand.ReadRun($"--seed {seed} --states --late-followers --streams=false");
-            Assert.True(run.Has(Features.States) && run.Has(Features.LateFollowers) && !run.Has(Features.Streams));
+            SimulationOptions run = SimulatorCommand.ReadRun($"--seed {seed} --states --fills --streams=false");
+            Assert.True(run.Has(Features.States) && run.Has(Features.Fills) && !run.Has(Features.Streams));
             Assert.Equal(new SimulationOptions { Seed = seed }.Has(Features.Shipping), run.Has(Features.Shipping));
         }
     }

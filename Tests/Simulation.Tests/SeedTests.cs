@@ -21,7 +21,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(Features.States | Features.Streams, "existing states")]
     public void No_violation_in_short_runs_of_a_workload_until_it_has_done_its_work(Features workload, string work)
     {
-        SimulationOptions options = Shorter with { With = workload | Features.LateFollowers | Features.Platform, Engine = EngineLayout.Disk };
+        SimulationOptions options = Shorter with { With = workload | Features.Platform, Engine = EngineLayout.Disk };
         Assert.Contains(work, Enumerable.Range(301, 6).SelectMany(seed => SeedRun.RequireOk(options with { Seed = (ulong)seed }, output).Seen)
             .Where(seen => seen == work).Take(1));
     }
@@ -56,12 +56,6 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(203)]
     public void No_violation_with_three_nodes_and_one_group(ulong seed) =>
         SeedRun.RequireOk(Shorter with { Seed = seed, Nodes = 3, Groups = 1 }, output);
-
-    [Theory]
-    [InlineData(251)]
-    [InlineData(252)]
-    public void No_violation_with_late_followers(ulong seed) =>
-        SeedRun.RequireOk(Shorter with { Seed = seed, With = Features.LateFollowers }, output);
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public void No_violation_with_grain_states() => RunUntilSeen(Coverage.States);

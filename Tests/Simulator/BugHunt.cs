@@ -42,7 +42,7 @@ internal sealed class BugHunt(SimulationOptions options, TextWriter output)
         // The bugs of each workload lie together in their list.
         With = options.With | bug switch
         {
-            >= FaultPoint.FirstRankingKept => Features.None,
+            >= FaultPoint.RollCallSkipped => Features.None,
             >= FaultPoint.QuietByOneReplica => Features.Shipping,
             >= FaultPoint.WriteIgnoresGuard => Features.States,
             >= FaultPoint.EventOutlivesItsChange => Features.Streams,

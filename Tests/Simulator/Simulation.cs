@@ -57,7 +57,6 @@ public sealed class Simulation
             Nodes = options.Nodes,
             Groups = options.Groups,
             RandomOrder = true,
-            LateFollowers = options.Has(Features.LateFollowers),
             Faults = faults,
             Limits = options.Has(Features.States) ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
             LogSegmentBytes = 64 << 10,

@@ -50,9 +50,6 @@ public sealed record StoreClusterOptions
     /// <summary>Runs tasks in an order drawn from the seed instead of oldest first.</summary>
     public bool RandomOrder { get; init; }
 
-    /// <summary>Whether entries wait for the followers that the majority does not need, as on silos.</summary>
-    public bool LateFollowers { get; init; }
-
     /// <summary>Whether each replica has a timer that skips the ticks which it does not need, as on silos.</summary>
     public bool SparesTicks { get; init; }
 
@@ -324,7 +321,6 @@ public sealed partial class StoreCluster : IStoreConnection
                 Groups = _options.Groups,
                 Limits = _options.Limits,
                 Replica = _options.Replica,
-                LateFollowerDelay = _options.LateFollowers ? PromptFollowers.UsualDelay : null,
                 Controller = _options.Controller,
                 LogSegmentBytes = _options.LogSegmentBytes,
                 Time = life.Clock,

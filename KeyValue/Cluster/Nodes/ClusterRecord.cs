@@ -53,10 +53,7 @@ internal sealed class ClusterRecord(
     {
         var directory = new NodeDirectory(record.Members);
         var self = new FormationNode(node.Name, node.Storage.StoreId);
-        Links = new PeerLinks(record.Cluster, self, network, directory, node.Logger)
-        {
-            Delay = options.LateFollowerDelay is { } delay ? new SendDelay(delay, options.Time, options.Scheduler) : null,
-        };
+        Links = new PeerLinks(record.Cluster, self, network, directory, node.Logger);
         UseRecord(record, directory);
     }
 

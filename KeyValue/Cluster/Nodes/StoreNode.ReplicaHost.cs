@@ -57,10 +57,7 @@ public sealed partial class StoreNode : IReplicaHost
 
     StoreLimits IReplicaHost.LimitsOf(GroupId group) => LimitsOf(group);
 
-    bool IReplicaHost.HasLateFollowers => _options.LateFollowerDelay is not null;
-
-    void IReplicaHost.Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait) =>
-        Send(to, address, message, mayWait);
+    void IReplicaHost.Send(NodeName to, in MessageAddress address, RaftMessage message) => Send(to, address, message);
 
     void IReplicaHost.FlushLinks() => FlushLinks();
 

@@ -328,9 +328,9 @@ public sealed partial class StoreNode : IAsyncDisposable
         await Storage.DisposeAsync();
     }
 
-    internal void Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false)
+    internal void Send(NodeName to, in MessageAddress address, RaftMessage message)
     {
-        if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message, mayWait);
+        if (Folders.SpeaksWith(to)) _cluster.Links!.Append(to, address, message);
     }
 
     internal void FlushLinks() => _cluster.Links!.FlushSoon(_options.Scheduler);

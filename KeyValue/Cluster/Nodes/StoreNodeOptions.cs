@@ -88,9 +88,6 @@ public sealed record StoreNodeOptions
 
     public ReplicaOptions Replica { get; init; } = new();
 
-    /// <summary>How long entries wait for a follower that the majority does not need; null to send them at once.</summary>
-    internal TimeSpan? LateFollowerDelay { get; init; }
-
     /// <summary>Whether the node reports that it is busy, overloaded or slow. That needs a <see cref="Controller"/>.</summary>
     internal bool WatchesStrain { get; init; }
 

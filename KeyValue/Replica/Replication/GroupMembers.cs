@@ -30,8 +30,6 @@ internal sealed class GroupMembers(Replica replica)
     /// <summary>How many messages came from a node that does not hold the sending replica.</summary>
     public long Misplaced { get; private set; }
 
-    public PromptFollowers Prompt { get; } = new(replica.Faults);
-
     /// <summary>
     /// A replica's node in the current configuration or an earlier one. Earlier ones count so that a removed replica
     /// can still be notified.
@@ -60,7 +58,6 @@ internal sealed class GroupMembers(Replica replica)
 
     public void OnConfiguration(ConfigurationInForce change)
     {
-        Prompt.Clear();
         foreach (Member member in _configuration.Members) _formerNodes[member.Id] = member.Node;
         _configuration = change.Configuration;
         _strangers.Clear();

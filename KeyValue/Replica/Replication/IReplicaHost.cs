@@ -16,9 +16,6 @@ internal interface IReplicaHost
 
     ReplicaOptions ReplicaOptions { get; }
 
-    /// <summary>Whether messages ever wait; see <see cref="PromptFollowers"/>.</summary>
-    bool HasLateFollowers { get; }
-
     ILogger Logger { get; }
 
     FaultPoints Faults { get; }
@@ -77,8 +74,7 @@ internal interface IReplicaHost
     /// <summary>Whether space is so short that the node starts snapshots itself, one at a time.</summary>
     bool SchedulesSnapshots { get; }
 
-    /// <param name="mayWait">Whether the message may be sent a few milliseconds later, with others.</param>
-    void Send(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false);
+    void Send(NodeName to, in MessageAddress address, RaftMessage message);
 
     /// <summary>Sends the messages that a turn has queued.</summary>
     void FlushLinks();

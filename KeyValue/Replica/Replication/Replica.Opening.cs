@@ -59,7 +59,6 @@ public sealed partial class Replica
             MaxInFlightBytes = host.ReplicaOptions.MaxInFlightBytes,
             Faults = host.Faults,
         };
-        if (host.HasLateFollowers) options = options with { MaxInFlightAppends = PromptFollowers.MaxInFlightAppends };
         RaftState recovered = storage.Recovered.State with { Configuration = state.Descriptor.ToConfiguration() };
         if (state.LastApplied.Index > recovered.Snapshot.Index) recovered = SkipApplied(recovered, state, own.Group);
         // The log continues from a state that is missing, so this instance never runs its core.

@@ -26,8 +26,7 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
     public long Dropped => Interlocked.Read(ref _dropped);
 
     /// <summary>Adds a message to the next frame.</summary>
-    /// <returns>The length of that frame, or its limit if the message was dropped.</returns>
-    public int Append(in MessageAddress address, RaftMessage message)
+    public void Append(in MessageAddress address, RaftMessage message)
     {
         lock (_lock)
         {
@@ -35,12 +34,11 @@ internal sealed class PeerLink(NodeName peer, INetwork network, FrameHeader head
             if (_pending.Length < maxPendingBytes)
             {
                 _pending.Append(address, message);
-                return _pending.Length;
+                return;
             }
         }
         long dropped = Interlocked.Increment(ref _dropped);
         if (dropped % 1000 == 1) LinkLog.Dropped(logger, peer, dropped, maxPendingBytes);
-        return maxPendingBytes;
     }
 
     /// <summary>Sends the gathered messages. If a frame is still in flight, they are sent when it completes.</summary>

@@ -13,17 +13,11 @@ internal sealed class PeerLinks(
     private const int MaxPendingBytes = 64 << 20;
     private const int MaxPendingSnapshotBytes = 7 << 20;
 
-    /// <summary>A frame of this size gains nothing by waiting for more messages.</summary>
-    private const int MaxDelayedBytes = 128 << 10;
-
     // Never modified in place, only replaced.
     private volatile Peers _peers = new([], directory, cluster, self, network, logger);
 
     private volatile bool _hasUnsent;
     private bool _flushIsScheduled;
-
-    /// <summary>Null if every message is sent at once.</summary>
-    public SendDelay? Delay { get; init; }
 
     /// <summary>Updates the links to match a directory. Links to nodes that remain are kept.</summary>
     public void Update(NodeDirectory nodes) =>
@@ -33,13 +27,12 @@ internal sealed class PeerLinks(
     public long Appended => _peers.All.Sum(peer => peer.Messages.Appended + peer.Snapshots.Appended);
 
     /// <summary>Adds a message to the next frame, or drops it if the node has left the cluster.</summary>
-    /// <param name="mayWait">Whether the message may wait for the next one that must not; see <see cref="Delay"/>.</param>
-    public void Append(NodeName to, in MessageAddress address, RaftMessage message, bool mayWait = false)
+    public void Append(NodeName to, in MessageAddress address, RaftMessage message)
     {
         if (!_peers.ByName.TryGetValue(to, out Peer? peer)) return;
-        int pendingBytes = (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
-        if (!mayWait || pendingBytes > MaxDelayedBytes || Delay is null) MakeDue(peer);
-        else Delay.Begin(address.Group, message is AppendEntries append && append.LeaderCommit >= append.Previous.Index, this);
+        (message is SnapshotChunk ? peer.Snapshots : peer.Messages).Append(address, message);
+        Volatile.Write(ref peer.HasUnsent, true);
+        _hasUnsent = true;
     }
 
     /// <summary>
@@ -59,29 +52,15 @@ internal sealed class PeerLinks(
         Interlocked.Exchange(ref _flushIsScheduled, false);
         foreach (Peer peer in _peers.All)
         {
-            if (!Interlocked.Exchange(ref peer.IsDue, false)) continue;
+            if (!Interlocked.Exchange(ref peer.HasUnsent, false)) continue;
             peer.Messages.Flush();
             peer.Snapshots.Flush();
         }
     }
 
-    /// <summary>Sends the messages that wait too.</summary>
-    public void FlushAllSoon(TaskScheduler scheduler)
-    {
-        foreach (Peer peer in _peers.All) MakeDue(peer);
-        FlushSoon(scheduler);
-    }
-
-    private void MakeDue(Peer peer)
-    {
-        Volatile.Write(ref peer.IsDue, true);
-        _hasUnsent = true;
-    }
-
     private sealed record Peer(StoreId Store, PeerLink Messages, PeerLink Snapshots)
     {
-        /// <summary>Whether the links have a message that must not wait.</summary>
-        public bool IsDue;
+        public bool HasUnsent;
     }
 
     private sealed class Peers

@@ -121,30 +121,6 @@ public class PeerLinkTests
         }
     }
 
-    [Theory]
-    [InlineData(1, true, false)]
-    [InlineData(1, false, true)]
-    [InlineData(2, true, true)]
-    public void Entries_wait_longer_only_while_their_own_group_commits(uint laterGroup, bool commits, bool areSent)
-    {
-        FormationNode[] nodes = [new(new NodeName("node-1"), Header.From), new(new NodeName("node-2"), Header.To)];
-        var time = new VirtualTime(_scheduler);
-        var network = new SnapshotHoldingNetwork();
-        var links = new PeerLinks(Header.Cluster, nodes[0], network, new NodeDirectory(nodes), NullLogger.Instance)
-        {
-            Delay = new SendDelay(TimeSpan.FromMilliseconds(5), time, _scheduler),
-        };
-        for (ulong index = 1; index <= 10; index++)
-        {
-            links.Append(nodes[1].Name, new MessageAddress(new GroupId(index == 1 ? 1 : laterGroup), new(1), new(2)),
-                new AppendEntries(new Term(1), new EntryId(new Term(1), new LogIndex(index)), default,
-                    new LogIndex(commits ? index : 0)), mayWait: true);
-            time.Advance(TimeSpan.FromMilliseconds(1));
-            _scheduler.RunUntilIdle();
-        }
-        Assert.Equal(areSent, network.Sent.Count > 0);
-    }
-
     private PeerLink Link(int bound) => new(new NodeName("peer"), _network, Header, bound, NullLogger.Instance);
 
     private void Send(PeerLink link, ulong round) => _scheduler.Run(() =>
@@ -167,7 +143,6 @@ public class PeerLinkTests
             while (reader.TryReadNext(out _, out RaftMessage? message, out _))
             {
                 Sent.Add(message is SnapshotChunk part ? $"part {part.OffsetBytes}"
-                    : message is AppendEntries ? "append"
                     : $"heartbeat {Assert.IsType<Heartbeat>(message).Round}");
                 held |= message is SnapshotChunk;
             }

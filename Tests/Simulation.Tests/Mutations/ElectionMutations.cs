@@ -140,11 +140,6 @@ public sealed class ElectionMutations
         Assert.NotEqual(R(1), cluster.Leader.Id);
     });
 
-    [Fact]
-    public void Detects_a_leader_that_keeps_its_first_ranking() => Mutation.IsFound(
-        FaultPoint.FirstRankingKept, "a later write has waited",
-        faults => new KeyValue.Tests.Replication.LateFollowerTests(faults).Only_one_write_waits_when_the_disk_of_the_leader_slows_down());
-
     private static Cluster LeaderWithLease(FaultPoints faults)
     {
         Cluster cluster = CoreMutations.StartCluster(faults).Elect(1);

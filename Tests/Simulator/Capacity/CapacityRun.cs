@@ -55,7 +55,6 @@ internal sealed class CapacityRun
             Groups = splits?.Length + 1 ?? StoreNodeOptions.DefaultGroups,
             PerNode = options => options with { SplitKeys = splits },
             Controller = new ControllerOptions(),
-            LateFollowers = true,
             SparesTicks = true,
         });
         _nodes = new LimitedNodes(Cluster, costs);

@@ -6,32 +6,29 @@ public enum Features
 {
     None = 0,
 
-    /// <summary>Leaders let entries wait for the followers that their majority does not need. Needs disks.</summary>
-    LateFollowers = 1 << 0,
-
     /// <summary>The cluster repairs itself, and a platform stops and replaces its nodes. Needs disks.</summary>
-    Platform = 1 << 1,
+    Platform = 1 << 0,
 
     /// <summary>An application has grain states, with indexes, expiry, a history and a feed.</summary>
-    States = 1 << 2,
+    States = 1 << 1,
 
     /// <summary>An application has producers, staged events, queues' readers and subscribers.</summary>
-    Streams = 1 << 3,
+    Streams = 1 << 2,
 
     /// <summary>The store has a continuous backup, and a standby that is promoted in the end.</summary>
-    Shipping = 1 << 4,
+    Shipping = 1 << 3,
 
     /// <summary>A client takes backups and compares replicas.</summary>
-    Backups = 1 << 5,
+    Backups = 1 << 4,
 
     /// <summary>Clients delete and count ranges.</summary>
-    RangeDeletes = 1 << 6,
+    RangeDeletes = 1 << 5,
 
     /// <summary>A client restores small backups.</summary>
-    Fills = 1 << 7,
+    Fills = 1 << 6,
 
     /// <summary>Leaders offer silence as on a node with thousands of groups.</summary>
-    ManyGroups = 1 << 8,
+    ManyGroups = 1 << 7,
 }
 
 /// <summary>Where the nodes with disks keep their rows.</summary>

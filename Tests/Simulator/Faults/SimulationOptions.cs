@@ -12,8 +12,6 @@ public sealed record SimulationOptions
     /// <summary>The features beside which the store's own clients make few calls.</summary>
     internal const Features Workloads = Features.States | Features.Streams | Features.Shipping;
 
-    private const Features NeedDisks = Features.LateFollowers | Features.Platform;
-
     internal static readonly Features[] EachFeature = Enum.GetValues<Features>()[1..];
 
     public ulong Seed { get; init; } = 1;
@@ -40,7 +38,7 @@ public sealed record SimulationOptions
     public SimulatedStorage? Storage { get; init; }
 
     public SimulatedStorage StorageUsed => Storage
-        ?? ((With & NeedDisks) == 0 && Draw(nameof(Storage)) < 25 ? SimulatedStorage.Databases : SimulatedStorage.Disks);
+        ?? (!With.HasFlag(Features.Platform) && Draw(nameof(Storage)) < 25 ? SimulatedStorage.Databases : SimulatedStorage.Disks);
 
     /// <summary>Null to draw it from the seed.</summary>
     public EngineLayout? Engine { get; init; }
@@ -69,7 +67,7 @@ public sealed record SimulationOptions
     private bool NamesFaults => Faults.Count < Enum.GetValues<FaultKind>().Length;
 
     /// <summary>Whether this run has one feature.</summary>
-    public bool Has(Features feature) => (!NeedDisks.HasFlag(feature) || StorageUsed == SimulatedStorage.Disks)
+    public bool Has(Features feature) => (feature != Features.Platform || StorageUsed == SimulatedStorage.Disks)
         && (With.HasFlag(feature) || (!Without.HasFlag(feature) && Draw($"{feature}") < PercentOf(feature)));
 
     private static string List<T>(IEnumerable<T> items) => string.Join(',', items) is { Length: > 0 } list ? list : "none";
@@ -77,7 +75,7 @@ public sealed record SimulationOptions
     private int PercentOf(Features feature) => feature switch
     {
         Features.Platform when NamesFaults => Faults.Any(kind => kind >= FaultKind.Stop) ? 100 : 0,
-        Features.LateFollowers or Features.Platform => 75,
+        Features.Platform => 75,
         // Indexes and chunks are checked in backups.
         Features.Backups when Has(Features.States) => 100,
         // Each load keeps groups from becoming idle, or takes calls away from the checked history.

@@ -77,18 +77,12 @@ public sealed partial class Replica
     {
         if (!_members.TakesFrom(from, sender, message) || AwaitsBase || Snapshots.TryHandle(from, message)) return;
         if (message is ReadIndexRequest) Silence.NoteAsked();
-        if (message is AppendEntriesReply reply && reply.Term == Core.Term)
-            _members.Prompt.NoteAcknowledged(from, reply.MatchIndex, Core.Configuration);
         if (message is ReplicaDigest digest) Maintenance.Digests.OnDigest(from, digest);
         else if (message is SnapshotIndex index) Maintenance.Fills.OnMessage(from, index);
         else Core.Step(from, message, Now);
     }
 
-    internal void OnPersisted(ulong number)
-    {
-        Core.PersistCompleted(number, Now);
-        if (Core.Role == Role.Leader) _members.Prompt.NoteAcknowledged(Id, Core.DurableIndex, Core.Configuration);
-    }
+    internal void OnPersisted(ulong number) => Core.PersistCompleted(number, Now);
 
     internal void OnNodeChanged()
     {
@@ -144,8 +138,7 @@ public sealed partial class Replica
         if (Faults.Has(FaultPoint.MessagesWaitForEngine) && UnsavedBytes is not null && Snapshots.Taking.IsUnderWay)
             return;
         if (_members.AddressOf(to) is not { } node) return;
-        Host.Send(node, new MessageAddress(Group, Id, to), message,
-            mayWait: message is AppendEntries append && _members.Prompt.MayWait(to, append, Core.Configuration));
+        Host.Send(node, new MessageAddress(Group, Id, to), message);
     }
 
     internal void Leave(string why)
@@ -262,7 +255,6 @@ public sealed partial class Replica
         // Read the role again, because applying may have changed it.
         Leadership now = SeenNow;
         if (now.Role == Role.Leader) _duties.Clock.Restart();
-        _members.Prompt.Clear();
         _counters.CountElection(_lastSeen, now);
         // An idle group costs more while it waits to fall silent than its election did.
         if (!Host.Elections.IsCrowded) Silence.NoteAsked();
