@@ -1,10 +1,11 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
 /// <summary>
-/// The large rows that this process has written last, so that their next writes can be patches. The oldest are forgotten
-/// first, and a miss only costs a whole write. Thread-safe.
+/// Large rows that this process has written, so that their next writes can be patches. A miss only costs a whole write.
+/// Random rows make room: if the oldest did, a sweep over slightly more rows than fit would find none. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Rows that were read are not kept. A damaged leader would accept a patch of its own bytes, and stop its sound followers.
@@ -15,8 +16,9 @@ internal sealed class WrittenRows(long limitBytes)
     public const int LeastBytes = 1024;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<ReadOnlyMemory<byte>, LinkedListNode<WrittenRow>> _byKey = new(BytesComparer.Instance);
-    private readonly LinkedList<WrittenRow> _oldestFirst = new();
+    private readonly Dictionary<ReadOnlyMemory<byte>, int> _places = new(BytesComparer.Instance);
+    private readonly List<WrittenRow> _rows = [];
+    private SplitMix64 _random = new(0);
     private long _bytes;
 
     public static long DefaultLimitBytes { get; } = Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32, 64 << 20);
@@ -47,8 +49,8 @@ internal sealed class WrittenRows(long limitBytes)
     {
         lock (_lock)
         {
-            return _byKey.GetValueOrDefault(key)?.Value is { } row && row.Version == version
-                ? RowPatch.Copy(key, version, row.Bytes.Span)
+            return _places.TryGetValue(key, out int place) && _rows[place].Version == version
+                ? RowPatch.Copy(key, version, _rows[place].Bytes.Span)
                 : null;
         }
     }
@@ -59,30 +61,35 @@ internal sealed class WrittenRows(long limitBytes)
         row.Version = version;
         lock (_lock)
         {
-            if (_byKey.TryGetValue(row.Key, out LinkedListNode<WrittenRow>? other)) Remove(other);
-            _byKey[row.Key] = _oldestFirst.AddLast(row);
+            if (_places.TryGetValue(row.Key, out int other)) Remove(other);
+            _places[row.Key] = _rows.Count;
+            _rows.Add(row);
             _bytes += row.MemoryBytes;
-            while (_bytes > limitBytes) Remove(_oldestFirst.First!);
+            while (_bytes > limitBytes) RemoveAny();
         }
     }
 
-    /// <summary>Removes the key's own row, or else the row that a new one would push out.</summary>
+    /// <summary>Removes the key's own row, or else one that a new row would push out.</summary>
     private WrittenRow? Take(byte[] key, int length, out bool isOwn)
     {
         lock (_lock)
         {
-            isOwn = _byKey.TryGetValue(key, out LinkedListNode<WrittenRow>? node);
-            node ??= _bytes + length > limitBytes ? _oldestFirst.First : null;
-            if (node is not null) Remove(node);
-            return node?.Value;
+            isOwn = _places.TryGetValue(key, out int place);
+            return isOwn ? Remove(place) : _bytes + length > limitBytes && _rows.Count > 0 ? RemoveAny() : null;
         }
     }
 
-    private void Remove(LinkedListNode<WrittenRow> node)
+    private WrittenRow RemoveAny() => Remove((int)(_random.Next() % (ulong)_rows.Count));
+
+    private WrittenRow Remove(int place)
     {
-        _byKey.Remove(node.Value.Key);
-        _oldestFirst.Remove(node);
-        _bytes -= node.Value.MemoryBytes;
+        WrittenRow row = _rows[place];
+        _rows[place] = _rows[^1];
+        _places[_rows[place].Key] = place;
+        _rows.RemoveAt(_rows.Count - 1);
+        _places.Remove(row.Key);
+        _bytes -= row.MemoryBytes;
+        return row;
     }
 }
 

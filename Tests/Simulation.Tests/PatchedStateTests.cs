@@ -12,20 +12,37 @@ public sealed class PatchedStateTests
     }
 
     [Fact]
-    public void A_silo_remembers_the_latest_rows_within_its_limit_and_forgets_one_whose_write_has_failed()
+    public void A_silo_remembers_rows_within_its_limit_and_forgets_one_whose_write_has_failed()
     {
         var written = new WrittenRows(limitBytes: 100_000);
         byte[] value = new byte[10_000];
         for (byte key = 0; key < 100; key++) written.Keep(written.Replace([key], 0, value, stamp: 1, out _), version: 7);
 
-        Assert.False(IsPatched(99, version: 8));
-        Assert.Equal([98, 97, 96, 95, 94, 93, 92, 91], Enumerable.Range(0, 99).Reverse().Where(key => IsPatched(key, version: 7)).ToArray());
-        Assert.False(IsPatched(98, version: 7));
+        int[] known = [.. Enumerable.Range(0, 100).Where(key => written.CopyOf([(byte)key], version: 7) is not null)];
+        Assert.Equal(9, known.Length);
+        Assert.False(IsPatched(known[0], version: 8));
+        Assert.All(known[1..], key => Assert.True(IsPatched(key, version: 7)));
+        Assert.False(IsPatched(known[1], version: 7));
 
         bool IsPatched(int key, long version)
         {
             written.Replace([(byte)key], version, value, stamp: 2, out byte[]? patch);
             return patch is not null;
         }
+    }
+
+    [Fact]
+    public void Most_writes_of_a_sweep_over_a_tenth_more_rows_than_fit_are_patches()
+    {
+        const int Rows = 200, Sweeps = 10;
+        var written = new WrittenRows(limitBytes: 2_000_000);
+        byte[] value = new byte[10_000];
+        int patches = 0;
+        for (int write = 0; write < Rows * (Sweeps + 1); write++)
+        {
+            written.Keep(written.Replace([(byte)(write % Rows)], 7, value, stamp: 1, out byte[]? patch), version: 7);
+            if (patch is not null) patches++;
+        }
+        Assert.InRange(patches, 0.7 * Rows * Sweeps, 0.95 * Rows * Sweeps);
     }
 }
