@@ -41,10 +41,13 @@ internal sealed record ClusterVerdict(string Level, string Text)
         : new(problem is null ? "good" : "warning",
             $"This cluster is a standby, {behind} s behind its destination. It runs no grains until you promote it.");
 
-    private static string? WarningOfLoad(ClusterStatus status)
+    private static string? WarningOfSlowSilo(ClusterStatus status) =>
+        status.Nodes.FirstOrDefault(node => node.Health?.WhySlow is not null) is { } slow
+            ? $"{slow.Node} is slow; {slow.Health!.WhySlow}."
+            : null;
+
+    private static string? WarningOfOverload(ClusterStatus status)
     {
-        if (status.Nodes.FirstOrDefault(node => node.Health?.WhySlow is not null) is { } slow)
-            return $"{slow.Node} is slow; {slow.Health!.WhySlow}.";
         string[] limits = [.. status.Nodes.Where(node => node.Health?.WhyOverloaded is not null)
             .GroupBy(node => node.Health!.WhyOverloaded, node => node.Node, (why, nodes) => $"On {List([.. nodes])}, {why}.")];
         return limits is [] ? null : $"The store is overloaded, so calls wait. {string.Join(' ', limits)}";
@@ -60,7 +63,7 @@ internal sealed record ClusterVerdict(string Level, string Text)
         if (cluster.Status.Replicas.FirstOrDefault(replica => replica.Role == "failed") is { } failed)
             return $"The replica of {failed.Group} on {failed.Node} has failed ({failed.Reason}): restart that silo.";
         if (cluster.Nodes is null)
-            return WarningOfLoad(cluster.Status) ?? "The controller does not answer, so nothing is repaired: check the silos that hold g0.";
+            return WarningOfOverload(cluster.Status) ?? "The controller does not answer, so nothing is repaired: check the silos that hold g0.";
         if (cluster.Nodes.FirstOrDefault(node => node is { State: NodeState.Suspect or NodeState.Gone, Replicas: > 0 })
             is { } silent)
             return $"{silent.Name} does not reach the others, and all keys are still served: check its network.";
@@ -83,8 +86,10 @@ internal sealed record ClusterVerdict(string Level, string Text)
             if (node.Health?.CertificateEnd is { } end && end - now < CertificateWarning)
                 return $"The certificate of {node.Node} ends on {end.UtcDateTime:s}Z: replace its files.";
         }
-        return WarningOfLoad(cluster.Status) ?? cluster.Status.Nodes.Where(node => node.Health?.Notice is not null)
-            .Select(node => $"Look at {node.Node}: {node.Health!.Notice!.TrimEnd('.')}.").FirstOrDefault();
+        return WarningOfOverload(cluster.Status)
+            ?? cluster.Status.Nodes.Where(node => node.Health?.Notice is not null)
+                .Select(node => $"Look at {node.Node}: {node.Health!.Notice!.TrimEnd('.')}.").FirstOrDefault()
+            ?? WarningOfSlowSilo(cluster.Status);
     }
 
     private static string Count(int count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";

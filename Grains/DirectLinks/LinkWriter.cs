@@ -59,10 +59,9 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
             Dispose();
             return false;
         }
-        if (isPoolLate?.Invoke() == true)
-            _ = Task.Factory.StartNew(Flush, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        if (isPoolLate?.Invoke() == true && TryFlushOnNewThread()) return true;
         // A write must not resume on a grain's scheduler, because the grain can end first.
-        else if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
+        if (TaskScheduler.Current == TaskScheduler.Default) _ = FlushAsync();
         else SharedWork.Start(static writer => ((LinkWriter)writer!).FlushAsync(), this, TaskCreationOptions.None, loop);
         return true;
     }
@@ -90,6 +89,20 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
         catch (OutOfMemoryException)
         {
             _waiting.Truncate(length);
+            return false;
+        }
+    }
+
+    /// <returns>False if the process may start no further thread.</returns>
+    private bool TryFlushOnNewThread()
+    {
+        try
+        {
+            _ = Task.Factory.StartNew(Flush, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            return true;
+        }
+        catch (TaskSchedulerException)
+        {
             return false;
         }
     }

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells the store what the seeds know. Thread-safe.</summary>
 internal sealed class SeedRecords(SeedGroup seeds, SeedList list) : ISeedRecords
 {
-    private volatile bool _holdsTableReplica;
+    private volatile bool _isReady;
 
     /// <summary>How many seeds should answer and hold the table.</summary>
     public int WantedHolders => Math.Max(list.Holders, Math.Min(list.Replicas, seeds.ReplicaCount));
@@ -16,9 +16,8 @@ internal sealed class SeedRecords(SeedGroup seeds, SeedList list) : ISeedRecords
     {
         get
         {
-            if (!_holdsTableReplica)
-                _holdsTableReplica = !seeds.IsNew || !seeds.LacksTable || seeds.Links.Holders.Count >= WantedHolders;
-            return _holdsTableReplica ? null : "the membership table lacks a replica that this silo is about to get";
+            if (!_isReady) _isReady = !seeds.IsNew || !seeds.LacksTable || seeds.Links.Holders.Count >= WantedHolders;
+            return _isReady ? null : "the membership table lacks a replica that this silo is about to get";
         }
     }
 

@@ -10,13 +10,28 @@ internal sealed class BusyMembership(SiloNodes nodes, IOptionsMonitor<ClusterMem
 {
     private const int OverloadFactor = 2;
 
-    private readonly int _missedProbes = membership.CurrentValue.NumMissedProbesLimit;
+    private (ClusterMembershipOptions Options, int UsualLimit)? _raised;
 
+    /// <summary>The seeds' tick is the clock for both.</summary>
     public void Follow(SeedGroup? seeds) => seeds?.FollowLoad(() =>
     {
-        // Orleans reads this limit anew for each probe's result.
-        bool isOverloaded = nodes.FormedStore?.Control?.Strain?.Overload is not null;
-        membership.CurrentValue.NumMissedProbesLimit = isOverloaded ? OverloadFactor * _missedProbes : _missedProbes;
+        SetProbeLimit(isOverloaded: nodes.FormedStore?.Control?.Strain?.Overload is not null);
         return nodes.IsClusterBusy;
     });
+
+    /// <summary>Orleans reads this limit anew for each probe's result.</summary>
+    internal void SetProbeLimit(bool isOverloaded)
+    {
+        if (isOverloaded && _raised is null)
+        {
+            ClusterMembershipOptions current = membership.CurrentValue;
+            _raised = (current, current.NumMissedProbesLimit);
+            current.NumMissedProbesLimit *= OverloadFactor;
+        }
+        else if (!isOverloaded && _raised is var (options, usualLimit))
+        {
+            options.NumMissedProbesLimit = usualLimit;
+            _raised = null;
+        }
+    }
 }

@@ -3,9 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>
-/// A node's write-ahead log, on a disk or in a database, shared by all its groups.
-/// Any thread may queue requests. A write loop
-/// on the scheduler writes all queued requests as one batch, answers them, and continues with the requests that arrived
+/// A node's write-ahead log, on a disk or in a database, shared by all its groups. Any thread may queue requests. A write
+/// loop on the scheduler writes all queued requests as one batch, answers them, and continues with the requests that arrived
 /// meanwhile. One run of this loop is called a turn, and only one turn runs at a time.
 /// </summary>
 internal sealed partial class Journal

@@ -128,7 +128,7 @@ export function offerPromotion() {
     fields: [
       select("If the destination holds another timeline of the store", "thisHistory", "false", [
         ["false", "Refuse the promotion"],
-        ["true", "Promote this standby's history anyway"],
+        ["true", "Promote this standby's timeline anyway"],
       ]),
     ],
     plan: async (values) => (await ask(values, true)) + (values.thisHistory === "true" ? choice : ""),
