@@ -82,7 +82,8 @@ function copyOf(move, now) {
 /** @param {Move[]} rows @param {Cluster} cluster */
 function movesCard(rows, cluster) {
   /** @param {Move} move */
-  const finish = ({ storage, service }) => offerAction("finish-move", "Finish the migration", () => ({ storage, service }));
+  const finish = ({ storage, service }) =>
+    offerAction("finish-move", "Finish the migration", () => ({ storage, service }));
   const problems = rows.flatMap((move) => move.problems.map((text) => ({ storage: move.storage, text })));
   return card(
     "Migrations from other providers",
