@@ -59,6 +59,7 @@ internal static class CapacityCommand
             Console.WriteLine($"  a write: {figures.EachWrite}");
         }
         foreach (string decision in run.Decisions.Take(5)) Console.WriteLine(decision);
+        if (run.FirstFailure is { } failure) Console.WriteLine($"The first failure: {failure}");
     }
 
     private static Option<int> Number(string name, int usual, string description) =>

@@ -70,6 +70,8 @@ internal sealed class CapacityRun
 
     public long Failures { get; private set; }
 
+    public KeyValueException? FirstFailure { get; private set; }
+
     public int BusyGroups => Ask(new ListGroupsRequest()).Groups.Count(group => group.OperationsPerSecond > 10);
 
     public IReadOnlyList<string> Decisions => Ask(new BalanceStatusRequest()).Balance!.Recent;
@@ -167,9 +169,10 @@ internal sealed class CapacityRun
                 TimeSpan pause = began + (CallPeriod * (0.5 + _random.NextDouble())) - Cluster.Time.Now;
                 if (pause > TimeSpan.Zero) await Task.Delay(pause, Cluster.Time);
             }
-            catch (KeyValueException)
+            catch (KeyValueException failure)
             {
                 Failures++;
+                FirstFailure ??= failure;
                 await Task.Delay(TimeSpan.FromSeconds(1), Cluster.Time);
             }
         }
