@@ -25,6 +25,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     // Null while all waiting calls fit into one batch.
     private volatile Backlog? _backlog;
 
+    // When the leader may get the next notice of that backlog.
+    private TimeSpan _tellAt;
+
     /// <summary>Whether calls wait for more than the batch that is in flight.</summary>
     public bool IsBehind => _backlog is not null || MustAskForRoom;
 
@@ -157,12 +160,19 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private void NoteProgress()
     {
-        if (IsBehind) Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline());
+        if (IsBehind) TellLeader(Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline()));
         lock (_lock)
         {
             if (_batch.RemoveAll(static o => o.IsEnded) is > 0 and var ended) _backlog?.NoteAnswered(ended, Client.Now);
         }
         LastProblem = IsBehind ? "it waited behind other calls" : NotSent;
+    }
+
+    private void TellLeader(TimeSpan waited)
+    {
+        if (waited < NodeStrain.LongWait || Client.Now < _tellAt || Kind == RequestKind.StaleRead) return;
+        _tellAt = Client.Now + BacklogNotice.Period;
+        _ = Client.Connection.ExecuteAsync(Group, BacklogNotice.Request);
     }
 
     /// <summary>Notes that the leader is full, and returns about how large the next batch will be; 0 if no call waits.</summary>

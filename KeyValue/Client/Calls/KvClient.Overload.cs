@@ -7,10 +7,13 @@ public sealed partial class KvClient
     private long _backlogServedAt;
 
     /// <param name="deadline">Of the oldest call that was answered.</param>
-    internal void NoteBacklogServed(TimeSpan deadline)
+    /// <returns>How long that call has waited.</returns>
+    internal TimeSpan NoteBacklogServed(TimeSpan deadline)
     {
         Volatile.Write(ref _backlogServedAt, Now.Ticks);
-        Options.BacklogServed?.Invoke(Now - (deadline - Options.BoundedTimeout));
+        TimeSpan waited = Now - (deadline - Options.BoundedTimeout);
+        Options.BacklogServed?.Invoke(waited);
+        return waited;
     }
 
     /// <summary>

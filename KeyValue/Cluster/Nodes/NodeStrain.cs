@@ -13,7 +13,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
     private const double LeastBusySlowness = 2;
 
     /// <summary>A call that waits this long behind others shows an overload.</summary>
-    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
 
     /// <summary>The longest pauses come when the collector deals with what a burst has allocated.</summary>
     private static readonly TimeSpan BusyFor = TimeSpan.FromSeconds(5);
@@ -25,7 +25,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
     private readonly OverloadWatch _overload = new();
     private readonly Lock _lock = new();
     private long _busyUntilTicks;
-    private long _roomWaits;
+    private long _longWaits;
     private TimeSpan _tellAt;
     private StrainNotice _told = new(IsBusy: false, IsSlow: false);
     private TimeSpan _warnAt;
@@ -56,12 +56,12 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
 
     public void Tick(TimeSpan now)
     {
-        long roomWaits = node.Counters[StoreCount.RoomWaits];
+        long longWaits = node.Counters[StoreCount.LongWaits];
         bool waitsForCheckpoints = node.Space.Memory.AreWritesAhead;
-        if (Interlocked.Exchange(ref _roomWaits, roomWaits) != roomWaits || waitsForCheckpoints) NoteBacklog(LongWait);
+        if (Interlocked.Exchange(ref _longWaits, longWaits) != longWaits || waitsForCheckpoints) NoteBacklog(LongWait);
         TimeSpan flushing = waitsForCheckpoints ? LongWait : node.Storage.StalledFor;
         _overload.Tick(now, flushing, node.HasRealCores && ProcessCores.AreAllInUse());
-        if (CanTell) Probes.Tick(node.Directory, now);
+        if (CanTell) Probes.Tick(node.Directory, now, isOverloaded: Overload is not null);
         TellIfDue(now);
     }
 

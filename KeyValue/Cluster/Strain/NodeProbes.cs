@@ -15,6 +15,12 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
 
     private static readonly TimeSpan HarmlessLag = TimeSpan.FromMilliseconds(5);
 
+    /// <summary>The echoes of an overloaded node wait behind its work, and the next leader would fare no better.</summary>
+    private static readonly TimeSpan HarmlessLagInOverload = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Its probers need up to two rounds to see that an overload has ended.</summary>
+    private static readonly TimeSpan OverloadShowsFor = TimeSpan.FromSeconds(12);
+
     /// <summary>A node that is unheard for this long is down, and no longer counts.</summary>
     private static readonly TimeSpan AbsentAfter = TimeSpan.FromSeconds(3);
 
@@ -29,7 +35,7 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
     private readonly SortedDictionary<NodeName, (TimeSpan? Lag, TimeSpan At)> _probers = [];
     private (TimeSpan Own, TimeSpan Peers, TimeSpan At)? _finding;
     private (TimeSpan Length, TimeSpan? EndedAt) _slowFor = (LeastSlowFor, null);
-    private TimeSpan _probeAt;
+    private TimeSpan _probeAt, _overloadShowsUntil;
     private ulong _number;
 
     /// <summary>Null unless this node is slow.</summary>
@@ -40,7 +46,7 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
             lock (_lock)
             {
                 return _finding is not { } found ? null : FormattableString.Invariant(
-                    $"its answers come {found.Own.TotalMilliseconds:F0} ms late on average, and those of its peers {found.Peers.TotalMilliseconds:F0} ms");
+                    $"its answers came {found.Own.TotalMilliseconds:F0} ms late on average, and those of its peers {found.Peers.TotalMilliseconds:F0} ms");
             }
         }
     }
@@ -50,11 +56,12 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
         ? _probers.Values.Min(prober => prober.Lag)
         : null;
 
-    public void Tick(NodeDirectory nodes, TimeSpan now)
+    public void Tick(NodeDirectory nodes, TimeSpan now, bool isOverloaded)
     {
         var probes = new List<(NodeName To, Probe Probe)>();
         lock (_lock)
         {
+            if (isOverloaded) _overloadShowsUntil = now + OverloadShowsFor;
             if (now < _probeAt) return;
             // A fixed period could miss pauses that have the same one.
             _probeAt = now + TimeSpan.FromMilliseconds(200 + (nextRandom() % 100));
@@ -97,7 +104,8 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
     private void Judge(TimeSpan now)
     {
         if (now - _finding?.At > _slowFor.Length) (_finding, _slowFor.EndedAt) = (null, now);
-        if (OwnLag is not { } own || own <= HarmlessLag || _probed.Count < Probers || _probed.Values.Any(peer => peer.ToldLag is null)) return;
+        TimeSpan harmless = now < _overloadShowsUntil ? HarmlessLagInOverload : HarmlessLag;
+        if (OwnLag is not { } own || own <= harmless || _probed.Count < Probers || _probed.Values.Any(peer => peer.ToldLag is null)) return;
         TimeSpan peers = _probed.Values.Max(peer => peer.ToldLag!.Value);
         if (own <= SlowFactor * peers && !node.Faults.Has(FaultPoint.SlowWithoutComparison)) return;
         if (_finding is null)

@@ -121,6 +121,40 @@ public sealed class StrainMutations
         Assert.Null(leader.GetStatus().Health!.WhyOverloaded);
     }
 
+    [Fact]
+    public void A_leader_is_overloaded_while_calls_wait_for_it_in_the_queue_of_a_single_client()
+    {
+        StoreCluster cluster = Start(seed: 1);
+        StoreNode leader = cluster.Nodes[cluster.Leader()];
+        foreach (SimulatedDisk disk in cluster.Disks.Values) disk.Latency = _ => new ValueTask(Task.Delay(Seconds(0.1), cluster.Time));
+        KvClient client = cluster.CreateClient(new() { Timeout = Seconds(8) });
+        byte[] value = new byte[100_000];
+        for (int put = 0; put < 150; put++) cluster.Begin(() => client.PutAsync(new byte[] { 1 }, value));
+        cluster.RunFor(Seconds(5));
+        Assert.StartsWith("the disk is the limit", leader.GetStatus().Health!.WhyOverloaded);
+        cluster.RunFor(Seconds(8));
+        Assert.Null(leader.GetStatus().Health!.WhyOverloaded);
+    }
+
+    [Theory]
+    [InlineData(false, 0.04, true)]
+    [InlineData(true, 0.04, false)]
+    [InlineData(true, 0.3, true)]
+    public void An_overloaded_node_is_slow_only_if_it_is_very_late(bool isOverloaded, double pauseSeconds, bool isSlow)
+    {
+        StoreCluster cluster = Start(seed: 1);
+        NodeName node = cluster.Leader();
+        for (TimeSpan end = cluster.Time.Now + Seconds(30); cluster.Time.Now < end;)
+        {
+            if (isOverloaded) cluster.Nodes[node].Control!.Strain!.NoteBacklog(NodeStrain.LongWait);
+            cluster.Pause(node);
+            cluster.RunFor(Seconds(pauseSeconds));
+            cluster.Resume(node);
+            cluster.RunFor(Seconds(pauseSeconds / 4));
+        }
+        Assert.Equal(isSlow ? [node] : [], SlowNodes(cluster));
+    }
+
     private static StoreCluster Start(int seed, FaultPoints faults = default, int nodes = 3, bool isSilent = true, bool balances = true)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions

@@ -31,8 +31,8 @@ internal enum StoreCount
     ReadBatches,
     BusyRequests,
 
-    /// <summary>Times that a leader has found a client that had long been in its waiting line.</summary>
-    RoomWaits,
+    /// <summary>Times that a leader has found a client that had long been in its waiting line, or got a <see cref="BacklogNotice"/>.</summary>
+    LongWaits,
     Elections,
     TimeoutElections,
     LeaderChanges,

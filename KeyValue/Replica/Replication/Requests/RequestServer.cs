@@ -38,6 +38,7 @@ internal sealed class RequestServer(
             if (CountAheadRequest.TryDecode(request.Request, out ReadOnlySpan<byte> delete))
                 DeleteCounting.Serve(replica, request, delete);
             else if (RoomRequest.TryDecode(request.Request, out RoomRequest room)) Writes.AskForRoom(request, room);
+            else if (BacklogNotice.Is(request.Request)) NoteBacklog(request);
             else changes.OnRequest(request);
             return;
         }
@@ -129,6 +130,12 @@ internal sealed class RequestServer(
         _answers.Reset();
         for (int i = 0; i < count; i++) _answers.Add(AnswerStatus.Frozen);
         return new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.LeaderNode);
+    }
+
+    private void NoteBacklog(RequestInput notice)
+    {
+        if (Core.Role == Role.Leader) replica.Host.Counters.Add(StoreCount.LongWaits, 1);
+        replica.Answer(notice, GroupReply.Of(GroupReplyStatus.Answered, replica.LeaderNode));
     }
 
     /// <summary>Whether a stale read could miss rows of the backup. The store's own records are exempt: they tell silos if the restore has ended.</summary>

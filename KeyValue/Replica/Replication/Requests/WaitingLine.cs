@@ -49,7 +49,7 @@ internal sealed class WaitingLine(Replica replica)
         if (IsEmpty) return;
         TimeSpan now = replica.Now;
         _places.RemoveAll(place => place.Question is null && now - place.Since >= Timeout);
-        if (_places is [var first, ..] && now - first.EnteredAt >= Timeout) replica.Host.Counters.Add(StoreCount.RoomWaits, 1);
+        if (_places is [var first, ..] && now - first.EnteredAt >= Timeout) replica.Host.Counters.Add(StoreCount.LongWaits, 1);
         foreach (Place place in _places)
         {
             if (roomBytes > 0 || now - place.Since >= Timeout) End(place, roomBytes > 0 ? RoomStatus.Kept : RoomStatus.Full);
