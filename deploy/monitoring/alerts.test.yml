@@ -237,3 +237,28 @@ tests:
             exp_annotations:
               summary: "Undelivered events in shop were removed."
               description: "Fix the subscriber that is behind, or raise MaxRetainedBytes."
+  - interval: 1m
+    input_series:
+      - {series: 'raft_overloaded_nodes{job="shop", instance="s1", resource="disk"}', values: 0x9 1x60}
+      - {series: 'raft_overloaded_nodes{job="shop", instance="s1", resource="processor"}', values: 0x69}
+    alert_rule_test:
+      - {alertname: RaftOverloaded, eval_time: 9m}
+      - alertname: RaftOverloaded
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, instance: s1}
+            exp_annotations:
+              summary: "Calls wait for s1, because it is overloaded."
+              description: "'kv status' names the resource that is the limit."
+  - interval: 1m
+    input_series:
+      - {series: 'raft_slow_nodes{job="shop", instance="s1"}', values: 0x9 1x60}
+    alert_rule_test:
+      - {alertname: RaftSiloSlow, eval_time: 9m}
+      - alertname: RaftSiloSlow
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, instance: s1}
+            exp_annotations:
+              summary: "s1 answers much later than the other silos."
+              description: "Check its host and its network."

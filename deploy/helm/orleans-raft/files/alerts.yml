@@ -80,6 +80,20 @@ groups:
         annotations:
           summary: "One flush in a hundred takes more than 250 ms on {{ $labels.instance }}."
           description: "Give the silo a faster disk, or one of its own."
+      - alert: RaftOverloaded
+        expr: max by (job, instance) (raft_overloaded_nodes) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Calls wait for {{ $labels.instance }}, because it is overloaded."
+          description: "'kv status' names the resource that is the limit."
+      - alert: RaftSiloSlow
+        expr: raft_slow_nodes > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} answers much later than the other silos."
+          description: "Check its host and its network."
       - alert: RaftRequestsFail
         expr: >-
           sum by (job) (rate(raft_request_duration_seconds_count{outcome=~"Unavailable|Unknown|OutcomeUnknown|Busy|UnexpectedError|.*Full"}[5m]))
