@@ -114,6 +114,7 @@ public sealed partial class ChartTests
             ("image.repository=", "repository"), ("replicas=5", "replicas"), ("backup.too=x", "too"), ("copies=2", "copies"),
             ("silos=2", "at least copies"), ("tls.secretName=mine", "need each other"), ("backup.to=/tmp/b", "backup.claimName"),
             ("tls.optionalClientCert=true", "needs tokens.data"), ("application.enabled=true", "needs image.tag"),
+            ("image.repository=shop:1.0", "repository"), ("env[0].name=OrleansRaft__Groups,env[0].value=6", "value"),
         ];
         foreach ((string values, string reason) in mistakes)
         {
