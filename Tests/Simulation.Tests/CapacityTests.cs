@@ -63,7 +63,7 @@ public sealed class CapacityTests(ITestOutputHelper output)
     [Fact]
     public void States_with_an_index_split_once_the_idle_nodes_gain_more_than_spanning_commits_cost()
     {
-        var run = new CapacityRun(12, KeyPattern.IndexedStates, seed: 1, s_costs);
+        var run = new CapacityRun(16, KeyPattern.IndexedStates, seed: 1, s_costs);
         run.StartCallers(32, clients: 1);
         run.Measure(16);
         Assert.InRange(run.Cluster.GroupIds().Length, StoreNodeOptions.DefaultGroups + 1, 12);

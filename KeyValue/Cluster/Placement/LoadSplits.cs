@@ -10,6 +10,12 @@ internal sealed class LoadSplits(PlacementRound round)
     private const double Margin = 0.22, MarginBesideIdle = 0.15, Idle = 0.5, LeastGroup = 0.2;
     private const int MostShownKeyBytes = 160;
 
+    /// <summary>
+    /// For each replica, the nodes that spanning commits need to beat one group. That is more than <see cref="GroupLoad.SpanningCost"/>,
+    /// because the nodes without a replica already run most of the grains.
+    /// </summary>
+    private const double NodesForSpanning = 5;
+
     public void Run()
     {
         // A move that is under way may make the next one possible.
@@ -39,7 +45,7 @@ internal sealed class LoadSplits(PlacementRound round)
 
     /// <summary>Commits that span groups pay off if all nodes together can do more of them than one group's nodes do now.</summary>
     private byte[]? KeyFor(SplitAdvice advice) => advice is { Verdict: SplitVerdict.SpanningCommits, SpanningTenths: > 0 and var tenths }
-        && round.Targets.Count > round.Options.ReplicaCount * double.Lerp(1, GroupLoad.SpanningCost, tenths / 10.0)
+        && round.Targets.Count > round.Options.ReplicaCount * double.Lerp(1, NodesForSpanning, tenths / 10.0)
             ? advice.Key
             : advice.SplitKey;
 
