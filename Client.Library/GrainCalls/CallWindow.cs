@@ -8,12 +8,19 @@ namespace Orleans.Raft.Client;
 internal sealed class CallWindow(long capacityBytes, long leastCallBytes)
 {
     private readonly Lock _lock = new();
-    private readonly LinkedList<(long Bytes, TaskCompletionSource<IDisposable> Turn)> _waiting = [];
+    private readonly LinkedList<(long Bytes, long Began, TaskCompletionSource<IDisposable> Turn)> _waiting = [];
     private long _runningBytes;
     private int _waitingCalls;
 
     /// <summary>Whether a call may start without a turn.</summary>
     public bool HasRoom => Volatile.Read(ref _waitingCalls) == 0 && Volatile.Read(ref _runningBytes) < capacityBytes;
+
+    /// <summary>How long the first waiting call has waited; zero if there is none.</summary>
+    public TimeSpan LongestWait()
+    {
+        if (Volatile.Read(ref _waitingCalls) == 0) return TimeSpan.Zero;
+        lock (_lock) return _waiting.First is { Value: var first } ? TimeProvider.System.GetElapsedTime(first.Began) : TimeSpan.Zero;
+    }
 
     /// <summary>Counts a call that starts, until the result is disposed of.</summary>
     public Share Enter(long bytes)
@@ -27,10 +34,10 @@ internal sealed class CallWindow(long capacityBytes, long leastCallBytes)
     public async Task<IDisposable?> WaitForTurnAsync(long bytes, TimeSpan limit)
     {
         var turn = new TaskCompletionSource<IDisposable>(TaskCreationOptions.RunContinuationsAsynchronously);
-        LinkedListNode<(long, TaskCompletionSource<IDisposable>)> place;
+        LinkedListNode<(long, long, TaskCompletionSource<IDisposable>)> place;
         // The call is counted before the room is looked at. So either it sees the room, or a call that leaves sees it.
         Interlocked.Increment(ref _waitingCalls);
-        lock (_lock) place = _waiting.AddLast((bytes, turn));
+        lock (_lock) place = _waiting.AddLast((bytes, TimeProvider.System.GetTimestamp(), turn));
         GiveTurns();
         // A timer cannot wait for longer than some weeks.
         await ((Task)turn.Task).WaitAsync(limit.TotalDays < 1 ? limit : Timeout.InfiniteTimeSpan)

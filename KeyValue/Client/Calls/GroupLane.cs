@@ -25,9 +25,6 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     // Null while all waiting calls fit into one batch.
     private volatile Backlog? _backlog;
 
-    // When the leader may get the next notice of that backlog.
-    private TimeSpan _tellAt;
-
     /// <summary>Whether calls wait for more than the batch that is in flight.</summary>
     public bool IsBehind => _backlog is not null || MustAskForRoom;
 
@@ -160,19 +157,13 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private void NoteProgress()
     {
-        if (IsBehind) TellLeader(Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline()));
+        TimeSpan waited = IsBehind ? Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline()) : default;
+        if (Kind != RequestKind.StaleRead) Client.TellOfLongWait(Group, waited);
         lock (_lock)
         {
             if (_batch.RemoveAll(static o => o.IsEnded) is > 0 and var ended) _backlog?.NoteAnswered(ended, Client.Now);
         }
         LastProblem = IsBehind ? "it waited behind other calls" : NotSent;
-    }
-
-    private void TellLeader(TimeSpan waited)
-    {
-        if (waited < NodeStrain.LongWait || Client.Now < _tellAt || Kind == RequestKind.StaleRead) return;
-        _tellAt = Client.Now + BacklogNotice.Period;
-        _ = Client.Connection.ExecuteAsync(Group, BacklogNotice.Request);
     }
 
     /// <summary>Notes that the leader is full, and returns about how large the next batch will be; 0 if no call waits.</summary>

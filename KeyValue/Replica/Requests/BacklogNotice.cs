@@ -9,7 +9,8 @@ internal static class BacklogNotice
 {
     private const byte Mark = 0x82;
 
-    public static TimeSpan Period { get; } = TimeSpan.FromMilliseconds(500);
+    /// <summary>A client sends one in this time, however many groups it calls.</summary>
+    public static TimeSpan Period { get; } = TimeSpan.FromMilliseconds(100);
 
     public static GroupRequest Request { get; } = new(RequestKind.Watch, (byte[])[Mark]);
 

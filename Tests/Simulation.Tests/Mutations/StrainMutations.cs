@@ -137,6 +137,22 @@ public sealed class StrainMutations
     }
 
     [Theory]
+    [InlineData(0.5, false)]
+    [InlineData(1, true)]
+    public void A_leader_is_overloaded_while_calls_wait_long_before_they_get_to_its_client(double waitSeconds, bool isOverloaded)
+    {
+        StoreCluster cluster = Start(seed: 1);
+        KvClient client = cluster.CreateClient();
+        client.WaitInFront = () => Seconds(waitSeconds);
+        for (int tenth = 0; tenth < 50; tenth++)
+        {
+            cluster.Begin(() => client.PutAsync(new byte[] { 1 }, new byte[1]));
+            cluster.RunFor(Seconds(0.1));
+        }
+        Assert.Equal(isOverloaded, cluster.Nodes[cluster.Leader()].GetStatus().Health!.WhyOverloaded is not null);
+    }
+
+    [Theory]
     [InlineData(false, 0.04, true)]
     [InlineData(true, 0.04, false)]
     [InlineData(true, 0.3, true)]
