@@ -119,6 +119,8 @@ public sealed partial class PageTests(EmbeddedSite site) : IClassFixture<Embedde
 
     private async Task LookAtEveryViewAsync()
     {
+        // The overview keeps asking, so the picture can wait for two minutes of load.
+        if (MakesPicture) await _page.GotoAsync($"{site.Api.Address}/#overview");
         while (MakesPicture && (await site.Api.GetAsync("/v1/activity"))["slices"]!.AsArray().Count < 60)
             await _page.WaitForRequestFinishedAsync();
         (string Place, string Heading)[] views =
