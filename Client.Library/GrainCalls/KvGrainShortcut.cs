@@ -135,7 +135,7 @@ internal sealed class KvGrainShortcut(GatewayTerms terms, IOptions<OrleansRaftCl
                 Known = client.Known,
             });
         }
-        client.WaitInFront = _window.LongestWait;
+        client.Backlogs.WaitInFront = _window.LongestWait;
         return new KvCalls(client, new OpenWatches(client, CancellationToken.None), _window.Enter);
     }
 

@@ -157,8 +157,8 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     private void NoteProgress()
     {
-        TimeSpan waited = IsBehind ? Client.NoteBacklogServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline()) : default;
-        if (Kind != RequestKind.StaleRead) Client.TellOfLongWait(Group, waited);
+        TimeSpan waited = IsBehind ? Client.Backlogs.NoteServed(_batch is [var oldest, ..] ? oldest.Deadline : Client.NextDeadline()) : default;
+        if (Kind != RequestKind.StaleRead) Client.Backlogs.TellOfLongWait(Group, waited);
         lock (_lock)
         {
             if (_batch.RemoveAll(static o => o.IsEnded) is > 0 and var ended) _backlog?.NoteAnswered(ended, Client.Now);

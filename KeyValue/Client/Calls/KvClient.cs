@@ -37,6 +37,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         Starter = new LaneStarter(scheduler, loop: null);
         Options = options;
         Pending = new PendingCalls(options);
+        Backlogs = new BacklogWatch(this);
         _time = time;
         _startTimestamp = time.GetTimestamp();
         _random = new SplitMix64(seed);

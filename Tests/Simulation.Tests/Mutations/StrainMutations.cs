@@ -143,7 +143,7 @@ public sealed class StrainMutations
     {
         StoreCluster cluster = Start(seed: 1);
         KvClient client = cluster.CreateClient();
-        client.WaitInFront = () => Seconds(waitSeconds);
+        client.Backlogs.WaitInFront = () => Seconds(waitSeconds);
         for (int tenth = 0; tenth < 50; tenth++)
         {
             cluster.Begin(() => client.PutAsync(new byte[] { 1 }, new byte[1]));
