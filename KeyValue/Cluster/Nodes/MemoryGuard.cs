@@ -135,6 +135,19 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private static long ShortenedBytesOf(Replica replica) =>
         FreedBytesOf(replica) - (replica.Snapshots.Taking.KeepsLog ? replica.LogBytes : 0);
 
+    /// <summary>Sets the limits of the changed rows, the caches and the logs.</summary>
+    /// <param name="logLimit">What the logs get without borrowing.</param>
+    private void Divide(MemoryUse use, long logLimit, TimeSpan now)
+    {
+        long changeLimit = node.States.Engine is null ? 0 : EngineBudget.ChangedRowBytes(options.Replica);
+        _changes.Update(now, changeLimit, logLimit, use.LogBytes);
+        LimitCaches(use, _budget, now);
+        // The logs borrow half of what the cache of rows leaves unused. Checkpoints then come less often, so that
+        // a row that is written again and again reaches the engine fewer times.
+        long spare = node.States.Engine?.Cache.SpareBytes ?? 0;
+        Volatile.Write(ref _logLimitBytes, Math.Min(logLimit + (spare / 2), options.Replica.NodeLogBytes));
+    }
+
     private void LimitCaches(MemoryUse use, MemoryBudget? budget, TimeSpan now)
     {
         int nodes = budget?.Nodes ?? 1;
@@ -157,30 +170,15 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             MemoryUse use = Use(replicas);
             MemoryBudget? budget = _budget = Measure(use);
             long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
-            long changeLimit = node.States.Engine is null ? 0 : EngineBudget.ChangedRowBytes(options.Replica);
-            _changes.Update(now, changeLimit, logLimit, use.LogBytes);
-            LimitCaches(use, budget, now);
-            // The logs borrow half of what the cache of rows leaves unused. Checkpoints then come less often, so that
-            // a row that is written again and again reaches the engine fewer times.
-            long spare = node.States.Engine?.Cache.SpareBytes ?? 0;
-            long lent = Math.Min(spare / 2, options.Replica.NodeLogBytes - logLimit);
-            Volatile.Write(ref _logLimitBytes, logLimit + lent);
+            Divide(use, logLimit, now);
             long stored = replicas.Sum(replica => replica.SnapshotBytes);
             if (stored > SnapshotOverheadBytes && node.States.Engine is null)
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
             long room = budget?.RoomBytes ?? long.MaxValue;
-            // Changed rows count as log only beyond their own allowance.
-            long logBytes = use.LogBytes - Math.Min(changeLimit, replicas.Sum(replica => replica.UnsavedBytes ?? 0));
-            long free = ((room - (_pool.Borrower?.BorrowedBytes ?? 0)) / (budget?.Nodes ?? 1)) - changeLimit;
-            long kept = Lend(replicas, logBytes, free, now);
-            long logRoom = (logLimit * 3 / 4) + lent + kept - logBytes;
-            bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
-            // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
-            long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit) + _loan.Bytes + _changes.GraceBytes;
-            bool writesOutrunSnapshots = shrinks && logBytes > logLimit + lent + allowedExcess;
+            (long logRoom, bool areOutrun) = await KeepLogsShortAsync(replicas, use, logLimit, now);
             _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
-            Change(writesOutrunSnapshots && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
+            Change(areOutrun && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
             bool mayRest = _state == SpaceState.Enough && logRoom >= 0;
             _idle = (appliedEntries, mayRest ? now + SpaceGuard.LongestPause(replicas.Length) : now);
         }
@@ -188,6 +186,24 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         {
             Volatile.Write(ref _isMeasuring, false);
         }
+    }
+
+    /// <summary>Begins snapshots once the logs come near their limit.</summary>
+    /// <param name="logLimit">What the logs get without borrowing.</param>
+    /// <returns>How much the logs may grow before that, and whether writes must wait for the snapshots.</returns>
+    private async Task<(long RoomBytes, bool AreOutrun)> KeepLogsShortAsync(
+        Replica[] replicas, MemoryUse use, long logLimit, TimeSpan now)
+    {
+        long room = _budget?.RoomBytes ?? long.MaxValue, lent = LogLimitBytes - logLimit;
+        // Changed rows count as log only beyond their own allowance.
+        long logBytes = use.LogBytes - Math.Min(_changes.Bytes, replicas.Sum(replica => replica.UnsavedBytes ?? 0));
+        long free = ((room - (_pool.Borrower?.BorrowedBytes ?? 0)) / (_budget?.Nodes ?? 1)) - _changes.Bytes;
+        long kept = Lend(replicas, logBytes, free, now);
+        long logRoom = (logLimit * 3 / 4) + lent + kept - logBytes;
+        bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
+        // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
+        long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit) + _loan.Bytes + _changes.GraceBytes;
+        return (logRoom, shrinks && logBytes > LogLimitBytes + allowedExcess);
     }
 
     /// <returns>How much of the loan the logs take that are kept for followers. Checkpoints cannot shorten those.</returns>

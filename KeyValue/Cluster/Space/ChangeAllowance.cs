@@ -7,10 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class ChangeAllowance
 {
-    /// <summary>A checkpoint of a few hundred megabytes takes some seconds.</summary>
-    private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(10);
-
-    private (long Bytes, TimeSpan At) _peak;
+    private FadingPeak _peak;
     private long _bytes, _graceBytes;
 
     /// <summary>See <see cref="EngineBudget.ChangedRowBytes"/>.</summary>
@@ -23,9 +20,9 @@ internal sealed class ChangeAllowance
     public void Update(TimeSpan now, long bytes, long logLimitBytes, long heldBytes)
     {
         Volatile.Write(ref _bytes, bytes);
-        long allowed = logLimitBytes + bytes, former = (long)(_peak.Bytes * Math.Pow(2, -(now - _peak.At) / HalfLife));
+        long allowed = logLimitBytes + bytes, former = _peak.LeftAt(now);
         long wanted = Math.Min(allowed, 2 * heldBytes);
-        if (bytes > 0 && wanted >= former) _peak = (wanted, now);
+        if (bytes > 0 && wanted >= former) _peak = new(wanted, now);
         Volatile.Write(ref _graceBytes, Math.Max(0, former - allowed));
     }
 }

@@ -13,10 +13,10 @@ internal sealed class CopyLoan
     /// <summary>How long a follower may take for the entries that follow its snapshot.</summary>
     private static readonly TimeSpan CatchUpTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>The checkpoints after a copy need time too. Writes that keep outrunning them must lose the loan nevertheless.</summary>
-    private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(10);
+    private (long Bytes, TimeSpan At) _arrived;
 
-    private (long Bytes, TimeSpan At) _arrived, _peak;
+    /// <summary>The loan outlasts a copy, because the checkpoints after it need time too.</summary>
+    private FadingPeak _peak;
 
     /// <summary>What the free memory allows.</summary>
     public long MaxBytes { get; private set; }
@@ -37,8 +37,8 @@ internal sealed class CopyLoan
     {
         copiedBytes += _arrived.Bytes;
         long wanted = 2 * Math.Min(logBytes, copiedBytes);
-        long left = isWithinLimit ? 0 : (long)(_peak.Bytes * Math.Pow(2, -(now - _peak.At) / HalfLife));
-        if (wanted >= left) _peak = (wanted, now);
+        long left = isWithinLimit ? 0 : _peak.LeftAt(now);
+        if (wanted >= left) _peak = new(wanted, now);
         MaxBytes = Math.Max(0, roomBytes / RoomPerLentByte);
         Bytes = Math.Min(Math.Max(wanted, left), MaxBytes);
     }
