@@ -37,9 +37,8 @@ internal static class LoadRunner
         LoadPlan plan, LoadKind kind, KeyOperation put, KeyOperation get, CancellationToken cancellationToken)
     {
         var mix = new LoadMix(kind, plan);
-        var options = new LoadOptions { Clients = plan.Clients, Duration = plan.Duration, WarmUp = plan.WarmUp };
         CpuTimes before = CpuTimes.Now();
-        LoadResult result = await LoadGenerator.RunAsync(options, (client, number) =>
+        LoadResult result = await LoadGenerator.RunAsync(OptionsOf(plan), (client, number) =>
             (mix.IsPut(client, number) ? put : get)(client, LoadKeys.Key(mix.ChooseKey(client, number))),
             cancellationToken);
         CpuTimes used = CpuTimes.Now() - before;
@@ -91,11 +90,13 @@ internal static class LoadRunner
     private static Task<LoadResult> RunAsync(LoadPlan plan, KeyOperation operation, CancellationToken cancellationToken)
     {
         var keys = new LoadKeys(plan.Keys, plan.Seed);
-        var options = new LoadOptions { Clients = plan.Clients, Duration = plan.Duration, WarmUp = plan.WarmUp };
         return LoadGenerator.RunAsync(
-            options, (client, number) => operation(client, LoadKeys.Key(keys.Choose(client, number).Number)),
+            OptionsOf(plan), (client, number) => operation(client, LoadKeys.Key(keys.Choose(client, number).Number)),
             cancellationToken);
     }
+
+    private static LoadOptions OptionsOf(LoadPlan plan) =>
+        new() { Clients = plan.Clients, Duration = plan.Duration, WarmUp = plan.WarmUp };
 
     /// <summary>Estimates the total number of operations, assuming that the warm-up ran at the measured rate.</summary>
     public static double OperationsOf(LoadPlan plan, double perSecond) =>

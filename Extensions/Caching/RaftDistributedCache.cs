@@ -71,8 +71,8 @@ internal sealed partial class RaftDistributedCache(
         store.DeleteAsync(KeyOf(key), cancellationToken: token);
 
     [LoggerMessage(743, LogLevel.Warning, "The cache was read synchronously, which blocks a thread until the store "
-        + "answers. Under load that starves the thread pool, and a silo can be declared dead. Call GetAsync instead, or "
-        + "await HttpContext.Session.LoadAsync() before a request uses its session. This is logged only once.")]
+        + "answers. Under load that starves the thread pool, and a silo can be declared dead. Call GetAsync instead, "
+        + "or await HttpContext.Session.LoadAsync() before a request uses its session. This is logged only once.")]
     private static partial void LogBlockingRead(ILogger logger);
 
     private T ReadBlocking<T>(Func<Task<T>> read)

@@ -33,7 +33,8 @@ public sealed partial class ApplicationTests
         await Api.SendAsync("POST /guarded/v1/actions/merge?dryRun", Merge, "Role: admin");
         Assert.Equal(409, (await Api.SendAsync("POST /guarded/v1/actions/merge", Merge, "Role: admin")).Status);
         Assert.Equal(
-            ["action=\"merge\" outcome=\"Refused\" caller=\"this silo\" user=\"admin-user at 127.0.0.1\" target=\"g71 with g72\""],
+            ["action=\"merge\" outcome=\"Refused\" caller=\"this silo\" user=\"admin-user at 127.0.0.1\" "
+                + "target=\"g71 with g72\""],
             await application.Audit.WithAsync("g71", 1));
     }
 

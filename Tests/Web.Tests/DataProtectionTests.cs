@@ -76,7 +76,8 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
     [Fact]
     public void A_row_with_random_damage_is_read_or_refused()
     {
-        var key = XElement.Parse("""<key id="7" xmlns:p="urn:p"><!-- a --><p:value p:secret="true">x &amp; y</p:value></key>""");
+        var key = XElement.Parse(
+            """<key id="7" xmlns:p="urn:p"><!-- a --><p:value p:secret="true">x &amp; y</p:value></key>""");
         byte[] valid = KeyRingRepository.Encode(key);
         Assert.True(XNode.DeepEquals(key, KeyRingRepository.Decode(default, valid)));
         for (int seed = 0; seed < 2000; seed++)

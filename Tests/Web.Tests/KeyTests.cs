@@ -20,10 +20,12 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
         foreach (string query in new[] { "?initialTtl=60", "?increment=1&initialTtl=0",
             "?increment=1&initialTtl=60&ttl=60" })
             Assert.Equal(Bad, await ResultAsync($"PATCH {path}{query}"));
-        Assert.Equal(Bad, await ResultAsync("POST /v1/txn", $$"""{"writes":[{"key":"{{_key}}","value":"1","initialTtl":60}]}"""));
+        Assert.Equal(Bad, await ResultAsync("POST /v1/txn",
+            $$"""{"writes":[{"key":"{{_key}}","value":"1","initialTtl":60}]}"""));
         Assert.Equal("200", await ResultAsync($"PATCH {path}?increment=1&initialTtl=6000"));
         Assert.Equal("200", await ResultAsync("POST /v1/txn", $$"""
-            {"writes":[{"key":"{{_key}}","increment":1,"initialTtl":1},{"key":"{{_key}}/new","increment":2,"initialTtl":6000}]}
+            {"writes":[{"key":"{{_key}}","increment":1,"initialTtl":1},
+                {"key":"{{_key}}/new","increment":2,"initialTtl":6000}]}
             """));
         foreach (string key in new[] { _key, $"{_key}/new" })
             Assert.True(await site.Cluster.Client.ReadAsync(key) is { Text: "2",

@@ -192,7 +192,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     {
         var keys = new MoveKeys(ProviderKeys.PartOrSelf(body.Service), ProviderKeys.PartOrSelf(body.Storage));
         Plan plan = Simple(
-            $"No silo reads a state of the storage '{body.Storage}' from its former provider any more. This cannot be undone.",
+            $"No silo reads a state of the storage '{body.Storage}' from its former provider any more. "
+            + "This cannot be undone.",
             async token =>
             {
                 if (!await new MoveRows(backend.Store, new RecordStore(backend.Store), keys).TryFinishAsync(token))

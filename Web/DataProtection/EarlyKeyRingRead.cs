@@ -15,7 +15,8 @@ internal sealed class EarlyKeyRingRead : IHostedLifecycleService
     {
         if (_isTooEarly)
             throw new InvalidOperationException("The store has not started yet, so the keys of Data Protection will be "
-                + "read at their first use. To read them at the start, call PersistKeysToOrleansRaft after UseOrleans.");
+                + "read at their first use. To read them at the start, call PersistKeysToOrleansRaft after "
+                + "UseOrleans.");
     }
 
     public Task StartingAsync(CancellationToken cancellationToken)

@@ -83,7 +83,8 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         foreach ((string service, StoredIndex found) in await FindAsync())
         {
             context.Audited = new($"state {arguments[0].ToText("the verb")}",
-                $"service={StateWords.Name(service)} class={Fields.Of(found.Shape.Class)} index={Fields.Of(found.Shape.Name)}");
+                $"service={StateWords.Name(service)} class={Fields.Of(found.Shape.Class)} "
+                + $"index={Fields.Of(found.Shape.Name)}");
             var row = new IndexCatalogRow(context.Store, service);
             await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
             await row.KeepUpAsync(token);

@@ -35,7 +35,8 @@ public sealed class CallFilterTests
         RequestContext.Set("user", "ann");
         await Task.WhenAll(Enumerable.Range(0, 5000).Select(n => kv.Put(BitConverter.GetBytes(n), [1])));
         Assert.Equal(5000, await kv.Count(new([], [])));
-        Assert.NotNull(cluster.Client.ServiceProvider.GetRequiredService<Client.GatewayTerms>().Current?.BatchedCallTimeout);
+        Assert.NotNull(
+            cluster.Client.ServiceProvider.GetRequiredService<Client.GatewayTerms>().Current?.BatchedCallTimeout);
         Assert.False(cluster.Client.ServiceProvider.GetRequiredService<OrleansRuntimes>().HasApplicationFilter);
 
         hasFilter = true;

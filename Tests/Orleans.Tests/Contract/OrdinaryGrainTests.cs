@@ -75,8 +75,8 @@ public sealed class OrdinaryGrainTests(Callers callers)
                 RequestContext.Set("user", "nobody");
                 Task<Exception>[] refused =
                     [.. Enumerable.Range(0, 8).Select(_ => Record.ExceptionAsync(() => call.SendTo(grain)))];
-                return $"{GrainCall.Describe(result)} {(await Task.WhenAll(refused)).Count(one => one is UnauthorizedAccessException)} "
-                    + string.Join(", ", seen.Order(StringComparer.Ordinal));
+                int count = (await Task.WhenAll(refused)).Count(one => one is UnauthorizedAccessException);
+                return $"{GrainCall.Describe(result)} {count} " + string.Join(", ", seen.Order(StringComparer.Ordinal));
             });
         }
         await filtered.DisposeAsync();

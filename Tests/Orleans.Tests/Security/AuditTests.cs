@@ -27,7 +27,8 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
 
         Assert.Equal(["balance on: done: the cluster", "node remove: Refused: nobody"], LinesOf("ann"));
         Assert.All(cluster.Log.With("action=", "'ann"), line => Assert.Matches(
-            $"caller=\"127.0.0.1:\\d+ with .*'ann.* and an administrator's token\" user=\"{Regex.Escape(ShellContext.User)}\"", line));
+            $"caller=\"127.0.0.1:\\d+ with .*'ann.* and an administrator's token\" "
+            + $"user=\"{Regex.Escape(ShellContext.User)}\"", line));
     }
 
     [Fact]
@@ -97,7 +98,8 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
     public async Task A_request_from_code_inside_a_silo_is_logged_too()
     {
         await cluster.Silos[1].Get<IClusterAdministration>().AdministerAsync(new RemoveNodeRequest(new("from-inside")));
-        Assert.Contains("""outcome="Refused" caller="this silo" user="" """, Assert.Single(cluster.Log.With("action=", "from-inside")));
+        Assert.Contains("""outcome="Refused" caller="this silo" user="" """,
+            Assert.Single(cluster.Log.With("action=", "from-inside")));
     }
 
     private static async Task<string> RunAsync(IHost client, string lines)
@@ -120,7 +122,8 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
     private Task<IHost> ConnectAsync(string name, string? token) => cluster.ConnectWithoutTimeoutsAsync(name, token);
 
     private IEnumerable<string> LinesOf(string name) => cluster.Log.With("action=", $"'{name}")
-        .Select(line => Regex.Replace(line, """\Aaction="(.*)" outcome="(.*)" caller=".*" user=".*" target="(.*)" \z""", "$1: $2: $3"))
+        .Select(line => Regex.Replace(
+            line, """\Aaction="(.*)" outcome="(.*)" caller=".*" user=".*" target="(.*)" \z""", "$1: $2: $3"))
         // A silo answers so if the controller takes too long for one attempt.
         .Where(line => !line.Contains(": unknown: "));
 }

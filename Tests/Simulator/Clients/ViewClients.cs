@@ -90,7 +90,8 @@ internal sealed class ViewClients(StoreCluster cluster, Workload workload, Fault
             {
                 await client.BatchAsync(writes);
             }
-            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException or ConflictException)
+            catch (KeyValueException failure)
+                when (failure is UnavailableException or OutcomeUnknownException or ConflictException)
             {
                 // The write may still be applied at any time, so no later one could be numbered.
                 return;

@@ -72,7 +72,9 @@ internal sealed class SnapshotTaking
     public bool IsOutrun => _builtBytes > PatchJudge.MostBuiltBytes
         && _replica.Core.CommitIndex.Value > _replica.State.LastApplied.Index.Value + MostUsualEntries
         && Math.Min(_builtBytes, _replica.State.Rows.OnDisk?.UnsavedBytes ?? 0)
-            > (_replica.Host.Memory.AreWritesAhead ? PatchJudge.MostBuiltBytes : _replica.Host.Memory.UnsavedLimitBytes);
+            > (_replica.Host.Memory is { AreWritesAhead: false } memory
+                ? memory.UnsavedLimitBytes
+                : PatchJudge.MostBuiltBytes);
 
     /// <summary>Why the last snapshot could not be written; null if it was written. Any thread may read this.</summary>
     public string? Problem => _trouble.Problem;
