@@ -27,7 +27,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public AuditedAction? Audited { get; set; }
 
     /// <summary>Who runs this shell, as the operating system says.</summary>
-    public static string User { get; } = $"{Environment.UserName} on {Environment.MachineName}";
+    public static string User { get; } = ShellUser.Describe(() => Environment.UserName, Environment.MachineName);
 
     public bool ExitRequested { get; set; }
 
