@@ -137,7 +137,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     /// <summary>Sets the limits of the changed rows, the caches and the logs.</summary>
     /// <param name="logLimit">What the logs get without borrowing.</param>
-    private void Divide(MemoryUse use, long logLimit, TimeSpan now)
+    private void SetLimits(MemoryUse use, long logLimit, TimeSpan now)
     {
         long changeLimit = node.States.Engine is null ? 0 : EngineBudget.ChangedRowBytes(options.Replica);
         _changes.Update(now, changeLimit, logLimit, use.LogBytes);
@@ -170,7 +170,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             MemoryUse use = Use(replicas);
             MemoryBudget? budget = _budget = Measure(use);
             long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
-            Divide(use, logLimit, now);
+            SetLimits(use, logLimit, now);
             long stored = replicas.Sum(replica => replica.SnapshotBytes);
             if (stored > SnapshotOverheadBytes && node.States.Engine is null)
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
@@ -188,9 +188,9 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         }
     }
 
-    /// <summary>Begins snapshots once the logs come near their limit.</summary>
+    /// <summary>Begins snapshots once the logs come near the limit that <see cref="SetLimits"/> has set.</summary>
     /// <param name="logLimit">What the logs get without borrowing.</param>
-    /// <returns>How much the logs may grow before that, and whether writes must wait for the snapshots.</returns>
+    /// <returns>How much the logs may grow until snapshots begin, and whether writes must wait for them.</returns>
     private async Task<(long RoomBytes, bool AreOutrun)> KeepLogsShortAsync(
         Replica[] replicas, MemoryUse use, long logLimit, TimeSpan now)
     {

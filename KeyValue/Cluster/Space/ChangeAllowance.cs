@@ -20,7 +20,7 @@ internal sealed class ChangeAllowance
     public void Update(TimeSpan now, long bytes, long logLimitBytes, long heldBytes)
     {
         Volatile.Write(ref _bytes, bytes);
-        long allowed = logLimitBytes + bytes, former = _peak.LeftAt(now);
+        long allowed = logLimitBytes + bytes, former = _peak.RemainingBytesAt(now);
         long wanted = Math.Min(allowed, 2 * heldBytes);
         if (bytes > 0 && wanted >= former) _peak = new(wanted, now);
         Volatile.Write(ref _graceBytes, Math.Max(0, former - allowed));

@@ -37,7 +37,7 @@ internal sealed class CopyLoan
     {
         copiedBytes += _arrived.Bytes;
         long wanted = 2 * Math.Min(logBytes, copiedBytes);
-        long left = isWithinLimit ? 0 : _peak.LeftAt(now);
+        long left = isWithinLimit ? 0 : _peak.RemainingBytesAt(now);
         if (wanted >= left) _peak = new(wanted, now);
         MaxBytes = Math.Max(0, roomBytes / RoomPerLentByte);
         Bytes = Math.Min(Math.Max(wanted, left), MaxBytes);

@@ -4,10 +4,10 @@ namespace Orleans.Raft.KeyValue;
 internal readonly record struct FadingPeak(long Bytes, TimeSpan At)
 {
     /// <summary>
-    /// A checkpoint of a few hundred megabytes needs some seconds to free that memory. Writes that keep outrunning the
-    /// checkpoints must lose it nevertheless.
+    /// A checkpoint of a few hundred megabytes needs some seconds to free that memory. The peak must fade
+    /// nevertheless, or writes that keep outrunning the checkpoints would never be slowed.
     /// </summary>
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(10);
 
-    public long LeftAt(TimeSpan now) => (long)(Bytes * Math.Pow(2, -(now - At) / HalfLife));
+    public long RemainingBytesAt(TimeSpan now) => (long)(Bytes * Math.Pow(2, -(now - At) / HalfLife));
 }
