@@ -16,8 +16,11 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     /// </summary>
     private const int KeysPerLookup = 16;
 
-    /// <summary>One fetch asks the filters about so many keys, which takes about a millisecond of the turn.</summary>
-    private const int MaxCheckedKeys = 512;
+    /// <summary>
+    /// One fetch asks the filters about so many keys. A larger fetch shares its changes of thread among many keys, and
+    /// if it is an import, the worker's cursor finds its missing keys much faster than the filters do.
+    /// </summary>
+    private const int MaxCheckedKeys = NeighbourRead.LeastKeys;
 
     // The keys that are not looked up yet. A fetch is filled and started without a pause, so its thread can hold them.
     [ThreadStatic]
