@@ -6,16 +6,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <remarks>What an example takes for given is declared here, without a using that its reader would lack.</remarks>
 internal static partial class ReadmeExamples
 {
-    private const string GivenTypes = """
-        public interface ICounter : Orleans.IGrainWithStringKey { Task<int> Add(); }
-        public sealed record Order(decimal Total);
-        public sealed record OrderPlaced(int Id);
-        """;
-
-    private const string GivenValues = """
-        Orleans.Hosting.ISiloBuilder silo, Orleans.Streams.IAsyncStream<OrderPlaced> placed, int id,
-        Orleans.Runtime.IPersistentState<Order> order, Orleans.Runtime.IPersistentState<List<string>> audit
-        """;
+    private const string GivenTypes = "public interface ICounter : Orleans.IGrainWithStringKey { Task<int> Add(); }";
 
     public static PackageUser[] Read(string path)
     {
@@ -23,21 +14,15 @@ internal static partial class ReadmeExamples
         return [.. Example().Matches(readme).Select(example =>
         {
             Group usings = example.Groups["usings"], body = example.Groups["body"];
-            // An example that creates no host consists of statements in a method.
-            string code = body.Value.Contains("var builder", StringComparison.Ordinal) ? Located(body)
-                : "return;\nabstract class Example : Orleans.Grain { "
-                    + $"public async Task RunAsync({GivenValues}) {{\n{Located(body)}}} }}\n";
-            return new PackageUser(
-                $"ReadmeLine{LineOf(example)}", TemplateOf(body.Value), PackagesOf(body.Value), Located(usings) + code + GivenTypes);
+            return new PackageUser($"ReadmeLine{LineOf(example)}", TemplateOf(body.Value), PackagesOf(body.Value),
+                Located(usings) + Located(body) + GivenTypes);
         })];
 
         static bool IsClient(string code) => code.Contains("UseOrleansClient", StringComparison.Ordinal);
 
         string TemplateOf(string code) => Assert.Single(Find(IsClient(code) ? ClientTemplate() : Template()));
 
-        string[] PackagesOf(string code) => IsClient(code)
-            ? Find(ClientPackage())
-            : [.. Find(AddedPackage()).Except(EventOrFeed().IsMatch(code) ? [] : Find(EventPackage()))];
+        string[] PackagesOf(string code) => Find(IsClient(code) ? ClientPackage() : AddedPackage());
 
         string[] Find(Regex sentence)
         {
@@ -65,10 +50,4 @@ internal static partial class ReadmeExamples
 
     [GeneratedRegex(@"dotnet add ""[^""]+"" package Orleans\.Raft\.([\w.]+)")]
     private static partial Regex ClientPackage();
-
-    [GeneratedRegex(@"events\s+and\s+feeds\s+need\s+`Orleans\.Raft\.([\w.]+)`")]
-    private static partial Regex EventPackage();
-
-    [GeneratedRegex("Event|Feed|Stream")]
-    private static partial Regex EventOrFeed();
 }
