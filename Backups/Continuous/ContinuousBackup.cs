@@ -158,7 +158,8 @@ internal sealed class ContinuousBackup(
         bool takesFull = turn.Keeper.MayTakeFull && (!turn.Log.Index.IsWhole || (wish ?? Record!.Served) != Record!.Served);
         if (await turn.Shipper.ShipAsync(takesFull, () => RenewIfDueAsync(token), token) is not { } shipped) return record => record;
         TimeSpan took = Time.GetElapsedTime(began);
-        if (shipped.IsForFull && turn.Keeper.MayTakeFull) turn.Keeper.TakeFull(shipped);
+        if (shipped.IsForFull && turn.Keeper.MayTakeFull)
+            turn.Keeper.TakeFull(shipped, ending => AnchorAsync(turn.Store, ending));
         else await shipped.Cut.DisposeAsync();
         // Preparing would abort the upload of a silo that is only slow, so it waits until this silo has shown that it is faster.
         if (!turn.IsPrepared && !shipped.IsForFull && turn.Keeper.MayTakeFull) await PrepareAsync(turn, mayCreate: false, token);
@@ -178,6 +179,14 @@ internal sealed class ContinuousBackup(
                 ? BackupFailure.Of(failure, (record.Failure?.Attempts ?? 0) + 1)
                 : null,
         };
+    }
+
+    /// <summary>A full backup can outlast its store's identity or destination. Only the current folder is anchored.</summary>
+    private async Task AnchorAsync(Guid store, CancellationToken token)
+    {
+        ScheduleRecord? current = (await BackupRecords.Schedule.ReadAsync(client, token)).Record;
+        if (Retirement is not { IsReplaced: true } && current?.Place == place.Describe(StoredBackup.FolderOf(store)))
+            await Folder.IsMissingAsync(store, token);
     }
 
     private async Task PrepareAsync(ShippingTurn turn, bool mayCreate, CancellationToken token)

@@ -81,7 +81,12 @@ internal sealed class LogKeeper : IAsyncDisposable
     }
 
     /// <summary>Begins to write all rows of a cut, which it then disposes.</summary>
-    public void TakeFull(ShippedCut shipped) => _takingFull = TakeFullAsync(shipped, _ending.Token);
+    /// <param name="anchorAsync">
+    /// Anchors the store's folder. It runs before the backup is read back, so a volume that is unmounted meanwhile
+    /// either fails the backup or is reported as missing. If it fails, the next cut anchors the folder.
+    /// </param>
+    public void TakeFull(ShippedCut shipped, Func<CancellationToken, Task> anchorAsync) =>
+        _takingFull = TakeFullAsync(shipped, anchorAsync, _ending.Token);
 
     public async ValueTask DisposeAsync()
     {
@@ -117,7 +122,7 @@ internal sealed class LogKeeper : IAsyncDisposable
         }
     }
 
-    private async Task TakeFullAsync(ShippedCut shipped, CancellationToken token)
+    private async Task TakeFullAsync(ShippedCut shipped, Func<CancellationToken, Task> anchorAsync, CancellationToken token)
     {
         await using ClusterCut cut = shipped.Cut;
         try
@@ -129,7 +134,7 @@ internal sealed class LogKeeper : IAsyncDisposable
                 {
                     _events.NoteProgress(FullWork, done, Math.Max(1, total));
                     return pace.RestIfDueAsync();
-                }, token);
+                }, token, onStored: () => TryAsync(anchorAsync, token, "anchoring the folder"));
             lock (_lock)
             {
                 DateTimeOffset? everyCut = _status.Break is null ? _status.EveryCutFrom : null;
@@ -151,7 +156,8 @@ internal sealed class LogKeeper : IAsyncDisposable
         }
     }
 
-    private async Task TryAsync(Func<CancellationToken, Task> work, CancellationToken token)
+    private async Task TryAsync(
+        Func<CancellationToken, Task> work, CancellationToken token, string what = "checking, merging or removing files")
     {
         try
         {
@@ -161,7 +167,7 @@ internal sealed class LogKeeper : IAsyncDisposable
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            if (!token.IsCancellationRequested) Warn($"checking, merging or removing files has failed: {failure.Message}");
+            if (!token.IsCancellationRequested) Warn($"{what} has failed: {failure.Message}");
         }
     }
 

@@ -24,7 +24,10 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     /// <summary>The anchor holds the cluster's seeds, which a standby compares with its own at its promotion.</summary>
     public static byte[] AnchorOf(string clusterSeeds) => Encoding.UTF8.GetBytes($"{clusterSeeds}\n");
 
-    /// <summary>Must precede a store's first backup in a destination, because it also records the store's origin.</summary>
+    /// <summary>
+    /// Looks for the folder. Once that holds a backup, verified or not, the call writes its anchor, and records it in the
+    /// store. It must also precede a store's first backup in a destination, because it records the store's origin.
+    /// </summary>
     /// <returns>Whether the folder has vanished, so that the destination may be an empty mount point.</returns>
     public async Task<bool> IsMissingAsync(Guid store, CancellationToken token)
     {
@@ -60,7 +63,8 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
         }
         await LineageStatus.ChangeAsync(client, status => status with
         {
-            Folder = isThere || isMissing ? address : null,
+            // An overlapping call may have found the first backup after this one looked for it.
+            Folder = isThere || isMissing || status.Folder == address ? address : null,
             IsAnchored = isAnchored || isMissing || (status.IsAnchored && status.Folder == address),
             Missing = !isMissing ? null : $"the earlier backups in '{address}', or its '{Anchor}', have vanished, so it may be an empty mount "
                 + $"point; mount it again, or confirm the new folder by deleting '{place.Describe(folder + Unconfirmed)}'",

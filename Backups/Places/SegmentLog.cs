@@ -172,12 +172,14 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
 
     /// <summary>Writes a merged file or a full backup, and reads it back.</summary>
     /// <remarks>If the file exists, it has the same content and is only verified.</remarks>
+    /// <param name="onStored">Runs when the file is in the destination, before it is read back.</param>
     public async Task AddVerifiedAsync(LogFileKind kind, long from, BackupHead head, IAsyncEnumerable<BackupRow> rows,
-        Func<long, ValueTask>? onWritten, CancellationToken token)
+        Func<long, ValueTask>? onWritten, CancellationToken token, Func<Task>? onStored = null)
     {
         (LogFile File, long Rows)? added = await TryAddAsync(kind, from, head, rows, onWritten, token);
         LogFile file = added?.File ?? LogFile.Of(await place.FindAsync(LogFile.NameOf(folder, kind, from, head.Log!.Position), token)
             ?? throw new IOException($"A file of '{this}' was removed while it was written."))!;
+        if (onStored is not null) await onStored();
         try
         {
             BackupFile stored = await OpenAsync(file, token);

@@ -168,6 +168,22 @@ public sealed class LineageSceneTests
     }
 
     [Fact]
+    public void A_volume_that_is_unmounted_right_after_the_first_full_backup_is_reported_as_missing()
+    {
+        BackupSettings settings =
+            Usual with { Continuous = new(TimeSpan.FromSeconds(5), TimeSpan.FromDays(1), TimeSpan.FromDays(7)) };
+        var region = new Region(_world, "east", settings) { Seeds = "east" };
+        region.Start();
+        _world.Root.RunUntil(() => _log.Exists(line => line.Contains("Wrote and verified", StringComparison.Ordinal)),
+            TimeSpan.FromMinutes(1), "the first full backup is verified");
+
+        region.IsAway = true;
+        Pass();
+
+        Assert.Contains("may be an empty mount point", region.Read(BackupRecords.Lineage)?.Missing);
+    }
+
+    [Fact]
     public void A_full_destination_fails_no_check_of_its_folder_and_a_restore_names_the_way_out()
     {
         Region first = Start(Scheduled);
