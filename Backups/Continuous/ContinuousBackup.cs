@@ -141,7 +141,7 @@ internal sealed class ContinuousBackup(
         turn.BeganAt = began;
         // Once a backup is there, a missing place is a volume that is not mounted.
         if (!turn.IsPrepared && Record!.Good is null) await PrepareAsync(turn, mayCreate: true, token);
-        bool isMissing = Retirement is not { IsReplaced: true } && await Folder.IsMissingAsync(turn.Store, token);
+        bool isMissing = await IsFolderMissingAsync(turn.Store, token);
         if (isMissing != (turn.IsMissing ??= isMissing)) return null;
         if (!turn.Shipper.IsReplaced) await turn.Shipper.CatchUpAsync(onRead, token);
         if (turn.Shipper is { IsForeign: true, IsReplaced: false })
@@ -181,12 +181,18 @@ internal sealed class ContinuousBackup(
         };
     }
 
-    /// <summary>A full backup can outlast its store's identity or destination. Only the current folder is anchored.</summary>
+    /// <summary>Looks for the folder, and anchors it. A store that was replaced leaves its folder alone.</summary>
+    private Task<bool> IsFolderMissingAsync(Guid store, CancellationToken token) =>
+        Retirement is { IsReplaced: true } ? Task.FromResult(false) : Folder.IsMissingAsync(store, token);
+
+    /// <summary>
+    /// Anchors the folder of a full backup, unless the store got another identity or destination while that backup
+    /// was written.
+    /// </summary>
     private async Task AnchorAsync(Guid store, CancellationToken token)
     {
         ScheduleRecord? current = (await BackupRecords.Schedule.ReadAsync(client, token)).Record;
-        if (Retirement is not { IsReplaced: true } && current?.Place == place.Describe(StoredBackup.FolderOf(store)))
-            await Folder.IsMissingAsync(store, token);
+        if (current?.Place == place.Describe(StoredBackup.FolderOf(store))) await IsFolderMissingAsync(store, token);
     }
 
     private async Task PrepareAsync(ShippingTurn turn, bool mayCreate, CancellationToken token)

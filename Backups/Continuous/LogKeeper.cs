@@ -122,7 +122,8 @@ internal sealed class LogKeeper : IAsyncDisposable
         }
     }
 
-    private async Task TakeFullAsync(ShippedCut shipped, Func<CancellationToken, Task> anchorAsync, CancellationToken token)
+    private async Task TakeFullAsync(
+        ShippedCut shipped, Func<CancellationToken, Task> anchorAsync, CancellationToken token)
     {
         await using ClusterCut cut = shipped.Cut;
         try
@@ -157,7 +158,9 @@ internal sealed class LogKeeper : IAsyncDisposable
     }
 
     private async Task TryAsync(
-        Func<CancellationToken, Task> work, CancellationToken token, string what = "checking, merging or removing files")
+        Func<CancellationToken, Task> work,
+        CancellationToken token,
+        string what = "checking, merging or removing files")
     {
         try
         {

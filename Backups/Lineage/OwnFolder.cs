@@ -25,8 +25,9 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     public static byte[] AnchorOf(string clusterSeeds) => Encoding.UTF8.GetBytes($"{clusterSeeds}\n");
 
     /// <summary>
-    /// Looks for the folder. Once that holds a backup, verified or not, the call writes its anchor, and records it in the
-    /// store. It must also precede a store's first backup in a destination, because it records the store's origin.
+    /// Looks for the folder. Once the folder holds a backup, verified or not, the call writes the anchor, and records
+    /// the folder in the store. Call it before a store's first backup in a destination too, because it records the
+    /// store's origin.
     /// </summary>
     /// <returns>Whether the folder has vanished, so that the destination may be an empty mount point.</returns>
     public async Task<bool> IsMissingAsync(Guid store, CancellationToken token)
