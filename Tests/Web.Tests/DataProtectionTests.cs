@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
 
@@ -31,6 +32,22 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
         Assert.Null((await Store.ReadAsync(row.Key))!.TimeLeft);
         Assert.All(hosts, host => Assert.All(cookies, cookie => Assert.Equal("ada", host.Unprotect(cookie))));
         Assert.Throws<CryptographicException>(() => Protector(Host(_name + "-other")).Unprotect(cookies[0]));
+    }
+
+    [Fact]
+    public async Task A_host_that_takes_the_claim_just_after_another_has_stored_a_key_releases_it()
+    {
+        int calls = 0;
+        var late = new KeyRingRepository(() =>
+        {
+            // The first call finds no key, and the second takes the claim.
+            if (++calls == 2) Protector(Host()).Protect("ada");
+            return Store;
+        }, _name, ProviderRuntime.System);
+
+        Assert.Single(late.GetAllElements());
+
+        Assert.Null(await Store.GetTextAsync($"{Prefix}claim"));
     }
 
     [Fact]

@@ -73,8 +73,12 @@ internal sealed class KeyRingRepository(Func<IKeyValueStore> store, string name,
         for (bool hasClaim = false; ;)
         {
             XElement[] elements = [.. (await ReadAsync()).Select(row => row.Element)];
+            bool hasKey = elements.Any(IsUnexpiredKey);
+            // This host will store no key, so nothing else would release its claim.
+            if (hasClaim && hasKey)
+                await store().Transaction().RequireValue(_claim, _host).Delete(_claim).CommitAsync();
             // Hosts that may not make keys can pass the claim around, so the wait has a limit.
-            if (hasClaim || elements.Any(IsUnexpiredKey) || runtime.Time.GetElapsedTime(began) > 2 * ClaimTime)
+            if (hasClaim || hasKey || runtime.Time.GetElapsedTime(began) > 2 * ClaimTime)
                 return elements;
             // The next round reads again, because another host may have stored a key just before the claim.
             hasClaim = (await store().Transaction().RequireAbsent(_claim).Put(_claim, _host,
