@@ -176,15 +176,33 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     public async Task AddVerifiedAsync(LogFileKind kind, long from, BackupHead head, IAsyncEnumerable<BackupRow> rows,
         Func<long, ValueTask>? onWritten, CancellationToken token, Func<Task>? onStored = null)
     {
-        (LogFile File, long Rows)? added = await TryAddAsync(kind, from, head, rows, onWritten, token);
-        LogFile file = added?.File ?? LogFile.Of(await place.FindAsync(LogFile.NameOf(folder, kind, from, head.Log!.Position), token)
-            ?? throw new IOException($"A file of '{this}' was removed while it was written."))!;
-        if (onStored is not null) await onStored();
+        string name = LogFile.NameOf(folder, kind, from, head.Log!.Position);
+        LogFile file = LogFile.Of(new PlacedFile(name, 0))!;
+        try
+        {
+            (LogFile File, long Rows)? added = await TryAddAsync(kind, from, head, rows, onWritten, token);
+            file = added?.File ?? LogFile.Of(await place.FindAsync(name, token)
+                ?? throw new IOException($"A file of '{this}' was removed while it was written."))!;
+            if (onStored is not null) await onStored();
+            await ReadBackAsync(file, head, added?.Rows, token);
+        }
+        catch when (Index.IsUsable(file))
+        {
+            // The file may be in the destination although this call has failed. If a listing finds it, the checker verifies it.
+            Index.Suspect(file);
+            throw;
+        }
+    }
+
+    /// <summary>Adds a sound file to the index, and removes a damaged one from the destination.</summary>
+    /// <param name="rows">The number of rows that were written; null if the file already existed.</param>
+    private async Task ReadBackAsync(LogFile file, BackupHead head, long? rows, CancellationToken token)
+    {
         try
         {
             BackupFile stored = await OpenAsync(file, token);
             (long kept, long deletions) = await stored.VerifyAsync(token);
-            if (stored.Head.Id != head.Id || kept + deletions != (added?.Rows ?? kept + deletions))
+            if (stored.Head.Id != head.Id || kept + deletions != (rows ?? kept + deletions))
                 throw new BackupException("BadBackup", $"'{stored.Path}' does not hold what was written to it");
         }
         catch (BackupException)

@@ -183,6 +183,21 @@ public sealed class LineageSceneTests
         Assert.Contains("may be an empty mount point", region.Read(BackupRecords.Lineage)?.Missing);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Damage_in_a_full_backup_is_found_although_an_outage_has_prevented_its_read_back(bool isStoreDown)
+    {
+        (Region region, string name) = StartUntilFullBackupIsStored();
+        _world.Share.Files[name][^1] ^= 1;
+
+        if (isStoreDown) region.InterruptStore(TimeSpan.FromSeconds(3));
+        else (_world.Share.HasFaults, _world.Share.DownUntil) = (true, _world.Root.Time.Now + TimeSpan.FromSeconds(1));
+        Pass();
+
+        Assert.Contains(_log, line => line.Contains($"{name}' is damaged", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_full_destination_fails_no_check_of_its_folder_and_a_restore_names_the_way_out()
     {
@@ -249,6 +264,16 @@ public sealed class LineageSceneTests
         var region = new Region(_world, seeds, settings) { Seeds = seeds };
         Restart(region, settings);
         return region;
+    }
+
+    private (Region Region, string Name) StartUntilFullBackupIsStored()
+    {
+        var region = new Region(_world, "east", Usual) { Seeds = "east" };
+        region.Start();
+        _world.Root.RunUntil(() => Find() is not null, TimeSpan.FromMinutes(1), "the first full backup is stored");
+        return (region, Find()!);
+
+        string? Find() => _world.Share.Files.Keys.FirstOrDefault(name => name.Contains("log/full/", StringComparison.Ordinal));
     }
 
     private void Restart(Region region, BackupSettings settings)
