@@ -83,7 +83,7 @@ internal sealed class LogKeeper : IAsyncDisposable
     /// <summary>Begins to write all rows of a cut, which it then disposes.</summary>
     /// <param name="anchorAsync">
     /// Anchors the store's folder. It runs before the backup is read back, so a volume that is unmounted meanwhile
-    /// either fails the backup or is reported as missing. If it fails, the next cut anchors the folder.
+    /// either fails the backup or is reported as missing. If the anchoring fails, the backup fails too.
     /// </param>
     public void TakeFull(ShippedCut shipped, Func<CancellationToken, Task> anchorAsync) =>
         _takingFull = TakeFullAsync(shipped, anchorAsync, _ending.Token);
@@ -135,7 +135,7 @@ internal sealed class LogKeeper : IAsyncDisposable
                 {
                     _events.NoteProgress(FullWork, done, Math.Max(1, total));
                     return pace.RestIfDueAsync();
-                }, token, onStored: () => TryAsync(anchorAsync, token, "anchoring the folder"));
+                }, token, onStored: () => anchorAsync(token));
             lock (_lock)
             {
                 DateTimeOffset? everyCut = _status.Break is null ? _status.EveryCutFrom : null;
@@ -157,10 +157,7 @@ internal sealed class LogKeeper : IAsyncDisposable
         }
     }
 
-    private async Task TryAsync(
-        Func<CancellationToken, Task> work,
-        CancellationToken token,
-        string what = "checking, merging or removing files")
+    private async Task TryAsync(Func<CancellationToken, Task> work, CancellationToken token)
     {
         try
         {
@@ -170,7 +167,7 @@ internal sealed class LogKeeper : IAsyncDisposable
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            if (!token.IsCancellationRequested) Warn($"{what} has failed: {failure.Message}");
+            if (!token.IsCancellationRequested) Warn($"checking, merging or removing files has failed: {failure.Message}");
         }
     }
 

@@ -183,6 +183,20 @@ public sealed class LineageSceneTests
         Assert.Contains("may be an empty mount point", region.Read(BackupRecords.Lineage)?.Missing);
     }
 
+    [Fact]
+    public void A_full_backup_fails_if_the_store_cannot_record_its_folder()
+    {
+        (Region region, _) = StartUntilFullBackupIsStored();
+
+        region.InterruptStore(TimeSpan.FromSeconds(10));
+
+        Assert.DoesNotContain(_log, line => line.Contains("Wrote and verified", StringComparison.Ordinal));
+        Assert.Contains(_log, line => line.Contains("a full backup has failed", StringComparison.Ordinal));
+        Pass();
+        Assert.NotNull(region.Read(BackupRecords.Schedule)?.Good);
+        Assert.True(region.Read(BackupRecords.Lineage)?.IsAnchored);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
