@@ -86,7 +86,7 @@ public sealed partial class FaultPointTests
     [InlineData("KeyValue", "Raft")]
     [InlineData("KeyValue", "Storage")]
     [InlineData("Storage.PostgreSql", "Raft")]
-    [InlineData("Storage.PostgreSql", "Storage", "Storage/Journal")]
+    [InlineData("Storage.PostgreSql", "Storage", "Store/Storage/Journal")]
     public void An_assembly_uses_no_internals_of_a_lower_one_except_the_fault_points(
         string user, string used, string? shared = null)
     {
@@ -127,7 +127,7 @@ public sealed partial class FaultPointTests
 
     private static List<string> Points()
     {
-        string[] lines = File.ReadAllLines(Repository.PathOf("Raft/Faults/FaultPoint.cs"));
+        string[] lines = File.ReadAllLines(Repository.PathOf("Store/Raft/Faults/FaultPoint.cs"));
         return [.. lines.Select(line => Member().Match(line)).Where(match => match.Success)
             .Select(match => match.Groups[1].Value)];
     }

@@ -26,7 +26,7 @@ public sealed class FloorTests
     [Fact, Trait(Tier.Name, Tier.All)]
     public void A_file_of_the_store_uses_no_higher_folder()
     {
-        FolderUses uses = FolderUses.Of("KeyValue");
+        FolderUses uses = FolderUses.Of("Store/KeyValue");
         Assert.Equal(Store.Order(), uses.Folders);
         List<string> found = [];
         for (int user = 0; user < Store.Length; user++)

@@ -85,13 +85,13 @@ public class ReferenceTableTests
     public void Every_top_level_project_is_in_the_table()
     {
         string[] known = [.. Allowed.Keys, "Bench"];
-        Assert.All(Repository.ProjectFolders(), project => Assert.Contains(project, known));
+        Assert.All(Repository.Projects(), project => Assert.Contains(project, known));
     }
 
     [Fact]
     public void Every_project_has_a_readme()
     {
-        Assert.All(Allowed.Keys.Where(project => Directory.Exists(Repository.PathOf(project))),
+        Assert.All(Repository.ProjectFolders().Except(["Bench"]),
             project => Assert.True(File.Exists(Repository.PathOf($"{project}/README.md")),
                 $"{project}/README.md is missing"));
     }
@@ -122,7 +122,7 @@ public class ReferenceTableTests
     }
 
     private static bool IsOurs(string reference) =>
-        Allowed.ContainsKey(reference) || Directory.Exists(Repository.PathOf(reference));
+        Allowed.ContainsKey(reference) || Repository.Projects().Contains(reference);
 
     private static IEnumerable<string> References(string project)
     {

@@ -14,11 +14,18 @@ internal static class Repository
         Directory.EnumerateFiles(PathOf(folder), "*.cs", SearchOption.AllDirectories).Where(file => !IsBuilt(file));
 
     /// <summary>The folders of projects that are not tests.</summary>
-    public static IEnumerable<string> ProjectFolders() => ProjectsIn(Root);
+    public static IEnumerable<string> ProjectFolders() =>
+        [.. ProjectsIn(Root), .. ProjectsIn(PathOf("Store")), .. ProjectsIn(PathOf("Hosting"))];
 
-    /// <summary>The file of a project. Only one project does not have a folder of its name in the root.</summary>
-    public static string FileOf(string project) =>
-        PathOf($"{(project == NestedProject ? "Grains/Common" : project)}/{project}.csproj");
+    /// <summary>The names of the projects that are not tests.</summary>
+    public static IEnumerable<string> Projects() => ProjectFolders().Select(folder => Path.GetFileName(folder));
+
+    /// <summary>The folder of a project, relative to the root.</summary>
+    public static string FolderOf(string project) => project == NestedProject
+        ? "Grains/Common"
+        : ProjectFolders().Single(folder => Path.GetFileName(folder) == project);
+
+    public static string FileOf(string project) => PathOf($"{FolderOf(project)}/{project}.csproj");
 
     public static IEnumerable<string> TestProjectFolders() => ProjectsIn(PathOf("Tests"));
 

@@ -6,7 +6,8 @@ namespace Orleans.Raft.Architecture.Tests;
 public sealed class ReservedKeyTests
 {
     private static readonly string[] Table = [.. Regex.Matches(
-        File.ReadAllText(Repository.PathOf("Backups/Format/ReservedKeyTable.cs")), @"\(""([a-z-]+)/?"", Owner\.")
+        File.ReadAllText(Repository.PathOf("Store/Backups/Format/ReservedKeyTable.cs")),
+        @"\(""([a-z-]+)/?"", Owner\.")
         .Select(row => row.Groups[1].Value)];
 
     [Fact]

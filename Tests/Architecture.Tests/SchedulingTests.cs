@@ -18,7 +18,7 @@ public sealed partial class SchedulingTests
     [InlineData("Storage.PostgreSql")]
     public void No_continuation_leaves_the_context_it_was_awaited_in(string project)
     {
-        foreach (string file in Repository.Sources(project))
+        foreach (string file in Repository.Sources(Repository.FolderOf(project)))
         {
             foreach (Match call in ConfigureAwait().Matches(File.ReadAllText(file)))
             {
@@ -41,10 +41,10 @@ public sealed partial class SchedulingTests
         "System.DateTime", "System.Guid.NewGuid", "System.Random.Shared", "System.Diagnostics.Stopwatch")]
     public void System_clocks_threads_and_randomness_are_banned(string project, params string[] symbols)
     {
-        string projectFile = File.ReadAllText(Repository.PathOf($"{project}/{project}.csproj"));
+        string projectFile = File.ReadAllText(Repository.FileOf(project));
         Assert.Contains("BannedSymbols.txt", projectFile, StringComparison.Ordinal);
         Assert.Contains("BannedApiAnalyzers", projectFile, StringComparison.Ordinal);
-        string banned = File.ReadAllText(Repository.PathOf($"{project}/BannedSymbols.txt"));
+        string banned = File.ReadAllText(Repository.PathOf($"{Repository.FolderOf(project)}/BannedSymbols.txt"));
         Assert.All(symbols, symbol => Assert.Contains(symbol, banned, StringComparison.Ordinal));
     }
 

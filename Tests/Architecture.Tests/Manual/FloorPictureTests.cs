@@ -15,7 +15,7 @@ public sealed partial class FloorPictureTests
 
     [Fact]
     public void The_picture_has_every_project() => Page.Table.AssertSame(
-        Repository.ProjectFolders().Except(["Bench"]).Append(Repository.NestedProject),
+        Repository.Projects().Except(["Bench"]).Append(Repository.NestedProject),
         Picture.Select(place => place.Project), "The picture of the floors");
 
     [Fact]

@@ -34,8 +34,8 @@ internal static class ProductCode
     /// <summary>The string literals, and the fixed parts of interpolated strings.</summary>
     /// <param name="project">Empty for all projects.</param>
     public static IEnumerable<SyntaxToken> Texts(string project = "") => Compilation.SyntaxTrees
-        .Where(tree => project == ""
-            || tree.FilePath.StartsWith(Repository.PathOf(project) + Path.DirectorySeparatorChar, StringComparison.Ordinal))
+        .Where(tree => project == "" || tree.FilePath.StartsWith(
+            Repository.PathOf(Repository.FolderOf(project)) + Path.DirectorySeparatorChar, StringComparison.Ordinal))
         .SelectMany(tree => tree.GetRoot().DescendantTokens())
         .Where(token => token.Kind() is SyntaxKind.StringLiteralToken or SyntaxKind.InterpolatedStringTextToken);
 
