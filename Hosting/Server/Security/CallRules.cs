@@ -41,13 +41,16 @@ internal static class CallRules
     /// <summary>Whether an interface belongs to the application's grains, or to the parts of Orleans that they use.</summary>
     public static bool IsOfApplication(Type contract) => contract.Assembly.GetName().Name switch
     {
-        "Orleans.Raft.Grains.Interfaces" or "Orleans.Raft.Grains" or "Orleans.Raft.Seeds" or "Orleans.Raft.Server"
-            or "Orleans.Raft.Silo" => false,
+        _ when IsOfProduct(contract.Assembly) => false,
         "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
         _ => !contract.Assembly.IsDefined(typeof(FrameworkPartAttribute)) || contract.Name
             is "IAsyncEnumerableGrainExtension" or "ICancellationSourcesExtension"
             or "IGrainCallCancellationExtension",
     };
+
+    // The build marks all our assemblies, so an interface stays closed whichever of them it moves to.
+    private static bool IsOfProduct(Assembly assembly) =>
+        assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Any(mark => mark.Key == "Orleans.Raft.Product");
 
     /// <summary>Returns the check for a method that takes batches; null for other methods. The check names the part of
     /// a call's arguments that needs an administrator.</summary>

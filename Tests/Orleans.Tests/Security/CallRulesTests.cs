@@ -3,6 +3,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -28,6 +29,19 @@ public sealed class CallRulesTests
             .Where(method => !CallRules.IsData(typeof(IKvGrain), method)));
         Assert.DoesNotContain(StoreMethods,
             method => method.DeclaringType!.Name == "IStatesGrain" && !CallRules.IsData(method.DeclaringType, method.Name));
+    }
+
+    [Fact]
+    public void No_assembly_of_the_product_counts_as_the_application()
+    {
+        string[] projects = [.. ((string[])["Store", "Hosting", "Grains", "Grains.Interfaces", "Silo", "Client"])
+            .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(ProgramFiles.Repository!, folder), "*.csproj",
+                new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }))
+            .Select(project => $"Orleans.Raft.{Path.GetFileNameWithoutExtension(project)}")
+            .Where(name => File.Exists(Path.Combine(AppContext.BaseDirectory, $"{name}.dll")))];
+        Assert.Contains("Orleans.Raft.Streaming", projects);
+        Assert.All(projects, name => Assert.False(CallRules.IsOfApplication(Assembly.Load(name).GetTypes()[0])));
+        Assert.True(CallRules.IsOfApplication(typeof(CallRulesTests)));
     }
 
     /// <summary>
