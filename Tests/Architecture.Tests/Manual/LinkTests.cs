@@ -20,10 +20,6 @@ public sealed partial class LinkTests
         },
     ];
 
-    /// <summary>Released versions name these pages, which only lead to today's.</summary>
-    private static readonly string[] FormerPages =
-        ["docs/backup.md", "docs/deploying.md", "docs/operating.md", "docs/operate/clustering.md"];
-
     private static IEnumerable<string> Pages => Files.Where(file => Path.GetExtension(file) == ".md");
 
     [Fact]
@@ -52,7 +48,7 @@ public sealed partial class LinkTests
         const string Contents = "docs/README.md";
         IEnumerable<string> listed = new Page(Contents).Links.Select(link => Resolve(Contents, link)).Append(Contents);
         AssertNone(Pages.Where(page => page.StartsWith("docs/", StringComparison.Ordinal)).Except(listed)
-            .Except(FormerPages).Select(page => $"{Contents} lacks {page}"));
+            .Select(page => $"{Contents} lacks {page}"));
     }
 
     [Theory]
