@@ -1,14 +1,11 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
 /// One replica of one group; used only by the store itself. The grain key names the group and the node, such as
 /// <c>g1/silo-1</c>. The grain runs on the silo that hosts the node.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IRaftPeerGrain")]
-public interface IRaftPeerGrain : IGrainWithStringKey
+internal interface IRaftPeerGrain : IGrainWithStringKey
 {
     /// <summary>Begins to open the replica unless it is open, and returns its status. The replica's own silo calls
     /// this.</summary>

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Grains;
 /// A node of the store that this silo hosts. It opens the node's storage, takes part in forming the cluster, and
 /// activates a grain for every replica of the node. If such a grain is deactivated, the node reactivates it.
 /// </summary>
-public sealed class SiloNode : IAsyncDisposable
+internal sealed class SiloNode : IAsyncDisposable
 {
     private static readonly TimeSpan WatchPeriod = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan WaitingNoticePeriod = TimeSpan.FromSeconds(5);

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Grains;
 /// long as the silo does. If the store uses slots (nodes whose storage any silo can open), these are the slots that the
 /// silo currently holds, possibly none.
 /// </summary>
-public sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
+internal sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
 {
     /// <summary>As far as a client's limit grows.</summary>
     private const double MostSlowness = 4;

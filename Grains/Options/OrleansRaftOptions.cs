@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
@@ -70,8 +69,7 @@ public sealed class OrleansRaftOptions
     /// <summary>
     /// Has no effect. A group's leader joins the batches of different clients, within the limits of its own queue.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public RequestJoinerOptions Joiner { get; set; } = new();
+    internal RequestJoinerOptions Joiner { get; set; } = new();
 
     /// <summary>How <see cref="Interfaces.IKvGrain"/>'s calls for applications behave on this silo.</summary>
     public KvClientOptions Client { get; set; } = new();
@@ -107,8 +105,7 @@ public sealed class OrleansRaftOptions
     public StoreEngine? Engine { get; set; }
 
     /// <inheritdoc cref="StoreNodeOptions.DiskEngine"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public DiskEngine? DiskEngine { get; set; }
+    internal DiskEngine? DiskEngine { get; set; }
 
     /// <summary>
     /// Whether the application's grains depend on the store. If so, the host starts and stops the node, and during

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
 
@@ -10,16 +9,14 @@ namespace Orleans.Raft.Grains;
 /// location becomes stale only if the silo restarts at a different address; then one call fails and Orleans drops the
 /// entry.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [Serializable, GenerateSerializer, Immutable]
-public sealed class SiloKeyPlacement : PlacementStrategy
+internal sealed class SiloKeyPlacement : PlacementStrategy
 {
     public override bool IsUsingGrainDirectory => false;
 }
 
-[EditorBrowsable(EditorBrowsableState.Never)]
 [AttributeUsage(AttributeTargets.Class)]
-public sealed class SiloKeyPlacementAttribute() : PlacementAttribute(new SiloKeyPlacement());
+internal sealed class SiloKeyPlacementAttribute() : PlacementAttribute(new SiloKeyPlacement());
 
 internal sealed class SiloKeyPlacementDirector(SiloAddresses silos) : IPlacementDirector
 {

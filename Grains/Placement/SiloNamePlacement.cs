@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
 
@@ -8,17 +7,15 @@ namespace Orleans.Raft.Grains;
 /// Places a grain on the silo that hosts the node named in its key. The grain is not registered in a grain directory.
 /// If it were, it could be deactivated when another silo dies and that silo's directory partition is lost.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [Serializable, GenerateSerializer, Immutable]
-public sealed class SiloNamePlacement : PlacementStrategy
+internal sealed class SiloNamePlacement : PlacementStrategy
 {
     public override bool IsUsingGrainDirectory => false;
 }
 
 /// <summary>Marks a grain class whose key is a <see cref="PeerKey"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [AttributeUsage(AttributeTargets.Class)]
-public sealed class SiloNamePlacementAttribute() : PlacementAttribute(new SiloNamePlacement());
+internal sealed class SiloNamePlacementAttribute() : PlacementAttribute(new SiloNamePlacement());
 
 /// <summary>Finds the silo that hosts a node.</summary>
 internal sealed class SiloNamePlacementDirector(NodePlaces places) : IPlacementDirector

@@ -10,8 +10,7 @@ namespace Orleans.Raft.CommandLine;
 /// Runs a program's command line only if all of it is valid. An option that is unknown, empty, given twice or out of
 /// range is an error. Response files (<c>@name</c>) are disabled, because keys and values may begin with <c>@</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StrictCommandLine
+internal static class StrictCommandLine
 {
     /// <summary>The exit code of a program whose command line is invalid.</summary>
     public const int BadOption = 2;

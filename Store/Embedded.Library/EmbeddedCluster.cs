@@ -122,13 +122,13 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
         };
     }
 
-    public ValueTask<StoreRoutes?> GetRoutesAsync()
+    internal ValueTask<StoreRoutes?> GetRoutesAsync()
     {
         LearnRoutes();
         return ValueTask.FromResult(_routes?.Routes);
     }
 
-    public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
+    internal async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
     {
         if (StoreNode.FindRecoverRequest(request) is { } recover) return await RecoverAsync(recover);
         // The routes do not contain the meta group; only nodes know where it is.

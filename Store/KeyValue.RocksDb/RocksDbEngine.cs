@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
 
 /// <summary>Keeps a node's rows in one RocksDB database, in a folder of its data directory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RocksDbEngine : DiskEngine
+internal sealed class RocksDbEngine : DiskEngine
 {
     private RocksDbEngine()
     {

@@ -4,7 +4,7 @@ namespace Orleans.Raft.Shell;
 /// Runs the commands that need no cluster: <c>help</c>, any command with <c>--help</c>, <c>backup --verify</c> and
 /// <c>backups PLACE</c>. It also refuses a mistyped command, so that the user need not wait for a connection.
 /// </summary>
-public static class OfflineCommands
+internal static class OfflineCommands
 {
     /// <summary>Runs a command given as the program's arguments, unless it needs a cluster.</summary>
     /// <returns>The exit code; null if the command needs a cluster.</returns>

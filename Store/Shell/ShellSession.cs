@@ -9,7 +9,7 @@ namespace Orleans.Raft.Shell;
 /// <param name="faults">Null if the shell cannot stop and isolate nodes. Then <c>kill</c>, <c>start</c>, <c>isolate</c>
 /// and <c>heal</c> print an error.</param>
 /// <param name="nodes">Null if the shell cannot start new nodes. Then <c>node add</c> prints an error.</param>
-public sealed class ShellSession(IKeyValueStore store, IClusterAdministration administration, IFaultControl? faults,
+internal sealed class ShellSession(IKeyValueStore store, IClusterAdministration administration, IFaultControl? faults,
     INodeControl? nodes, ShellOptions options)
 {
     private readonly ShellOptions _options = Validated(options);

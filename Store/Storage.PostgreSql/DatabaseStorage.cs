@@ -7,7 +7,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// the slot is opened again, by this or another process. If the database is unreachable or rejects writes, calls are
 /// retried until they succeed.
 /// </summary>
-public sealed class DatabaseStorage : INodeStorage
+internal sealed class DatabaseStorage : INodeStorage
 {
     private readonly SlotSession _session;
     private readonly Journal _journal;

@@ -63,7 +63,7 @@ public sealed class NodeStorage : INodeStorage
     /// </summary>
     /// <param name="directory">A directory on that disk. Default: the disk's root directory.</param>
     /// <exception cref="DiskException">The directory cannot be read.</exception>
-    public static async Task<DirectoryContent> InspectAsync(IDisk disk, string directory = "")
+    internal static async Task<DirectoryContent> InspectAsync(IDisk disk, string directory = "")
     {
         ArgumentNullException.ThrowIfNull(disk);
         return await DataDirectory.InspectAsync(disk, directory);
@@ -89,7 +89,7 @@ public sealed class NodeStorage : INodeStorage
     /// <exception cref="CorruptionException">The stored data is damaged; nothing was repaired.</exception>
     /// <exception cref="UnsupportedFileVersionException">A newer program wrote it.</exception>
     /// <exception cref="OutdatedFileVersionException">The program that wrote it is too old.</exception>
-    public static async Task<NodeStorage> OpenAsync(IDisk disk, NodeStorageOptions options)
+    internal static async Task<NodeStorage> OpenAsync(IDisk disk, NodeStorageOptions options)
     {
         ArgumentNullException.ThrowIfNull(disk);
         ArgumentNullException.ThrowIfNull(options);

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <summary>A chain of backups in memory. Each new one is compared with a full backup of the same moment.</summary>
-public sealed class ImageChain
+internal sealed class ImageChain
 {
     private const int MostLinks = 12;
 

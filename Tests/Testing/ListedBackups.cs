@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <summary>A backup whose rows are in memory.</summary>
-public sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
+internal sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
 {
     public long HighestVersion { get; init; } = 1000;
 
@@ -14,7 +14,7 @@ public sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
 }
 
 /// <summary>The backups that the nodes of a simulated cluster can read.</summary>
-public sealed class ListedBackups
+internal sealed class ListedBackups
 {
     private readonly Dictionary<string, ListedBackup> _all = [];
 

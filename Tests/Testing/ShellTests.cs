@@ -77,7 +77,7 @@ public abstract class ShellTests : IAsyncLifetime
         return output;
     }
 
-    protected ShellSession CreateSession() =>
+    private protected ShellSession CreateSession() =>
         new(Host.Store, Host.Administration, Host.Faults, Host.Nodes, new ShellOptions { Log = TextWriter.Null });
 
     protected string PathOf(string name) => Path.Combine(Folder, name);

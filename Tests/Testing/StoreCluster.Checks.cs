@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <content>The views of the cluster that checks use.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     // The nodes that are up, in the order of their names; null if the list must be rebuilt.
     private NodeLife[]? _up;

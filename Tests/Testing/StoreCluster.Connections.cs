@@ -3,7 +3,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <content>Clients whose requests a test intercepts.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     /// <summary>A connection with routes of its own.</summary>
     public IStoreConnection Connect() => new ClientConnection(this);

@@ -5,7 +5,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Testing;
 
 /// <content>Faults of a node other than crashes.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     private readonly Dictionary<NodeName, SimulatedEngine> _engines = [];
 

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <content>Changes the membership of groups and of the cluster.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     private readonly List<NodeName> _joined = [];
     private readonly HashSet<NodeName> _gone = [];

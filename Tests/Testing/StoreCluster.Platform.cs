@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <content>What a container platform does with nodes, and what their hosts do for them.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     /// <summary>Whether the nodes follow their platform without an administrator.</summary>
     public bool RepairsItself => _options.Controller?.SelfRepair is not null;

@@ -4,7 +4,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Testing;
 
 /// <content>Reads that witnesses confirm, as the client library of silos makes them.</content>
-public sealed partial class StoreCluster
+internal sealed partial class StoreCluster
 {
     /// <summary>Share of linearizable reads that accept a <see cref="LeaderClaim"/>, 0 to 1.</summary>
     public double ReadsWithWitnesses { get; set; }

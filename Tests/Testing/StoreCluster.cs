@@ -7,7 +7,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Testing;
 
 /// <summary>How to set up a <see cref="StoreCluster"/>.</summary>
-public sealed record StoreClusterOptions
+internal sealed record StoreClusterOptions
 {
     public ulong Seed { get; init; } = 1;
 
@@ -69,7 +69,7 @@ public sealed record StoreClusterOptions
 /// The real store on one thread: simulated disks or databases, a simulated network, virtual time and one scheduler. It
 /// makes progress only inside its Run methods. The same seed and calls give the same history.
 /// </summary>
-public sealed partial class StoreCluster : IStoreConnection
+internal sealed partial class StoreCluster : IStoreConnection
 {
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromMilliseconds(500);

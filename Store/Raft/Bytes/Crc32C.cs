@@ -1,13 +1,11 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.Core;
 
 /// <summary>CRC-32C (Castagnoli, RFC 3720), using the processor's CRC instruction if available.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Crc32C
+internal static class Crc32C
 {
     // Three blocks ("lanes") of this size are processed in an interleaved way, to hide the instruction's latency. To
     // combine the results, each CRC is advanced over one lane of zero bytes and XORed with the next.

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Core;
 
 /// <summary>The result of reading a frame, or one message in it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum FrameStatus
+internal enum FrameStatus
 {
     Ok,
 

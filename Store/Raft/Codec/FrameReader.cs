@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
@@ -7,8 +6,7 @@ namespace Orleans.Raft.Core;
 /// Reads a frame. Each payload is copied into its own array, so the frame's buffer may be reused. No input makes it
 /// throw, and allocations are bounded by the length of the input.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct FrameReader
+internal ref struct FrameReader
 {
     private ReadOnlySpan<byte> _rest;
 

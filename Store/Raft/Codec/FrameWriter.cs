@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
@@ -7,8 +6,7 @@ namespace Orleans.Raft.Core;
 /// A growable buffer that holds one frame. It is reused, so a steady state allocates nothing. After a large frame it
 /// shrinks again once many small frames have followed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FrameWriter
+internal sealed class FrameWriter
 {
     /// <summary>A buffer up to this size never shrinks.</summary>
     internal const int KeptBytes = 64 << 10;

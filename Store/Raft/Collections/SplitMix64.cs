@@ -1,12 +1,10 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Orleans.Raft.Core;
 
 /// <summary>A small seeded generator (Steele, Lea and Flood 2014); the same seed gives the same numbers on every
 /// machine.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public struct SplitMix64(ulong seed)
+internal struct SplitMix64(ulong seed)
 {
     private ulong _state = seed;
 

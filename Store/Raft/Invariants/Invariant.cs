@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
@@ -7,8 +6,7 @@ namespace Orleans.Raft.Core;
 /// <summary>
 /// Checks that stay on in Release: a replica that finds an invariant broken stops, so that the damage does not spread.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Invariant
+internal static class Invariant
 {
     public static void Require(
         [DoesNotReturnIf(false)] bool condition,
@@ -28,8 +26,7 @@ public static class Invariant
 
 /// <summary>Formats the message of a broken invariant only when it is broken.</summary>
 [InterpolatedStringHandler]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct InvariantMessage
+internal ref struct InvariantMessage
 {
     private DefaultInterpolatedStringHandler _inner;
 
@@ -47,4 +44,4 @@ public ref struct InvariantMessage
 }
 
 /// <summary>Safety is broken or about to be. Never retried: the replica that throws it stops.</summary>
-public sealed class InvariantViolationException(string message) : Exception(message);
+internal sealed class InvariantViolationException(string message) : Exception(message);

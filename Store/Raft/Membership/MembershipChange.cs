@@ -20,8 +20,7 @@ public sealed record MembershipChange
 }
 
 /// <summary>The outcome of a <see cref="MembershipChange"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MembershipOutcome
+internal enum MembershipOutcome
 {
     /// <summary>
     /// The change's first entry was appended. Until that entry is committed, the change can still be lost. After that
@@ -57,5 +56,4 @@ public enum MembershipOutcome
 /// <see cref="MembershipOutcome.Accepted"/>.</summary>
 /// <param name="Entry">Where the first configuration was appended; zero if none was.</param>
 /// <param name="Problem">Why the change was refused; null if it was accepted.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MembershipAnswer(MembershipOutcome Outcome, EntryId Entry, string? Problem);
+internal readonly record struct MembershipAnswer(MembershipOutcome Outcome, EntryId Entry, string? Problem);

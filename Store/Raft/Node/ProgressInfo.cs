@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Core;
 
 /// <summary>How a leader replicates to one follower. These are the same states as in etcd's raft library.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ReplicationState
+internal enum ReplicationState
 {
     /// <summary>The leader does not know where the logs agree, and sends one append at a time.</summary>
     Probe,
@@ -33,7 +30,6 @@ public enum ReplicationState
 /// When the follower last answered in this term. It starts at the leader's election, so that each follower has an
 /// election timeout to answer.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ProgressInfo(
+internal readonly record struct ProgressInfo(
     LogIndex Match, LogIndex Next, ReplicationState State, int InFlightAppends, long InFlightBytes, bool IsVoter,
     bool IsCaughtUp, bool IsAbsent, TimeSpan LastHeard);

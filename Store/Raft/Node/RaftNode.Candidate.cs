@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // A candidate's side of pre-votes and elections. Raft §5.2; Thesis §9.6.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly Ballot _ballot = new();
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // A follower's side of replication. Raft §5.3, §7.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly Agreement _agreement = new();
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Leading: the no-op, proposals, CheckQuorum, commitment. Raft §5.3, §5.4.2, §8; Thesis §6.2.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly LeaderState _leading;
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Changes of the group's members. They run one at a time, through joint consensus if voters change. Raft §6; Thesis §4.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly ConfigurationHistory _configurations;
 

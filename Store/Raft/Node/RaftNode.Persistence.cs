@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Tracks durable state and the messages that wait for it. Raft figure 2; Thesis §10.2.1.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly LogWrites _writes;
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Linearizable reads by confirming leadership, and leases. Raft §8; Thesis §6.4.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly ForwardedReads _forwardedReads;
 

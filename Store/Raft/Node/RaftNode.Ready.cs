@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Hands the pending work to the driver.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly Outbox _outbox = new();
 

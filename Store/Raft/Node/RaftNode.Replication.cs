@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // How a leader handles its followers' answers; EntrySender decides what to send. Raft §5.3; Thesis §10.2.1.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     /// <summary>
     /// Reports that the driver has stopped sending a snapshot to a follower, whether it arrived or not. The answer to

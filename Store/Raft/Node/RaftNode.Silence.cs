@@ -3,7 +3,7 @@ namespace Orleans.Raft.Core;
 // An idle group needs neither messages nor ticks. Its leader and followers agree to "fall silent": heartbeats and
 // election timers stop until some event wakes a replica again. A silent follower assumes that its leader's node is
 // alive. The driver monitors node liveness on behalf of all groups.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private Silence _silence;
 

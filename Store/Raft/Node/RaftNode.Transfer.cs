@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Leadership transfer. Thesis §3.10.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     public bool IsTransferringLeadership => _leading.Transfer.IsUnderWay;
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Core;
 
 // Vote requests are answered the same way whatever the role. Raft §5.2, §5.4.1; Thesis §4.2.3, §9.6.
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     // Written with the term; see RaftNode.Persistence for when it is durable.
     private ReplicaId _votedFor;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Core;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Orleans.Raft.Core;
 /// "driver". Every input carries monotonic time, and all resulting work comes out of <see cref="TakeReady"/>. Call that
 /// method after each input or batch of inputs, until <see cref="HasReady"/> is false.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class RaftNode
+internal sealed partial class RaftNode
 {
     private readonly RaftOptions _options;
     private readonly RaftLog _log;

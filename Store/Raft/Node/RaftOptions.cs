@@ -3,7 +3,7 @@ using System.ComponentModel;
 namespace Orleans.Raft.Core;
 
 /// <summary>How one <c>RaftNode</c> behaves. All replicas of a group use the same timeouts.</summary>
-public sealed record RaftOptions
+internal sealed record RaftOptions
 {
     public required ReplicaId Id { get; init; }
 

@@ -3,12 +3,10 @@ using System.ComponentModel;
 namespace Orleans.Raft.Core;
 
 /// <summary>A message to send.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct OutboundMessage(ReplicaId To, RaftMessage Message);
+internal readonly record struct OutboundMessage(ReplicaId To, RaftMessage Message);
 
 /// <summary>A read that may be served as soon as <paramref name="Index"/> is applied.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReadReady(ulong RequestId, LogIndex Index);
+internal readonly record struct ReadReady(ulong RequestId, LogIndex Index);
 
 /// <summary>One numbered write to a replica's storage; atomic: after a crash all of it is there or none.</summary>
 /// <param name="Number">Grows by one per write; completions come in this order.</param>
@@ -29,8 +27,7 @@ public sealed record PersistRequest(
 /// must wait for the disk until <c>RaftNode.PersistCompleted</c>. The instance is reused: read it before the node's
 /// next input.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Ready
+internal sealed class Ready
 {
     public List<OutboundMessage> Messages { get; } = [];
 
@@ -70,12 +67,10 @@ public sealed class Ready
 
 /// <param name="Index">The index of the entry or snapshot that brought the configuration.</param>
 /// <param name="IsCommitted">Whether it is known to be committed. If not, a new leader may still undo it.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ConfigurationInForce(Configuration Configuration, LogIndex Index, bool IsCommitted);
+internal sealed record ConfigurationInForce(Configuration Configuration, LogIndex Index, bool IsCommitted);
 
 /// <summary>The outcome of a proposal.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ProposeOutcome
+internal enum ProposeOutcome
 {
     Appended,
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Core;
 
 /// <summary>A replica's role. Raft §5.1; pre-candidate: Thesis §9.6.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Role
+internal enum Role
 {
     Follower,
     PreCandidate,

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Shell;
 /// Converts bytes to printable text and back. UTF-8 text stays as it is. A backslash, control characters and bytes that
 /// are not UTF-8 become escapes (<c>\\ \t \n \xNN</c>). The text always converts back to the same bytes.
 /// </summary>
-public static class ByteText
+internal static class ByteText
 {
     private const string HexDigits = "0123456789abcdef";
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Numerics;
 
 namespace Orleans.Raft.Shell;
@@ -8,8 +7,7 @@ namespace Orleans.Raft.Shell;
 /// its results are at most 1.6 % too high. Only one thread may use it: give each thread its own histogram, and
 /// <see cref="Merge"/> them.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LatencyHistogram
+internal sealed class LatencyHistogram
 {
     private const int StepBits = 6;
     private const int Steps = 1 << StepBits;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Shell;
 
 /// <summary>Runs an operation from many callers at once and measures it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LoadGenerator
+internal static class LoadGenerator
 {
     private const int SynchronousRunMax = 64;
     private const int TalliesMax = 16;

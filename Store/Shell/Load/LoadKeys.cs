@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Orleans.Raft.Shell;
@@ -8,8 +7,7 @@ namespace Orleans.Raft.Shell;
 /// printable ASCII in turn. So groups that divide printable ASCII evenly get the same load. The seed alone decides
 /// which key an operation takes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LoadKeys(int count, ulong seed)
+internal sealed class LoadKeys(int count, ulong seed)
 {
     private const int FirstPrintable = 0x21;
     private const int PrintableCount = 0x7e - FirstPrintable + 1;

@@ -1,9 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Shell;
 
 /// <summary>The settings of a generated load.</summary>
-public sealed record LoadOptions
+internal sealed record LoadOptions
 {
     /// <summary>How many callers there are, each with one operation at a time. 1 to 4,096; default 64.</summary>
     public int Clients { get; init; } = 64;
@@ -38,8 +36,7 @@ public sealed record LoadOptions
 /// they ended later.</param>
 /// <param name="OperationsPerClass"><paramref name="Operations"/> for each class.</param>
 /// <param name="FirstError">One of the errors, for the report; null if there was none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LoadResult(TimeSpan Measured, long Operations, long Errors, LatencyHistogram Latency,
+internal sealed record LoadResult(TimeSpan Measured, long Operations, long Errors, LatencyHistogram Latency,
     IReadOnlyList<long> OperationsPerClass, Exception? FirstError)
 {
     public double OperationsPerSecond => Operations / Measured.TotalSeconds;

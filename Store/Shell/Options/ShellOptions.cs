@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Shell;
 
 /// <summary>How a shell behaves.</summary>
-public sealed class ShellOptions
+internal sealed class ShellOptions
 {
     /// <summary>Shown before each line on a terminal. Default <c>raft&gt; </c>.</summary>
     public string Prompt { get; init; } = "raft> ";

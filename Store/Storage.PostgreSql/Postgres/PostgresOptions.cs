@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>How a <see cref="PostgresSlotDatabase"/> uses its connections.</summary>
-public sealed record PostgresOptions
+internal sealed record PostgresOptions
 {
     /// <summary>
     /// The Npgsql connection string, with user, password, host, port and database. Pooling is not used.

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// A slot in PostgreSQL. Flushes, confirmations and snapshots each have their own connection, so that they do not delay
 /// each other.
 /// </summary>
-public sealed class PostgresSlotDatabase : ISlotDatabase
+internal sealed class PostgresSlotDatabase : ISlotDatabase
 {
     private readonly PostgresOptions _options;
     private readonly SlotSql _sql;

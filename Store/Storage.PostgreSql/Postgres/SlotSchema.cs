@@ -3,7 +3,7 @@ using Npgsql;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>Makes, upgrades and checks the tables of a slot. The operator's commands call it.</summary>
-public sealed class SlotSchema
+internal sealed class SlotSchema
 {
     private readonly PostgresOptions _options;
     private readonly SlotSql _sql;

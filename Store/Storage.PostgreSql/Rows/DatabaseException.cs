@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>Why a database did not do what it was asked.</summary>
-public enum DatabaseFailure
+internal enum DatabaseFailure
 {
     /// <summary>
     /// The database cannot be reached, is starting or stopping, broke the connection, or gave up the transaction. This
@@ -36,7 +36,7 @@ public enum DatabaseFailure
 /// A database call failed. If it was a write, it may or may not have been applied. The message says what happened,
 /// where, and what to do.
 /// </summary>
-public sealed class DatabaseException(DatabaseFailure failure, string message, Exception? inner = null)
+internal sealed class DatabaseException(DatabaseFailure failure, string message, Exception? inner = null)
     : IOException(message, inner)
 {
     public DatabaseFailure Failure { get; } = failure;

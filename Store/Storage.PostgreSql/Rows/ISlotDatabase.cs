@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.Storage.PostgreSql;
@@ -13,8 +12,7 @@ namespace Orleans.Raft.Storage.PostgreSql;
 /// have been applied or not. It is safe to repeat, because applying it again changes nothing. Disposing aborts the
 /// calls under way: they throw, and the outcome of their writes is unknown.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISlotDatabase : IAsyncDisposable
+internal interface ISlotDatabase : IAsyncDisposable
 {
     /// <summary>Names the database and the slot in messages, without secrets.</summary>
     string Description { get; }
@@ -60,8 +58,7 @@ public interface ISlotDatabase : IAsyncDisposable
 /// <param name="Entries">Entries to insert. None of them is in the table once those in <paramref name="Deleted"/> are
 /// gone.</param>
 /// <param name="Formation">Replaces the formation record; null leaves it as it is.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotFlush(
+internal sealed record SlotFlush(
     ulong Incarnation, ulong Number, IReadOnlyList<DeletedEntries> Deleted, IReadOnlyList<ReplicaRow> Replicas,
     IReadOnlyList<EntryRow> Entries, FormationRow? Formation)
 {
@@ -72,15 +69,13 @@ public sealed record SlotFlush(
 /// <param name="LastFlush">The number of the last flush that was applied.</param>
 /// <param name="Entries">In the order of group and index.</param>
 /// <param name="Chunks">How many chunks and bytes of each snapshot there are.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SlotContent(
+internal sealed record SlotContent(
     StoreId StoreId, ulong Incarnation, ulong LastFlush, FormationRow? Formation, IReadOnlyList<ReplicaRow> Replicas,
     IReadOnlyList<EntryRow> Entries, IReadOnlyDictionary<SnapshotKey, (long Chunks, long Bytes)> Chunks);
 
 /// <summary>The formation record.</summary>
 /// <param name="Checksum">See <see cref="RowChecksum"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FormationRow(ReadOnlyMemory<byte> Data, uint Checksum);
+internal sealed record FormationRow(ReadOnlyMemory<byte> Data, uint Checksum);
 
 /// <summary>Everything about a group except its entries.</summary>
 /// <param name="Incarnation">How many times a replica of the group has been opened.</param>
@@ -88,34 +83,28 @@ public sealed record FormationRow(ReadOnlyMemory<byte> Data, uint Checksum);
 /// <param name="Removed">The highest id of a removed replica.</param>
 /// <param name="Snapshot">The recorded snapshot; null if none.</param>
 /// <param name="Checksum">See <see cref="RowChecksum"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaRow(
+internal sealed record ReplicaRow(
     GroupId Group, ulong Incarnation, ReplicaId Replica, ReplicaId Removed, HardState HardState,
     StoredSnapshot? Snapshot, uint Checksum);
 
 /// <summary>A snapshot and where its chunks are.</summary>
 /// <param name="ChunkBytes">The size of all its chunks but the last.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StoredSnapshot(SnapshotFile File, SnapshotKey Key, int ChunkBytes);
+internal sealed record StoredSnapshot(SnapshotFile File, SnapshotKey Key, int ChunkBytes);
 
 /// <summary>
 /// Identifies a snapshot's chunks by the incarnation that wrote them and a sequence number within that incarnation.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SnapshotKey(ulong Incarnation, int Number)
+internal readonly record struct SnapshotKey(ulong Incarnation, int Number)
 {
     public override string ToString() => $"(incarnation, snapshot)=({Incarnation}, {Number})";
 }
 
 /// <param name="Checksum">See <see cref="RowChecksum"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct EntryRow(GroupId Group, LogEntry Entry, uint Checksum);
+internal readonly record struct EntryRow(GroupId Group, LogEntry Entry, uint Checksum);
 
 /// <summary>Entries of a group from one index to another, both included.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DeletedEntries(GroupId Group, LogIndex First, LogIndex Last);
+internal readonly record struct DeletedEntries(GroupId Group, LogIndex First, LogIndex Last);
 
 /// <param name="Number">The chunk's position in the snapshot, from 0.</param>
 /// <param name="Checksum">See <see cref="RowChecksum"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotChunkRow(SnapshotKey Snapshot, int Number, ReadOnlyMemory<byte> Data, uint Checksum);
+internal sealed record SnapshotChunkRow(SnapshotKey Snapshot, int Number, ReadOnlyMemory<byte> Data, uint Checksum);

@@ -5,7 +5,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage.PostgreSql;
 
 /// <summary>How a <see cref="DatabaseStorage"/> works.</summary>
-public sealed record DatabaseStorageOptions
+internal sealed record DatabaseStorageOptions
 {
     /// <summary>The scheduler that builds flushes and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.Storage;
 
 /// <summary>
 /// The kind of content in a directory. Files that operating systems put into any directory, such as <c>lost+found</c>,
 /// do not count.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DirectoryContent
+internal enum DirectoryContent
 {
     /// <summary>The directory is empty or does not exist, so a new store can be made here.</summary>
     Nothing,

@@ -5,7 +5,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.Storage;
 
 /// <summary>How a <see cref="NodeStorage"/> works.</summary>
-public sealed record NodeStorageOptions
+internal sealed record NodeStorageOptions
 {
     /// <summary>The scheduler that runs the journal's write loop and calls the observers.</summary>
     public required TaskScheduler Scheduler { get; init; }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Orleans.Raft.Storage;
 
@@ -13,8 +12,7 @@ namespace Orleans.Raft.Storage;
 /// same batch. Version 0.1.0 can then open the directory, and drops the note when it rewrites the record. A binding
 /// note is written as part of the real record, so version 0.1.0 refuses that record.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FormationNote
+internal static class FormationNote
 {
     private const int BindingOffset = 4;
     private const int LengthOffset = 5;

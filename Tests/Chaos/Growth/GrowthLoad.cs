@@ -14,7 +14,7 @@ namespace Orleans.Raft.Growth;
 /// One history follows another, each on new keys, so that each is small enough to be checked. A scan covers one key,
 /// because a scan over several groups is not atomic.
 /// </summary>
-public sealed class GrowthLoad(
+internal sealed class GrowthLoad(
     IReadOnlyList<IKeyValueStore> stores, double operationsPerSecond, int seed, PhaseTimes times)
 {
     private const int OperationsPerHistory = 3000;

@@ -3,7 +3,7 @@ using Orleans.Raft.Shell;
 namespace Orleans.Raft.Growth;
 
 /// <summary>Request latencies, grouped by the phase in which each request was sent. Thread-safe.</summary>
-public sealed class PhaseTimes
+internal sealed class PhaseTimes
 {
     private readonly Lock _lock = new();
     private readonly List<(string Name, bool Moves, LatencyHistogram Times)> _phases = [];

@@ -9,7 +9,7 @@ public sealed class FrozenBytesTests
     [Theory]
     [InlineData("x", "0101000000" + "17", AnswerStatus.NotANumber)]
     [InlineData("9223372036854775807", "0101000000" + "18", AnswerStatus.Overflow)]
-    public void A_failed_increment_is_answered_as_in_0_6_0(string value, string sample, AnswerStatus status)
+    internal void A_failed_increment_is_answered_as_in_0_6_0(string value, string sample, AnswerStatus status)
     {
         TestGroup group = new TestGroup().Raised();
         new TestClient(group).Put("k", value);
@@ -45,7 +45,7 @@ public sealed class FrozenBytesTests
     [Theory]
     [InlineData(FeatureLevel.Release060, AnswerStatus.Malformed)]
     [InlineData(FeatureLevel.Release070, AnswerStatus.WrongRange)]
-    public void A_yield_of_0_7_0_is_applied_from_its_level_on(int level, AnswerStatus status)
+    internal void A_yield_of_0_7_0_is_applied_from_its_level_on(int level, AnswerStatus status)
     {
         Assert.Equal("1C", Convert.ToHexString(Operation.Yield));
         var group = new TestGroup();
@@ -70,7 +70,7 @@ public sealed class FrozenBytesTests
     [Theory]
     [InlineData(FeatureLevel.Release060, AnswerStatus.Malformed, null)]
     [InlineData(FeatureLevel.Release070, AnswerStatus.Computed, 60.0)]
-    public void An_increment_with_a_time_to_live_of_0_7_0_is_applied_from_its_level_on(int level, AnswerStatus status,
+    internal void An_increment_with_a_time_to_live_of_0_7_0_is_applied_from_its_level_on(int level, AnswerStatus status,
         double? seconds)
     {
         byte[] sample = Convert.FromHexString("0E0001" + "2400016BF7FFFFFFFFFFFFFFE0D403");

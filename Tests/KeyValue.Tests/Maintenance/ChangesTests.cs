@@ -65,7 +65,7 @@ public sealed class ChangesTests
     [Theory]
     [InlineData(OperationKind.Decide, "0")]
     [InlineData(OperationKind.Finish, "1")]
-    public void A_prepared_write_is_moved_once_its_transaction_has_committed(OperationKind stop, string meanwhile)
+    internal void A_prepared_write_is_moved_once_its_transaction_has_committed(OperationKind stop, string meanwhile)
     {
         var held = new HeldCommit(resolves: false);
         var chain = new ImageChain();

@@ -147,7 +147,7 @@ public sealed class RecoveryTests
     [Theory]
     [InlineData(OperationKind.Decide, "0 0 0")]
     [InlineData(OperationKind.Finish, "1 1 1")]
-    public void After_a_recovery_an_open_transaction_follows_its_recorded_decision(OperationKind step, string rows)
+    internal void After_a_recovery_an_open_transaction_follows_its_recorded_decision(OperationKind step, string rows)
     {
         HeldCommit held = new HeldCommit().StopBefore(step);
         held.Cluster.RunFor(Seconds(0.01));

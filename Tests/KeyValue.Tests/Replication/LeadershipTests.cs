@@ -49,7 +49,7 @@ public class LeadershipTests
     [Theory]
     [InlineData(RequestKind.LinearizableRead)]
     [InlineData(RequestKind.LeaseRead)]
-    public void A_follower_asks_the_leader_before_it_serves_a_linearizable_read(RequestKind kind)
+    internal void A_follower_asks_the_leader_before_it_serves_a_linearizable_read(RequestKind kind)
     {
         StoreCluster cluster = StoreCluster.Start();
         KvClient client = cluster.CreateClient();

@@ -111,7 +111,7 @@ public sealed class RequestJoinerTests
     [InlineData(GroupReplyStatus.Unknown)]
     [InlineData(GroupReplyStatus.Unavailable)]
     [InlineData(GroupReplyStatus.Busy, "the disk hangs")]
-    public void A_refusal_reaches_every_caller_of_a_combined_batch(GroupReplyStatus status, string? reason = null)
+    internal void A_refusal_reaches_every_caller_of_a_combined_batch(GroupReplyStatus status, string? reason = null)
     {
         RequestJoiner joiner = NewJoiner();
         _ = Start(joiner, Write("a"), RequestKind.Write);

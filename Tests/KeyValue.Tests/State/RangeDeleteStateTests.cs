@@ -22,7 +22,7 @@ public sealed class RangeDeleteStateTests
     [InlineData("c", "", AnswerStatus.WrongRange)]
     [InlineData("d", "d", AnswerStatus.Malformed)]
     [InlineData("d", "c", AnswerStatus.Malformed)]
-    public void A_range_that_is_empty_or_not_the_group_s_own_is_refused(string start, string end, AnswerStatus status)
+    internal void A_range_that_is_empty_or_not_the_group_s_own_is_refused(string start, string end, AnswerStatus status)
     {
         TestGroup group = new TestGroup(start: "b", end: "m").Raised();
         var client = new TestClient(group);

@@ -41,7 +41,7 @@ public sealed class WriteTests
     [InlineData("", "", "new", AnswerStatus.Ok, null, "new")]
     [InlineData("", null, "new", AnswerStatus.Mismatch, "", "")]
     [InlineData(null, "", "new", AnswerStatus.Mismatch, null, null)]
-    public void Compare_and_set_replaces_only_what_is_expected(
+    internal void Compare_and_set_replaces_only_what_is_expected(
         string? present, string? expected, string? replacement, AnswerStatus status, string? told, string? after)
     {
         if (present is not null) _client.Put("k", present);

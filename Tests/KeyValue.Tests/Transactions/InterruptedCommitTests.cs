@@ -38,7 +38,7 @@ public sealed class InterruptedCommitTests
     [Theory]
     [InlineData(OperationKind.Decide, "0 0 0")]
     [InlineData(OperationKind.Finish, "1 1 1")]
-    public void An_open_transaction_ends_by_itself_after_all_nodes_have_crashed(OperationKind step, string rows)
+    internal void An_open_transaction_ends_by_itself_after_all_nodes_have_crashed(OperationKind step, string rows)
     {
         HeldCommit held = new HeldCommit().StopBefore(step);
         foreach (NodeName name in held.Cluster.Names) held.Cluster.CrashNode(name);

@@ -216,7 +216,7 @@ public sealed class LockLineTests
     [Theory]
     [InlineData(FeatureLevel.Release060, AnswerStatus.WrongRange)]
     [InlineData(FeatureLevel.LockLine, AnswerStatus.Committed)]
-    public void Prepares_share_what_they_only_read_from_the_level_of_the_line_on(int level, AnswerStatus expected)
+    internal void Prepares_share_what_they_only_read_from_the_level_of_the_line_on(int level, AnswerStatus expected)
     {
         var group = new TestGroup();
         group.Apply(FeatureLevel.Of(level).Encode(), EntryKind.Level);

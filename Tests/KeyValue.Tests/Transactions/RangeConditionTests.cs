@@ -110,7 +110,7 @@ public sealed class RangeConditionTests
     [Theory]
     [InlineData(OperationKind.Decide, "0 0 0")]
     [InlineData(OperationKind.Finish, "1 0 0")]
-    public void The_nodes_unlock_the_range_of_a_dead_client(OperationKind lastStep, string rows)
+    internal void The_nodes_unlock_the_range_of_a_dead_client(OperationKind lastStep, string rows)
     {
         HeldCommit held = HoldRange(new HeldCommit(), before: lastStep);
         held.WaitUntilNothingIsOpen();

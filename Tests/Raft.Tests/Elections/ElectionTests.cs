@@ -51,7 +51,7 @@ public sealed class ElectionTests
     [InlineData(Role.Candidate)]
     [InlineData(Role.Leader)]
     [Trait("Raft", "§5.1")]
-    public void Replica_takes_over_a_newer_term_from_a_message(Role role)
+    internal void Replica_takes_over_a_newer_term_from_a_message(Role role)
     {
         Lone lone = In(role);
         lone.Step(2, Append(lone.Node.Term.Value + 5, EntryId.Zero, 0));
@@ -124,7 +124,7 @@ public sealed class ElectionTests
     [InlineData(6, 2, 3, Role.Follower)]
     [InlineData(2, 0, 1, Role.Follower)]
     [InlineData(2, 1, 0, Role.Leader)]
-    public void Election_is_decided_in_one_round_by_majority(int size, int granted, int refused, Role role)
+    internal void Election_is_decided_in_one_round_by_majority(int size, int granted, int refused, Role role)
     {
         Lone lone = new Lone(size).BecomeCandidate();
         ulong from = 2;
@@ -146,7 +146,7 @@ public sealed class ElectionTests
     [Theory]
     [InlineData(Role.PreCandidate)]
     [InlineData(Role.Candidate)]
-    public void Candidate_falls_back_when_a_leader_of_its_term_appears(Role role)
+    internal void Candidate_falls_back_when_a_leader_of_its_term_appears(Role role)
     {
         foreach (RaftMessage message in new RaftMessage[] { Append(1, EntryId.Zero, 0), new Heartbeat(T(1), I(0), 1) })
         {
@@ -207,7 +207,7 @@ public sealed class ElectionTests
     [InlineData(Role.PreCandidate)]
     [InlineData(Role.Candidate)]
     [InlineData(Role.Leader)]
-    public void Replica_votes_whatever_its_role(Role role)
+    internal void Replica_votes_whatever_its_role(Role role)
     {
         Lone lone = In(role);
         // A leader steps down to vote only during a transfer. In the other roles the replica has not heard from a

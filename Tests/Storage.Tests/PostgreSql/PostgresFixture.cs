@@ -23,11 +23,11 @@ public sealed class PostgresFixture : IAsyncLifetime
     }
 
     /// <summary>Makes a slot in a new database, with a role of its own.</summary>
-    public async Task<PostgresMachine> MakeSlotAsync() =>
+    internal async Task<PostgresMachine> MakeSlotAsync() =>
         await PostgresMachine.MakeAsync(Server, $"db{Interlocked.Increment(ref _slots)}");
 
     /// <summary>Makes a slot in a database that other tests use too. That takes less time than a new database.</summary>
-    public async Task<PostgresMachine> MakeSlotBesideOthersAsync()
+    internal async Task<PostgresMachine> MakeSlotBesideOthersAsync()
     {
         const string Database = "shared";
         _sharedConnection ??= await Server.CreateDatabaseAsync(Database);
@@ -38,7 +38,7 @@ public sealed class PostgresFixture : IAsyncLifetime
 }
 
 /// <summary>One node's storage in a real database, with real threads and a real clock.</summary>
-public sealed class PostgresMachine : StorageMachine
+internal sealed class PostgresMachine : StorageMachine
 {
     private readonly ConcurrentExclusiveSchedulerPair _schedulers = new();
 

@@ -71,7 +71,7 @@ public sealed class SlotFailureTests
     [InlineData(DatabaseFailure.ReadOnly)]
     [InlineData(DatabaseFailure.Unsafe)]
     [InlineData(DatabaseFailure.Schema)]
-    public void A_query_is_retried_after_a_transient_database_error(DatabaseFailure failure)
+    internal void A_query_is_retried_after_a_transient_database_error(DatabaseFailure failure)
     {
         _machine.Open();
         Replica replica = _machine.OpenReplica(G1);

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Testing;
 /// A model of the disk engine. It keeps its batches in one file of a simulated disk, so a crash loses what no durable
 /// batch covered, and the disk's faults apply to it. Its work runs on the caller's scheduler.
 /// </summary>
-public sealed class SimulatedEngine : DiskEngine
+internal sealed class SimulatedEngine : DiskEngine
 {
     /// <summary>Called before each piece of work, which waits for the result.</summary>
     public Func<Task>? Latency { get; set; }

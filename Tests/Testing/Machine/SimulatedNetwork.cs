@@ -27,7 +27,7 @@ public sealed record NetworkFaults
 /// Carries frames between simulated nodes in virtual time, with delays and faults determined by a seed. A frame in
 /// transit survives a crash of its sender, and may arrive after its receiver has restarted.
 /// </summary>
-public sealed class SimulatedNetwork(VirtualTime time, ulong seed)
+internal sealed class SimulatedNetwork(VirtualTime time, ulong seed)
 {
     /// <summary>The maximum number of frames that wait for a paused node. Later ones are lost.</summary>
     public const int MaxWaitingFrames = 1000;

@@ -34,7 +34,7 @@ public enum FailureMoment
 /// <param name="seed">Decides the store's id, how long answers take, and which requests fail.</param>
 /// <param name="time">Needed for latency.</param>
 /// <param name="scheduler">The scheduler that the database runs on; null to use the caller's.</param>
-public sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, TaskScheduler? scheduler = null)
+internal sealed class SimulatedDatabase(int seed = 0, VirtualTime? time = null, TaskScheduler? scheduler = null)
     : ISimulatedMedium
 {
     private readonly Lock _lock = new();

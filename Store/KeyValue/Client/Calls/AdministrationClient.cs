@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Sends administrators' requests to the controller, which runs on the meta group's leader.</summary>
 /// <param name="timeout">How long to keep trying to reach the controller.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AdministrationClient(IStoreConnection connection, TimeProvider time, TimeSpan timeout)
+internal sealed class AdministrationClient(IStoreConnection connection, TimeProvider time, TimeSpan timeout)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 

@@ -20,7 +20,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     /// <param name="scheduler">Where the client's own work runs.</param>
     /// <param name="seed">Seeds the jitter of retries and the numbers of writes. Clients need different ones.</param>
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem.</exception>
-    public KvClient(IStoreConnection connection, TimeProvider time, TaskScheduler scheduler, KvClientOptions options,
+    internal KvClient(IStoreConnection connection, TimeProvider time, TaskScheduler scheduler, KvClientOptions options,
         ulong seed)
     {
         IReadOnlyList<string> problems = options.Validate();
@@ -212,7 +212,7 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
     }
 
     /// <summary>Merges in routes that the client received without asking for them.</summary>
-    public void Learn(StoreRoutes routes) => Known.Adopt(routes);
+    internal void Learn(StoreRoutes routes) => Known.Adopt(routes);
 
     public async ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
         (Routes ?? await LoadRoutesAsync(NextDeadline(), cancellationToken)).Limits;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json;
 using Orleans.Raft.Core;
 
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="Span">0 for the last two minutes, 1 for the hour, 2 for the day.</param>
 /// <param name="Since">In milliseconds since 1970.</param>
 /// <param name="MostKeys">For each slice, of reads and of writes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ActivityQuestion(int Span, long Since, int MostKeys)
+internal sealed record ActivityQuestion(int Span, long Since, int MostKeys)
 {
     public long SliceMilliseconds => ActivityLog.SliceMilliseconds[Span];
 

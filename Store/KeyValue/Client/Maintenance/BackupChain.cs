@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
@@ -9,18 +8,15 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="PassedMilliseconds">
 /// The earlier rows stay, with so much less time to live. If null they are gone, and the backup holds all rows.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupSection(ReadOnlyMemory<byte> Start, long? PassedMilliseconds);
+internal sealed record BackupSection(ReadOnlyMemory<byte> Start, long? PassedMilliseconds);
 
 /// <summary>One backup of a chain.</summary>
 /// <param name="Pages">Its own rows and deletions; see <see cref="IBackup.ReadPagesAsync"/>.</param>
 /// <param name="Sections">In key order. The first begins with the empty key.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BackupLink(IAsyncEnumerable<ArraySegment<BackupRow>> Pages, IReadOnlyList<BackupSection> Sections);
+internal sealed record BackupLink(IAsyncEnumerable<ArraySegment<BackupRow>> Pages, IReadOnlyList<BackupSection> Sections);
 
 /// <summary>Combines a full backup and the later backups of changes, with one page of each in memory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class BackupChain
+internal static class BackupChain
 {
     private const int PageRows = 256;
     private const int PageBytes = 256 << 10;

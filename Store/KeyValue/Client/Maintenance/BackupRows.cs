@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Compares and combines sorted streams of rows, keeping one row per stream in memory.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class BackupRows
+internal static class BackupRows
 {
     /// <summary>
     /// Two times to live that differ by no more than this count as equal, because they were measured by different

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// What has changed between an earlier <see cref="ClusterImage"/> and a later one. A group that does not know its
 /// changes, as after a restart, gives all its rows instead.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterChanges
+internal sealed class ClusterChanges
 {
     private readonly ClusterImage _image;
     private readonly ulong _earlier;

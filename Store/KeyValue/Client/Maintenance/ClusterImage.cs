@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// A point-in-time view of all rows in a cluster. The replicas retain the rows until they have been read or this object
 /// is disposed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterImage : IAsyncDisposable
+internal sealed class ClusterImage : IAsyncDisposable
 {
     /// <summary>How long to keep trying to take an image, as a multiple of the client's timeout.</summary>
     private const int Timeouts = 4;

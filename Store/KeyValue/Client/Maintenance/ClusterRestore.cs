@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -6,8 +5,7 @@ using System.Text;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Fills a new cluster from a backup.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterRestore(KvClient client, IBackup backup)
+internal sealed class ClusterRestore(KvClient client, IBackup backup)
 {
     private RestoreSplits _splits = new(client);
     private FillPlan? _plan;

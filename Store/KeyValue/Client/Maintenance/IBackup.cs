@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A backup that can be read more than once.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IBackup
+internal interface IBackup
 {
     /// <summary>A unique, human-readable name for this backup.</summary>
     string Name { get; }

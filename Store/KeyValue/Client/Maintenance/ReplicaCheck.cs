@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Makes the replicas of groups compare their data now.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReplicaCheck
+internal static class ReplicaCheck
 {
     /// <summary>Compares the replicas of one group, or of all groups including the meta group.</summary>
     /// <returns>The results by group; null for a group whose leader did not answer.</returns>

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a client reaches the store: in process, or through a gateway silo.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IStoreConnection
+internal interface IStoreConnection
 {
     /// <summary>Whether batches travel between processes, so that each has a high fixed cost.</summary>
     bool IsRemote => false;
@@ -45,8 +43,7 @@ public interface IStoreConnection
 internal readonly record struct GroupBatch(GroupId Group, GroupRequest Request);
 
 /// <summary>The cluster's ranges and limits, as a client needs them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits)
+internal sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits)
 {
     /// <summary>The id that the cluster got when it formed; empty if the connection does not know it.</summary>
     public Guid Cluster { get; init; }

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Guesses which node leads each group, and learns from replies. Any thread may call it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeaderRouter
+internal sealed class LeaderRouter
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<GroupId, Guess> _guesses = [];

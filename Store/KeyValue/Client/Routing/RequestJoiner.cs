@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a <see cref="RequestJoiner"/> behaves.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RequestJoinerOptions
+internal sealed record RequestJoinerOptions
 {
     /// <summary>The maximum size of a combined batch. A larger batch is sent on its own. Default 256 KiB.</summary>
     public int MaxJoinedBytes { get; init; } = 256 << 10;
@@ -26,8 +24,7 @@ public sealed record RequestJoinerOptions
 /// </remarks>
 /// <param name="target">Receives the combined batches.</param>
 /// <param name="scheduler">Runs the work of combining and sending.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions options, TaskScheduler scheduler)
+internal sealed class RequestJoiner(IStoreConnection target, RequestJoinerOptions options, TaskScheduler scheduler)
     : IStoreConnection
 {
     private readonly Lock _lock = new();

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// One connection's knowledge of the groups' locations and leaders. Older information never replaces newer. Any thread
 /// may call it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RouteTable
+internal sealed class RouteTable
 {
     private readonly Lock _lock = new();
     private volatile StoreRoutes _routes;

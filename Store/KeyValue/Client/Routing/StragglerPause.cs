@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="firstDepartures">The length of the first pause.</param>
 /// <param name="mostDepartures">The length of the longest pause.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StragglerPause(int firstDepartures, int mostDepartures)
+internal sealed class StragglerPause(int firstDepartures, int mostDepartures)
 {
     private int _departures;
     private int _departuresLeft;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// How long the first reply to calls that left together waits for the others: twice its own round trip, within bounds.
 /// Rounds, bundles and witnessed reads all wait like this, and then go on without the replies that are missing.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StragglerWait
+internal static class StragglerWait
 {
     /// <summary>The usual lower bound. Replies differ by this much even on one machine.</summary>
     public static TimeSpan Least => TimeSpan.FromMilliseconds(4);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// The group that holds the cluster's own metadata. It is formed with the cluster, but is not in
 /// <see cref="FormationRecord.Groups"/> because it owns no keys of the store.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MetaGroup
+internal static class MetaGroup
 {
     /// <summary>The meta group's limits, which do not depend on those configured for users' data.</summary>
     internal static readonly StoreLimits Limits = new();

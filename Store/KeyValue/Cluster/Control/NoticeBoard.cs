@@ -1,11 +1,10 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a host knows about a node that does not answer.</summary>
-[Flags, EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeSigns
+[Flags]
+internal enum NodeSigns
 {
     None = 0,
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -349,8 +348,7 @@ internal sealed class ClusterFormation(
 
 /// <summary>A node that this one waits for.</summary>
 /// <param name="Difference">How its configuration differs from this node's. Null if it has not answered yet.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WaitedForNode(NodeName Node, string? Difference)
+internal readonly record struct WaitedForNode(NodeName Node, string? Difference)
 {
     public override string ToString() => Difference is null
         ? Node.ToString()

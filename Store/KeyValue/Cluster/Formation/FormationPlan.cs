@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Orleans.Raft.Core;
 
@@ -6,8 +5,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>The cluster that a node is configured to form. All nodes must have the same plan, or no cluster
 /// forms.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FormationPlan(
+internal sealed record FormationPlan(
     IReadOnlyList<NodeName> Nodes, IReadOnlyList<GroupDescriptor> Groups, StoreLimits Limits)
 {
     /// <summary>How many replicas a group has by default, if there are enough nodes.</summary>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Orleans.Raft.Core;
 
@@ -11,8 +10,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="Nodes">The nodes that formed the cluster.</param>
 /// <param name="Groups">The groups as they were when the cluster formed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FormationRecord(
+internal sealed record FormationRecord(
     ClusterId Cluster, IReadOnlyList<FormationNode> Nodes, IReadOnlyList<GroupDescriptor> Groups, StoreLimits Limits)
 {
     private const byte Version = 1;

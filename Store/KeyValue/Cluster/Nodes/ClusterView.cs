@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,16 +5,13 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// A node's report on itself and its replicas. <paramref name="Status"/> is null if it did not answer.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnlyList<ReplicaView>? Replicas = null);
+internal sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnlyList<ReplicaView>? Replicas = null);
 
 /// <summary>A replica's status, with its view of the group's range and leader.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descriptor, NodeName? Leader);
+internal sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descriptor, NodeName? Leader);
 
 /// <summary>Combines the nodes' reports into the status of the cluster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClusterView
+internal static class ClusterView
 {
     /// <summary>Captures a node's current view of itself and its replicas.</summary>
     public static NodeView Of(StoreNode node) => new(node.Name, node.GetStatus(),

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -16,8 +14,7 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 /// <param name="threads">Supplies the threads.</param>
 /// <param name="maxThreads">How many tasks may run at once.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxThreads) : TaskScheduler
+internal sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int maxThreads) : TaskScheduler
 {
     /// <summary>
     /// After being busy for this long, the loop adds a thread, and a running thread yields to other work.

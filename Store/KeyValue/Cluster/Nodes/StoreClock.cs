@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -10,8 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// see that its lease has ended. <c>TimeProvider.System</c> does that only on Windows. If the processor's counter stops
 /// during sleep, Linux measures the sleep only to the second. No system notices that its virtual machine was paused.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class StoreClock : TimeProvider
+internal sealed partial class StoreClock : TimeProvider
 {
     // The ids of CLOCK_BOOTTIME on Linux and CLOCK_MONOTONIC_RAW on macOS. TimeProvider.System reads CLOCK_MONOTONIC
     // and CLOCK_UPTIME_RAW instead.

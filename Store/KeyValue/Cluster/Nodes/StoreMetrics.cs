@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Publishes a node's metrics on the meter <c>Orleans.Raft</c>. Values are read when a listener asks for them;
 /// <c>docs/reference/metrics.md</c> explains each.
 /// </summary>
-public sealed class StoreMetrics : IDisposable
+internal sealed class StoreMetrics : IDisposable
 {
     /// <summary>The name of all the store's meters and activity sources.</summary>
     public const string Name = "Orleans.Raft";

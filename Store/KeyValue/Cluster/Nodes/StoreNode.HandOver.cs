@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>
 /// A node that is about to stop transfers the leadership of its groups, so that clients need not wait for an election.
 /// </content>
-public sealed partial class StoreNode
+internal sealed partial class StoreNode
 {
     // For each group, the deadline of the last leadership transfer.
     private readonly Dictionary<GroupId, TimeSpan> _handedOver = [];

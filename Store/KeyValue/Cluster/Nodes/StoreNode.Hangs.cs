@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Tells when the node's log or engine does not answer.</content>
-public sealed partial class StoreNode
+internal sealed partial class StoreNode
 {
     private static readonly TimeSpan HangLimit = TimeSpan.FromSeconds(30);
 

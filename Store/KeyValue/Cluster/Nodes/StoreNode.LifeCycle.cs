@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>What a host asks while its platform starts and stops it; see <see cref="SelfRepairOptions"/>.</content>
-public sealed partial class StoreNode : IFormationHost
+internal sealed partial class StoreNode : IFormationHost
 {
     /// <summary>
     /// Why no other node should be stopped yet: groups lack replicas that this node is about to get. Null if they do

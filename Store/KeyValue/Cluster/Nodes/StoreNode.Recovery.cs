@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Recovering groups that have lost their majority.</content>
-public sealed partial class StoreNode
+internal sealed partial class StoreNode
 {
     /// <summary>Whether this node belongs to a cluster and its storage works, so that it can serve
     /// <see cref="RecoverAsync"/>.</summary>

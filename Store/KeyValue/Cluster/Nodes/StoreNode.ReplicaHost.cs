@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The services that the node provides to its replicas.</content>
-public sealed partial class StoreNode : IReplicaHost
+internal sealed partial class StoreNode : IReplicaHost
 {
     TimeSpan IReplicaHost.Now => Now;
 

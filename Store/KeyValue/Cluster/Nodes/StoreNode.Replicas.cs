@@ -5,7 +5,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Creates, opens and removes the replicas that belong on this node.</content>
-public sealed partial class StoreNode
+internal sealed partial class StoreNode
 {
     /// <summary>
     /// The groups whose replicas the host should open on this node; empty until <see cref="Formed"/> completes.

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -9,8 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// One node of the store: its storage, its cluster membership, its links to other nodes, and its open replicas. The
 /// host passes it incoming frames and ticks it regularly. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class StoreNode : IAsyncDisposable
+internal sealed partial class StoreNode : IAsyncDisposable
 {
     private readonly StoreNodeOptions _options;
     private readonly ClusterFormation _formation;

@@ -6,7 +6,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How one node of the store is set up.</summary>
-public sealed record StoreNodeOptions
+internal sealed record StoreNodeOptions
 {
     public required NodeName Name { get; init; }
 

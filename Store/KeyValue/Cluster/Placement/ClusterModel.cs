@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The cluster as the controller sees it at one moment. Placement decisions use no other state.</summary>
 /// <param name="IsBalanceOn">Whether load is balanced. Repairs and splits happen either way.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterModel(
+internal sealed record ClusterModel(
     IReadOnlyList<ModelNode> Nodes, IReadOnlyList<ModelGroup> Groups, bool IsBalanceOn = true)
 {
     /// <summary>Whether the cluster is busy, and has been for longer than a burst.</summary>
@@ -17,8 +15,7 @@ public sealed record ClusterModel(
 }
 
 /// <summary>The state that administrators have requested for a node. Stored and sent as one byte.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeIntent : byte
+internal enum NodeIntent : byte
 {
     Member = 0,
 
@@ -34,8 +31,7 @@ public enum NodeIntent : byte
 /// <summary>A node.</summary>
 /// <param name="Zone">The node's zone. All nodes with an empty label share one zone.</param>
 /// <param name="SilentFor">How long the node has been unheard: the time since its last report.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ModelNode(
+internal sealed record ModelNode(
     NodeName Name, string Zone = "", NodeIntent Intent = NodeIntent.Member, TimeSpan SilentFor = default)
 {
     /// <summary>Whether its disk and memory have room for further replicas.</summary>
@@ -75,8 +71,7 @@ public sealed record ModelNode(
 
 /// <summary>A group, as last reported by its leader.</summary>
 /// <param name="Leader">Null while no leader reports. The group cannot be changed then.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
+internal sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
 {
     public GroupId Group => Descriptor.Group;
 
@@ -124,5 +119,4 @@ public sealed record ModelGroup(GroupDescriptor Descriptor, NodeName? Leader)
 /// <summary>A move of a replica, which is stored durably until it is finished.</summary>
 /// <param name="From">The node that loses its replica; null if the group just gains one.</param>
 /// <param name="IsAsked">Whether an administrator requested the move.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PlannedMove(NodeName? From, NodeName To, bool IsAsked, string Reason);
+internal sealed record PlannedMove(NodeName? From, NodeName To, bool IsAsked, string Reason);

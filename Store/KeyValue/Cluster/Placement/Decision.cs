@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// decision as an order. A decision that names a version of the group applies only to that version.
 /// </summary>
 /// <param name="Reason">The reason, as shown to administrators.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record Decision(GroupId Group, string Reason)
+internal abstract record Decision(GroupId Group, string Reason)
 {
     /// <summary>The reason of every decoded decision, because reasons are not sent over the network.</summary>
     internal const string OrderedReason = "the controller ordered it";
@@ -24,8 +22,7 @@ public abstract record Decision(GroupId Group, string Reason)
 /// <param name="InsteadOf">
 /// The node whose replica is removed once the learner has caught up, or null. It is not sent over the network.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AddLearnerDecision(
+internal sealed record AddLearnerDecision(
     GroupId Group, ulong ConfigVersion, NodeName Node, NodeName? InsteadOf, string Reason) : Decision(Group, Reason)
 {
     public override string What =>
@@ -34,16 +31,14 @@ public sealed record AddLearnerDecision(
 
 /// <summary>Promotes a learner to voter and removes another replica in the same change.</summary>
 /// <param name="Removed">The replica to remove, or none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PromoteDecision(
+internal sealed record PromoteDecision(
     GroupId Group, ulong ConfigVersion, ReplicaId Learner, ReplicaId Removed, string Reason) : Decision(Group, Reason)
 {
     public override string What => Removed.IsNone ? $"promote {Learner}" : $"promote {Learner}, remove {Removed}";
 }
 
 /// <summary>Removes a replica without replacing it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion, ReplicaId Replica, string Reason)
+internal sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion, ReplicaId Replica, string Reason)
     : Decision(Group, Reason)
 {
     /// <summary>
@@ -56,16 +51,14 @@ public sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion, R
 }
 
 /// <summary>Transfers a group's leadership to its replica on the given node.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TransferDecision(GroupId Group, NodeName To, string Reason) : Decision(Group, Reason)
+internal sealed record TransferDecision(GroupId Group, NodeName To, string Reason) : Decision(Group, Reason)
 {
     public override string What => $"let the replica on {To} lead";
 }
 
 /// <summary>Splits a group in two.</summary>
 /// <param name="Key">The split key, or null to split the group into halves of equal size.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Key, string Reason)
+internal sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? Key, string Reason)
     : Decision(Group, Reason)
 {
     /// <summary>The new group's id. The controller sets it just before it sends the decision.</summary>
@@ -92,16 +85,14 @@ internal enum SplitCause
 }
 
 /// <summary>Merges a group into a neighbour.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MergeDecision(GroupId Group, ulong RangeVersion, GroupId Into, string Reason)
+internal sealed record MergeDecision(GroupId Group, ulong RangeVersion, GroupId Into, string Reason)
     : Decision(Group, Reason)
 {
     public override string What => $"merge it into {Into}";
 }
 
 /// <summary>Ends a planned move, which has either finished or been given up.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record EndMoveDecision(GroupId Group, bool HasArrived, string Reason) : Decision(Group, Reason)
+internal sealed record EndMoveDecision(GroupId Group, bool HasArrived, string Reason) : Decision(Group, Reason)
 {
     public override string What => HasArrived ? "the move is over" : "give the move up";
 }

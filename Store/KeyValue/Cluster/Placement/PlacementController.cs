@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -13,8 +12,7 @@ namespace Orleans.Raft.KeyValue;
 /// the nodes' work beyond the margin, of their replicas, of their bytes, of their leaders, and of their leaders among
 /// neighbours. Every balancing step lowers one measure and raises no earlier one.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PlacementController
+internal static class PlacementController
 {
     /// <summary>Returns the next decisions; empty if there is nothing to do.</summary>
     public static IReadOnlyList<Decision> Decide(ClusterModel model, PlacementOptions options)

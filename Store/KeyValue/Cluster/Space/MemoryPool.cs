@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The memory that the nodes of one process share. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MemoryPool
+internal sealed class MemoryPool
 {
     /// <summary>The rest of the heap is for garbage, for messages, and for rows that backups keep.</summary>
     private const double UsableShare = 0.75;

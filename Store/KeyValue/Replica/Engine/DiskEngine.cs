@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,8 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// An implementation of <see cref="StoreEngine.Disk"/>. The package <c>Orleans.Raft.KeyValue.RocksDb</c> has one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class DiskEngine
+internal abstract class DiskEngine
 {
     /// <summary>The engine's entry in a data directory. It exists only once it is complete.</summary>
     internal const string Folder = "rows";

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="harmless">The longest delay that the usual timeout is good for.</param>
 /// <param name="most">The highest factor.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RecentDelays(TimeSpan harmless, double most)
+internal sealed class RecentDelays(TimeSpan harmless, double most)
 {
     /// <summary>Every so often, a delay counts half as much. So one pause is soon forgotten.</summary>
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(4);

@@ -4,7 +4,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Opens a replica from its storage.</content>
-public sealed partial class Replica
+internal sealed partial class Replica
 {
     /// <summary>
     /// Whether this split-off replica has a log but still waits for its first state from the parent replica on this

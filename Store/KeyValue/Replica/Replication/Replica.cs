@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
@@ -15,8 +14,7 @@ namespace Orleans.Raft.KeyValue;
 /// Invariant: the core, the state and their helper objects are accessed only within a turn. Asynchronous work, such as
 /// writing a snapshot, uses only the data passed to it, and posts its result to the inbox.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class Replica : IPersistenceObserver, INodeWatcher
+internal sealed partial class Replica : IPersistenceObserver, INodeWatcher
 {
     private readonly ReplicaInbox _inbox;
     private readonly RequestServer _requests;
@@ -379,5 +377,4 @@ public sealed partial class Replica : IPersistenceObserver, INodeWatcher
 }
 
 /// <summary>The result of <see cref="Replica.DigestAsync"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct StateDigest(EntryId LastApplied, uint Checksum);
+internal readonly record struct StateDigest(EntryId LastApplied, uint Checksum);

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Puts a time limit on one attempt to reach a group, without leaving the caller's scheduler.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Attempt
+internal static class Attempt
 {
     // About 49 days. The system's timers refuse longer delays, so a longer limit counts as no limit.
     private const long LongestTimerTicks = (uint.MaxValue - 1L) * TimeSpan.TicksPerMillisecond;

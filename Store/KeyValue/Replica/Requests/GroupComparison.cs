@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The digests of a group's replicas at one entry of its log, as far as they are known.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupComparison
+internal sealed class GroupComparison
 {
     private readonly SortedDictionary<ReplicaId, (ulong Digest, ReplicaId Source)> _digests = [];
 

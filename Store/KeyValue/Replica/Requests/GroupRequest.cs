@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The kind of request that a batch makes of a group.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RequestKind : byte
+internal enum RequestKind : byte
 {
     /// <summary>A command batch: proposed, replicated, applied.</summary>
     Write = 0,
@@ -48,8 +46,7 @@ public enum RequestKind : byte
 /// The output of <see cref="CommandBatchWriter"/>, <see cref="ReadBatchWriter"/> or <see cref="AdministrationCodec"/>.
 /// Never changed after it was sent.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
+internal readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
 {
     /// <summary>Has no effect. The batches that may share a message are those of one round.</summary>
     public bool MayShareMessage { get; init; }
@@ -62,8 +59,7 @@ public readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte
 }
 
 /// <summary>The outcome of a <see cref="GroupRequest"/> as a whole.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum GroupReplyStatus : byte
+internal enum GroupReplyStatus : byte
 {
     /// <summary>Every command or read has its own answer.</summary>
     Answered = 0,
@@ -99,8 +95,7 @@ public enum GroupReplyStatus : byte
 /// <param name="Reason">
 /// A human-readable reason why this replica cannot serve; null if the status needs no explanation.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct GroupReply(
+internal readonly record struct GroupReply(
     GroupReplyStatus Status, ReadOnlyMemory<byte> Answers, NodeName? LeaderHint = null, string? Reason = null)
 {
     /// <summary>What witnesses must confirm before the answers are used; null if nothing.</summary>

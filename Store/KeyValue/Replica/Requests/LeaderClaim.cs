@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -14,8 +13,7 @@ namespace Orleans.Raft.KeyValue;
 /// clock is involved.
 /// </remarks>
 /// <param name="Voters">The voters of the leader's configuration, which is not joint.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeaderClaim(Term Term, ReplicaId Leader, IReadOnlyList<ReplicaId> Voters)
+internal sealed record LeaderClaim(Term Term, ReplicaId Leader, IReadOnlyList<ReplicaId> Voters)
 {
     /// <summary>Whether the leader and its witnesses from the same term are a majority of the voters.</summary>
     /// <param name="witnesses">Replicas of the same group, each asked after the read began.</param>
@@ -24,5 +22,4 @@ public sealed record LeaderClaim(Term Term, ReplicaId Leader, IReadOnlyList<Repl
 }
 
 /// <summary>A follower's statement that it follows this leader in this term; see <see cref="LeaderClaim"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Witness(ReplicaId Replica, Term Term, ReplicaId Leader);
+internal readonly record struct Witness(ReplicaId Replica, Term Term, ReplicaId Leader);

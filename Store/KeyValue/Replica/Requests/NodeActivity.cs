@@ -1,22 +1,18 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a node remembers of the requests that it has answered, and of the groups that it has led.</summary>
 /// <param name="Slices">Oldest first. A slice without requests is left out.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeActivity(IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events);
+internal sealed record NodeActivity(IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events);
 
 /// <param name="Start">In milliseconds since 1970.</param>
 /// <param name="Milliseconds">How much of the slice has passed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ActivitySlice(long Start, long Milliseconds, OperationSample Reads, OperationSample Writes);
+internal sealed record ActivitySlice(long Start, long Milliseconds, OperationSample Reads, OperationSample Writes);
 
 /// <param name="Latencies">How many operations were answered within each step of a logarithmic scale.</param>
 /// <param name="Keys">The starts of the keys of some operations, each of which was as likely to be chosen.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record OperationSample(long Count, IReadOnlyList<long> Latencies, IReadOnlyList<byte[]> Keys)
+internal sealed record OperationSample(long Count, IReadOnlyList<long> Latencies, IReadOnlyList<byte[]> Keys)
 {
     internal const int LatencySteps = 80;
 
@@ -42,8 +38,7 @@ public sealed record OperationSample(long Count, IReadOnlyList<long> Latencies, 
 
 /// <param name="Time">In milliseconds since 1970.</param>
 /// <param name="Kind"><c>election</c>, <c>split</c>, <c>merge</c> or <c>move</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record GroupEvent(long Time, string Kind, string Group, string Text);
+internal sealed record GroupEvent(long Time, string Kind, string Group, string Text);
 
 [JsonSerializable(typeof(NodeActivity))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]

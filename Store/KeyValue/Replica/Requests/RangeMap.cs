@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Which group owns which keys, as far as is known. A group can appear more than once, if newer descriptors have cut
 /// its outdated range into pieces. Invariant: ranges are in order, do not overlap and leave no gap.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RangeMap
+internal sealed class RangeMap
 {
     private readonly GroupDescriptor[] _groups;
     private Dictionary<GroupId, GroupDescriptor>? _newest;

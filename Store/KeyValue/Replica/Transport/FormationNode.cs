@@ -1,8 +1,6 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A node of the cluster and the disk that it joined with.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct FormationNode(NodeName Name, StoreId Store);
+internal readonly record struct FormationNode(NodeName Name, StoreId Store);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Carries frames between nodes. Implementations hide the sockets or grain calls.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface INetwork
+internal interface INetwork
 {
     /// <summary>
     /// Sends a frame, at most once. Completes when the frame was handed over or is known lost; frames may be lost,

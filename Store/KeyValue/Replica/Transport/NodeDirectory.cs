@@ -1,12 +1,10 @@
 using System.Collections.Frozen;
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The nodes of the cluster and their stores, as one node knows them at one moment. Immutable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeDirectory
+internal sealed class NodeDirectory
 {
     private readonly FrozenDictionary<StoreId, NodeName> _names;
     private readonly FrozenDictionary<NodeName, StoreId> _stores;

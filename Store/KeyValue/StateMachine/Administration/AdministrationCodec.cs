@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Encodes administrators' requests and answers. Both start with a version byte. A request then has a repeat flag, its
 /// kind and its fields. An answer has a status, a text, groups, nodes and, optionally, the controller's activity.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class AdministrationCodec
+internal static class AdministrationCodec
 {
     /// <summary>Marks a request for the ages of decisions, and an answer with them. Programs before 0.6.0 read neither.</summary>
     private const byte BalanceWithAges = 2;

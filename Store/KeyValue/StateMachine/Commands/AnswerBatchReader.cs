@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Reads a batch of answers. The spans that it returns point into the batch.</summary>
 /// <remarks>Throws <see cref="InvalidDataException"/> if the bytes are malformed or have an unknown version.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct AnswerBatchReader
+internal ref struct AnswerBatchReader
 {
     private ByteReader _reader;
     private int _left;
@@ -157,8 +154,7 @@ public ref struct AnswerBatchReader
 }
 
 /// <summary>Reads the rows of one page.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct PageReader
+internal ref struct PageReader
 {
     private ByteReader _reader;
     private int _left;

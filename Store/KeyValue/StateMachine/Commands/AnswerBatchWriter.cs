@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Writes the answers of a batch, in the order of its commands or reads. Reusable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AnswerBatchWriter
+internal sealed class AnswerBatchWriter
 {
     private readonly ByteBuffer _buffer = new();
     private int _page = -1;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The outcome of a command or a read. Stored and sent as one byte; 0 is not a status.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum AnswerStatus : byte
+internal enum AnswerStatus : byte
 {
     /// <summary>Applied.</summary>
     Ok = 1,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,8 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>A row as a backup holds it. Backups order rows by key, and then by column family.</summary>
 /// <param name="Version">0 says that the row was deleted.</param>
 /// <param name="TimeToLiveMilliseconds">The time that the row has left; 0 if it has no deadline.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BackupRow(
+internal readonly record struct BackupRow(
     ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version,
     long TimeToLiveMilliseconds)
 {
@@ -53,8 +51,7 @@ public readonly record struct BackupRow(
 }
 
 /// <summary>Encodes rows for <see cref="BackupRow.Take"/>. Reusable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackupRowWriter
+internal sealed class BackupRowWriter
 {
     private readonly ByteBuffer _buffer = new();
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,8 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Reads a batch of commands. Never throws: malformed bytes end the reading and set <see cref="IsMalformed"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct CommandBatchReader
+internal ref struct CommandBatchReader
 {
     private BatchItems _items;
 

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// command with a session then has its sequence number and the first unacknowledged one. The operation's length and
 /// bytes come last.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CommandBatchWriter
+internal sealed class CommandBatchWriter
 {
     private readonly ByteBuffer _buffer;
 

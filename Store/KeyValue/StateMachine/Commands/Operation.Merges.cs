@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The steps of a merge.</content>
-public static partial class Operation
+internal static partial class Operation
 {
     internal static bool IsMergeStep(OperationKind? kind) => kind is >= OperationKind.Freeze and <= OperationKind.Thaw;
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The write that removes a range.</content>
-public static partial class Operation
+internal static partial class Operation
 {
     /// <summary>The most rows that a range delete may remove one by one, about a millisecond of work.</summary>
     internal const int MostListedRows = 1000;

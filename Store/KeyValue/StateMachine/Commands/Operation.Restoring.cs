@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The writes of a restore.</content>
-public static partial class Operation
+internal static partial class Operation
 {
     /// <summary>The highest version to which a restore may raise a group. It leaves room for later writes.</summary>
     internal const long MaxBaseVersion = long.MaxValue / 2;

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Transactions, and the expiry of rows.</content>
-public static partial class Operation
+internal static partial class Operation
 {
     /// <summary>Marks a condition on a key's version, which is 0 if the key must be missing.</summary>
     internal const byte HasVersion = 1;

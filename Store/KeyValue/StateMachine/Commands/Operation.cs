@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What an operation does. Stored and sent as one byte; 0 is not a kind.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum OperationKind : byte
+internal enum OperationKind : byte
 {
     Put = 1,
     Append = 2,
@@ -117,8 +115,7 @@ public enum OperationKind : byte
 /// before them each time they are sent. Limits are not checked here: <see cref="CommandBatchReader.IsWellFormed"/> does
 /// that.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static partial class Operation
+internal static partial class Operation
 {
     internal const OperationKind LastKind = OperationKind.Yield;
     internal const byte HasExpected = 1;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,8 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Reads a batch of reads. Never throws: malformed bytes end the reading and set <see cref="IsMalformed"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct ReadBatchReader
+internal ref struct ReadBatchReader
 {
     private BatchItems _items;
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Writes a batch of reads: gets and scans. Reusable.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ReadBatchWriter
+internal sealed class ReadBatchWriter
 {
     [ThreadStatic]
     private static ReadBatchWriter? t_single;

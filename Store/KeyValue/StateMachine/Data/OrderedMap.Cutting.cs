@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Cutting a map in two.</content>
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     /// <summary>
     /// Moves all keys from <paramref name="key"/> onwards into a new map, and returns that map. Only the nodes on the

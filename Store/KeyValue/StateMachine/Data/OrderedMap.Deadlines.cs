@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Rows with a deadline. Each node stores the earliest deadline in its subtree, so a search for expired rows skips most
 /// other rows. Rows without a deadline add no cost.
 /// </content>
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     /// <summary>No row has an earlier deadline than this; <see cref="long.MaxValue"/> if none has one.</summary>
     internal long EarliestDeadline => _root.EarliestDeadline;

@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Merging two maps into one.</content>
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     /// <summary>
     /// Takes over the keys of another map, which must all be above this map's keys or all below. The other map must not

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Measures sizes and positions, to find the middle of a map.</content>
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     /// <summary>The total size of the keys and values of all entries that sort before a key.</summary>
     internal long BytesBelow(ReadOnlySpan<byte> key)

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// have ended, the map again changes in place what it shared only with them. That spares the garbage collector a copy
 /// of every row that is overwritten between two snapshot files.
 /// </content>
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     /// <summary>The stamp of new nodes. Invariant: no snapshot holds a node with this stamp or a higher one.</summary>
     private long _stamp = 1;

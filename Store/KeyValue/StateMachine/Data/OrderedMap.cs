@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// An ordered map from bytes to bytes, in byte-wise order: a B+tree that copies a node before changing it only if a
 /// snapshot may still see it. One writer; snapshots may be read from any thread while it goes on.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class OrderedMap
+internal sealed partial class OrderedMap
 {
     private const int ArrayOverheadBytes = 24;
 

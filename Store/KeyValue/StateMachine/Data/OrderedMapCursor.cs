@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// A place in an <see cref="OrderedMap"/> or a snapshot of one. A new cursor points to no entry, so seek first. After a
 /// move returns false, it again points to no entry. Not for use from two threads at once.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OrderedMapCursor
+internal sealed class OrderedMapCursor
 {
     private readonly MapNode _root;
     private readonly OrderedMap? _live;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// An <see cref="OrderedMap"/> as it was at one moment; may be read from any thread. It never changes, unless it was
 /// only lent and the loan has ended.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OrderedMapSnapshot
+internal sealed class OrderedMapSnapshot
 {
     /// <param name="stamp">No node of the snapshot has a higher stamp.</param>
     internal OrderedMapSnapshot(MapNode root, long stamp, long nodes)

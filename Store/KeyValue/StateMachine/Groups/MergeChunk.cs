@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>A chunk of the content that the source of a merge sends to the target.</summary>
@@ -8,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="TotalBytes">The length of the whole content.</param>
 /// <param name="Checksum">The CRC-32C of the whole content.</param>
 /// <param name="Data">Not empty, at most <see cref="MaxDataBytes"/>. Never changed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long OffsetBytes, long TotalBytes, uint Checksum,
+internal sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long OffsetBytes, long TotalBytes, uint Checksum,
     ReadOnlyMemory<byte> Data)
 {
     /// <summary>The size limit of the whole content. A larger group cannot be the source of a merge.</summary>

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Identifies a merge of two groups. The controller assigns ids in increasing order and never reuses them. 0 means no
 /// merge. The text form is <c>m7</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MergeId(ulong Value) : IComparable<MergeId>
+internal readonly record struct MergeId(ulong Value) : IComparable<MergeId>
 {
     public int CompareTo(MergeId other) => Value.CompareTo(other.Value);
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// the group that opened the session and a number that this group never reuses. Its text form is <c>g7.s1</c>. 0 means
 /// none.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SessionId(ulong Value)
+internal readonly record struct SessionId(ulong Value)
 {
     private const int NumberBits = 32;
 

@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The state's part in backups and restores.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// The bytes written by restores since this counter was last reset. Not part of the replicated state.

@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Turns a transaction with increments, renewals or kept deadlines into one with plain puts, and applies that. So
 /// prepared parts, watches and snapshots never hold a derived write.
 /// </content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     private Outcome WriteDerived(in ParsedOperation transaction, ReadOnlySpan<byte> bytes, long answerRoomBytes)
     {

@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <content>Rows with a deadline. They stay until an entry removes them, so all replicas remove them at the same log
 /// index.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>A read waits instead of returning a row whose deadline passed at least this long ago.</summary>
     private const int LatestMilliseconds = 750;

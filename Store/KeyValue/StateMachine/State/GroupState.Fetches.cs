@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Says which rows the next entries and reads will need, if the rows are on disk.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>Fetches the rows for the first of the entries that are applied next.</summary>
     /// <param name="count">How many of the entries this covers; 0 if another fetch must follow.</param>

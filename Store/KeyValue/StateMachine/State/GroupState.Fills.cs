@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Taking the rows that a replica has built from a backup.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>The rows as they are after the next entry, if that is a fill. The state owns them.</summary>
     internal IRows? FilledRows { get; set; }

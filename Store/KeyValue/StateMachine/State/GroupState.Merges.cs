@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Applies the steps of a merge, in its source and its target. Only the target's log decides the outcome.
 /// Taking over and abandoning are both entries in that log, and whichever comes first rules out the other.
 /// </content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     private MergeDecoder? _decoder;
 

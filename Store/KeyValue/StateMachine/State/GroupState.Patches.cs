@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// Turns a transaction with patches into the one with whole values, and applies that. So rows, prepared parts, watches
 /// and snapshots never hold a patch.
 /// </content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     // One for the process, because it can take megabytes, and a silo's turns run one at a time on any thread.
     private static ByteBuffer? s_spareBuffer;

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Removing and counting the rows of a range.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     private Outcome DeleteRange(in ParsedOperation delete)
     {

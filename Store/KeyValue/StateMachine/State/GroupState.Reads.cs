@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Reads of the state as it is now.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// Answers a batch of reads, one answer each, or a single <see cref="AnswerStatus.Malformed"/> if the bytes are not

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Recovers a group from a copy that may be missing the latest log entries.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// A recovery skips this many session numbers. The lost entries cannot have opened that many sessions.

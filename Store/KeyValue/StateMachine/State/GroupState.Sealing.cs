@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>A group whose store has been handed over to a standby.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// Whether the group refuses the reads and writes of applications. Invariant: it never becomes false again, and splits and

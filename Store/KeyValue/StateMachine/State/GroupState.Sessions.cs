@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Exactly-once writes, and the group's time.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <inheritdoc cref="GroupTime.Term"/>
     internal Term TimeTerm => _time.Term;

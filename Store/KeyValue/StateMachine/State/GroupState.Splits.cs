@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Giving the upper part of the range to a new group.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// The key that splits the group into two parts of about equal size; null if every key would leave one part empty.

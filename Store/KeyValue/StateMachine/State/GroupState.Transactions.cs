@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Applies transactions: conditional writes that take effect together or not at all.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>
     /// Once an entry has checked ranges or built derived writes of so many bytes, its further transactions with either come

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Row versions and the group's feature level.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <summary>The version of rows that were written before the group counted versions.</summary>
     private const ulong FirstVersion = 1;

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Applies each operation to the keys. Everything is checked before anything is changed.</content>
-public sealed partial class GroupState
+internal sealed partial class GroupState
 {
     /// <param name="answerRoomBytes">How many more bytes of answers the session can keep.</param>
     private Outcome Write(ReadOnlySpan<byte> bytes, long answerRoomBytes = 0)

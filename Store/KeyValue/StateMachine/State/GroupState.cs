@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// only on the entry and this state, so the same entries produce the same state and answers on every replica. Not
 /// thread-safe. Its one owner disposes it.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class GroupState : IDisposable
+internal sealed partial class GroupState : IDisposable
 {
     private SessionTable _sessions = new();
     private byte[] _encodedDescriptor;

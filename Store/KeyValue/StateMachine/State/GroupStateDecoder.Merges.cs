@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Decodes the group's merge state.</content>
-public sealed partial class GroupStateDecoder
+internal sealed partial class GroupStateDecoder
 {
     private uint _partsLeft;
     private readonly List<byte[]> _parts = [];

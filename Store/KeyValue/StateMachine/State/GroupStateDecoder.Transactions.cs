@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The prepared parts and commit records of a snapshot.</content>
-public sealed partial class GroupStateDecoder
+internal sealed partial class GroupStateDecoder
 {
     private TransactionId _lastTransaction;
 

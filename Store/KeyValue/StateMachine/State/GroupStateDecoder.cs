@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
@@ -8,8 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// Builds a state from a snapshot's content, which may arrive in pieces of any size. It buffers at most one incomplete
 /// item, and is unusable after it has thrown.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class GroupStateDecoder
+internal sealed partial class GroupStateDecoder
 {
     private readonly StoreLimits _limits;
     private readonly IRows _rows;

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 
@@ -9,8 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// bytes.</summary>
 /// <remarks>Invariant: within a feature level these bytes never change, because replicas compare their digests.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupStateEncoder : IDisposable
+internal sealed class GroupStateEncoder : IDisposable
 {
     private readonly GroupStateSnapshot _snapshot;
     private readonly SnapshotFormat _format;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// A <see cref="GroupState"/> as it was at one moment; may be read from any thread. Its one owner disposes it
 /// when nothing reads its rows any more.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class GroupStateSnapshot : IDisposable
+internal sealed class GroupStateSnapshot : IDisposable
 {
     internal GroupStateSnapshot(GroupDescriptor descriptor, StoreLimits limits, EntryId lastApplied,
         long groupTimeMilliseconds, uint nextSession, Session[] sessions, long stamp, IRowView rows,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,8 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// The content that a frozen source sends to its target. It is a snapshot without the log position and the members, so
 /// every replica of the source produces the same bytes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MergeContent
+internal sealed class MergeContent
 {
     /// <summary>A group with more content cannot be the source of a merge.</summary>
     public const int MaxBytes = MergeChunk.MaxTotalBytes;

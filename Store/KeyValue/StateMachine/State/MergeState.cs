@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>How a merge ended for a group. Stored and sent as one byte.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MergeOutcome : byte
+internal enum MergeOutcome : byte
 {
     /// <summary>No merge has ended yet.</summary>
     None = 0,
@@ -25,8 +23,7 @@ public enum MergeOutcome : byte
 /// Set in a source. Invariant: newer than <see cref="Last"/>, and never set together with <see cref="Incoming"/>.
 /// </param>
 /// <param name="Incoming">Set in a target. Invariant: newer than <see cref="Last"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MergeState(MergeId Last, MergeOutcome Outcome, FrozenMerge? Frozen, IncomingMerge? Incoming)
+internal sealed record MergeState(MergeId Last, MergeOutcome Outcome, FrozenMerge? Frozen, IncomingMerge? Incoming)
 {
     public static readonly MergeState None = new(default, MergeOutcome.None, null, null);
 
@@ -39,12 +36,10 @@ public sealed record MergeState(MergeId Last, MergeOutcome Outcome, FrozenMerge?
 }
 
 /// <summary>The merge for which a source is frozen.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FrozenMerge(MergeId Merge, GroupId Target);
+internal sealed record FrozenMerge(MergeId Merge, GroupId Target);
 
 /// <summary>The chunks that a target has received from its source so far.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class IncomingMerge
+internal sealed class IncomingMerge
 {
     internal IncomingMerge(MergeId merge, GroupDescriptor source, long totalBytes, uint checksum, byte[][] chunks)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -30,5 +29,4 @@ internal readonly record struct MergeProgress(MergeId Last, bool HasTaken, Merge
 /// <summary>A follower as its leader sees it.</summary>
 /// <param name="IsCaughtUp">Whether the follower lags by less than an election timeout.</param>
 /// <param name="SilentFor">The time since its last answer.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ModelMember(ReplicaId Id, bool IsCaughtUp, TimeSpan SilentFor);
+internal readonly record struct ModelMember(ReplicaId Id, bool IsCaughtUp, TimeSpan SilentFor);

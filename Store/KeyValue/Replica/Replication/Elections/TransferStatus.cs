@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// The outcome of a request to hand over leadership; see <see cref="Replica.TransferLeadershipAsync"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TransferStatus
+internal enum TransferStatus
 {
     /// <summary>The transfer has started. It is not known yet whether the target will win the election.</summary>
     Started,

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>Forwards requests to <see cref="RequestServer"/>, and replies to their callers.</content>
-public sealed partial class Replica
+internal sealed partial class Replica
 {
     /// <summary>Whether this replica is the leader, has its state, and its storage is not stalled.</summary>
     internal bool CanPropose => Core.Role == Role.Leader && !IsStalled && !AwaitsBase;

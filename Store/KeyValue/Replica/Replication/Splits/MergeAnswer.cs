@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The outcome of a requested merge step.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum MergeStatus
+internal enum MergeStatus
 {
     /// <summary>
     /// The step is done, by this call or an earlier one. <see cref="MergeAnswer.State"/> has the result.
@@ -28,5 +25,4 @@ public enum MergeStatus
 
 /// <summary>A replica's answer to a merge step.</summary>
 /// <param name="State">The group's merge state, as far as this replica has applied its log.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MergeAnswer(MergeStatus Status, MergeState State, string? Reason = null);
+internal sealed record MergeAnswer(MergeStatus Status, MergeState State, string? Reason = null);

@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <content>The steps of a merge. Any replica may be asked for any step repeatedly: only a leader acts, and a finished
 /// step is not done again.</content>
-public sealed partial class Replica
+internal sealed partial class Replica
 {
     /// <summary>
     /// The group's merge state, as far as this replica has applied its log. Once a merge has ended, its outcome never

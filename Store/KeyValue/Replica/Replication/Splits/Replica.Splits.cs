@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <content>Splitting the group. <see cref="SplitInput"/> checks and proposes a split, and
 /// <see cref="SplitOffReplicas"/> starts the new group's replica on this node.</content>
-public sealed partial class Replica
+internal sealed partial class Replica
 {
     /// <summary>
     /// Splits the group: the keys from <paramref name="key"/> on go to a new group on the same nodes. On success this

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The outcome of a request to split a group; see <see cref="Replica.SplitAsync"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SplitStatus
+internal enum SplitStatus
 {
     /// <summary>The group is split.</summary>
     Split,
@@ -25,5 +22,4 @@ public enum SplitStatus
 
 /// <summary>A replica's answer to a request to split.</summary>
 /// <param name="Key">The first key of the new group, if a split key was found.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SplitAnswer(SplitStatus Status, ReadOnlyMemory<byte> Key = default, string? Reason = null);
+internal sealed record SplitAnswer(SplitStatus Status, ReadOnlyMemory<byte> Key = default, string? Reason = null);

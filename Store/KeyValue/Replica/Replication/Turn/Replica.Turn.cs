@@ -5,7 +5,7 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>One turn: inputs go into the core; writes, messages, applied entries and answers come out.</content>
-public sealed partial class Replica
+internal sealed partial class Replica
 {
     private const int ApplyMaxBytes = 1 << 20;
 
