@@ -11,7 +11,7 @@ public sealed partial class ConnectionTieTests
         string[] users = [.. Repository.ProjectFolders().SelectMany(Repository.Sources)
             .Where(file => RemovedInOrleans11().IsMatch(File.ReadAllText(file)))];
         Assert.NotEmpty(users);
-        string folder = Path.GetFullPath(Repository.PathOf("Hosting/Seeds/Connections"));
+        string folder = Path.GetFullPath(Repository.PathOf("Hosting/Common/Connections"));
         Assert.All(users, file => Assert.StartsWith(folder, Path.GetFullPath(file)));
     }
 

@@ -3,8 +3,6 @@ namespace Orleans.Raft.Architecture.Tests;
 /// <summary>The sources these tests look at.</summary>
 internal static class Repository
 {
-    public const string NestedProject = "Grains.Common";
-
     public static string Root { get; } = FindRoot();
 
     public static string PathOf(string relative) => Path.Combine(Root, relative);
@@ -21,9 +19,8 @@ internal static class Repository
     public static IEnumerable<string> Projects() => ProjectFolders().Select(folder => Path.GetFileName(folder));
 
     /// <summary>The folder of a project, relative to the root.</summary>
-    public static string FolderOf(string project) => project == NestedProject
-        ? "Grains/Common"
-        : ProjectFolders().Single(folder => Path.GetFileName(folder) == project);
+    public static string FolderOf(string project) =>
+        ProjectFolders().Single(folder => Path.GetFileName(folder) == project);
 
     public static string FileOf(string project) => PathOf($"{FolderOf(project)}/{project}.csproj");
 

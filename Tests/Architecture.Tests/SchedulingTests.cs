@@ -10,15 +10,17 @@ public sealed partial class SchedulingTests
 {
     [Theory]
     [InlineData("Grains")]
+    [InlineData("Hosting/Common/Calls")]
+    [InlineData("Hosting/Common/States")]
     [InlineData("Client")]
-    [InlineData("Client.Library")]
-    [InlineData("KeyValue")]
-    [InlineData("Extensions")]
-    [InlineData("Storage")]
-    [InlineData("Storage.PostgreSql")]
-    public void No_continuation_leaves_the_context_it_was_awaited_in(string project)
+    [InlineData("Hosting/Client.Library")]
+    [InlineData("Store/KeyValue")]
+    [InlineData("Store/Extensions")]
+    [InlineData("Store/Storage")]
+    [InlineData("Store/Storage.PostgreSql")]
+    public void No_continuation_leaves_the_context_it_was_awaited_in(string folder)
     {
-        foreach (string file in Repository.Sources(Repository.FolderOf(project)))
+        foreach (string file in Repository.Sources(folder))
         {
             foreach (Match call in ConfigureAwait().Matches(File.ReadAllText(file)))
             {

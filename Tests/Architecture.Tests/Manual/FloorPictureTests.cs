@@ -15,8 +15,7 @@ public sealed partial class FloorPictureTests
 
     [Fact]
     public void The_picture_has_every_project() => Page.Table.AssertSame(
-        Repository.Projects().Except(["Bench"]).Append(Repository.NestedProject),
-        Picture.Select(place => place.Project), "The picture of the floors");
+        Repository.Projects().Except(["Bench"]), Picture.Select(place => place.Project), "The picture of the floors");
 
     [Fact]
     public void A_project_uses_only_projects_below_it_or_to_its_right()

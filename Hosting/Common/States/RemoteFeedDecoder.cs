@@ -6,7 +6,6 @@ using Orleans.Serialization;
 namespace Orleans.Raft.Client;
 
 /// <summary>Has a silo read the state in an event of a feed, because only silos have the storage's serializer.</summary>
-/// <remarks>Silos compile this file too.</remarks>
 internal sealed class RemoteFeedDecoder(IGrainFactory grains, Serializer serializer) : IFeedDecoder
 {
     private readonly RemoteStateCalls _calls = new(grains);

@@ -6,7 +6,6 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>Turns the calls of <see cref="IGrainStates"/> into calls for pages.</summary>
-/// <remarks>Silos compile this file too.</remarks>
 internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGrainStates
 {
     public IAsyncEnumerable<StoredState<TState>> ListAsync<TGrain, TState>(string stateName, string? after = null,

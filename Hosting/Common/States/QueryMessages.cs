@@ -6,7 +6,6 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>Runs an <see cref="ExactQuery"/> with the messages that silos take.</summary>
-/// <remarks>Silos compile this file too.</remarks>
 internal static class QueryMessages
 {
     /// <remarks>In reverse order, the query's limit is that of all pages together.</remarks>

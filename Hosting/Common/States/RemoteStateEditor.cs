@@ -5,7 +5,6 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>Sends an operator's changes of states to the silos.</summary>
-/// <remarks>Silos compile this file too.</remarks>
 internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
 {
     private readonly RemoteStateCalls _calls = new(grains);
