@@ -4,10 +4,11 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Hosting;
 
-namespace Orleans.Raft.Grains;
+namespace Orleans.Hosting;
 
 /// <summary>Adds the store to a silo.</summary>
 public static class OrleansRaftSiloBuilderExtensions

@@ -3,12 +3,13 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Raft.Client;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Hosting;
 
 /// <summary>Adds the store's client to an Orleans client.</summary>
 public static class OrleansRaftClientBuilderExtensions

@@ -122,6 +122,10 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
         };
     }
 
+    ValueTask<StoreRoutes?> IStoreConnection.GetRoutesAsync() => GetRoutesAsync();
+
+    Task<GroupReply> IStoreConnection.ExecuteAsync(GroupId group, GroupRequest request) => ExecuteAsync(group, request);
+
     internal ValueTask<StoreRoutes?> GetRoutesAsync()
     {
         LearnRoutes();

@@ -42,8 +42,8 @@ public sealed partial class ApplicationTests
     public async Task A_client_that_serves_the_page_reports_to_its_gateway()
     {
         WebApplicationBuilder builder = Application.CreateBuilder(Environments.Development);
-        builder.UseOrleansClient(client => Client.OrleansRaftClientBuilderExtensions.AddOrleansRaftClient(
-            client.UseLocalhostClustering(application.GatewayPort)));
+        builder.UseOrleansClient(client => client.UseLocalhostClustering(application.GatewayPort)
+            .AddOrleansRaftClient());
         await using WebApplication web = builder.Build();
         web.MapOrleansRaft();
         await web.StartAsync();

@@ -119,8 +119,8 @@ public sealed partial class ApplicationTests(Application application) : IClassFi
         string environment, int status)
     {
         WebApplicationBuilder builder = Application.CreateBuilder(environment);
-        builder.UseOrleansClient(client => Client.OrleansRaftClientBuilderExtensions.AddOrleansRaftClient(
-            client.UseLocalhostClustering(application.GatewayPort)));
+        builder.UseOrleansClient(client => client.UseLocalhostClustering(application.GatewayPort)
+            .AddOrleansRaftClient());
         await using WebApplication web = builder.Build();
         web.MapOrleansRaft();
         await web.StartAsync();

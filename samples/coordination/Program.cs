@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Orleans.Raft.Client;
 using Orleans.Raft.Coordination;
 using Orleans.Raft.Embedded;
 using Orleans.Raft.KeyValue;

@@ -1,4 +1,3 @@
-using Orleans.Raft.Client;
 using Orleans.Raft.KeyValue;
 
 var builder = WebApplication.CreateBuilder(args);
