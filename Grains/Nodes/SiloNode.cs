@@ -171,11 +171,15 @@ internal sealed class SiloNode : IAsyncDisposable
             GetRestore = _silo.Host is { RestoreStance: not null } host
                 ? () => new(host.ReadBackup is not null, host.RestoreStance?.EndVersion)
                 : null,
-            HasOlderHosts = Options.KeepFormats ? () => true : null,
-            // Only a slot can come to an older silo. Otherwise such a silo holds back only the levels that wait anyway.
-            LevelLimit = () =>
-                Math.Max(_versions.FindLowestLevel(), Options.Slots is null ? KnowsVersionsAttribute.LastImmediate : 0),
+            LevelLimit = FindLevelLimit,
         }), context => Options.OpenStorage(Name, context), _silo.Network);
+    }
+
+    private int FindLevelLimit()
+    {
+        // A slot can come to any silo, so the level waits until the version of every silo is known.
+        int lowest = _versions.FindLowestLevel(unknown: Options.Slots is null ? FeatureLevel.Floor : 0);
+        return Options.KeepFormats ? Math.Min(lowest, FeatureLevel.Floor) : lowest;
     }
 
     /// <param name="crashes">Whether there is no time for an orderly stop. Then nothing that is still queued is written

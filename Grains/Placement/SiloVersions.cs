@@ -1,6 +1,7 @@
 using System.Globalization;
 using Orleans.Metadata;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 
@@ -18,9 +19,17 @@ internal sealed class SiloVersions(
     /// <summary>The levels of the silos that are not dead, as far as their manifests have arrived.</summary>
     public IReadOnlyDictionary<SiloAddress, int> Levels => Current().Levels;
 
-    /// <summary>The feature level that all silos know. A silo whose manifest has not arrived yet counts as 0.</summary>
-    public int FindLowestLevel() => silos.Active.Values.Select(silo => Levels.GetValueOrDefault(silo))
-        .Append(KnowsVersionsAttribute.Level).Min();
+    /// <summary>The feature level that all silos know.</summary>
+    /// <param name="unknown">The level of a silo whose manifest has not arrived.</param>
+    public int FindLowestLevel(int unknown = 0) => silos.Active.Values
+        .Select(silo => Levels.GetValueOrDefault(silo, unknown)).Append(KnowsVersionsAttribute.Level).Min();
+
+    /// <summary>The names of the active silos that are known not to support a level.</summary>
+    public string[] FindSilosBelow(int level) =>
+    [
+        .. silos.Active.Where(silo => Levels.GetValueOrDefault(silo.Value, level) < level).Select(silo => silo.Key)
+            .Order(StringComparer.Ordinal),
+    ];
 
     /// <summary>Whether a call comes from a silo's own code, not from a grain or a client.</summary>
     public static bool IsSilo(GrainId sender) => sender.IsClient() && sender.Key.AsSpan().StartsWith("hosted-"u8);
@@ -66,7 +75,7 @@ internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProvid
     public const string Property = "orleans-raft-level";
 
     /// <summary>The highest feature level that this program knows.</summary>
-    public const int Level = 6;
+    public const int Level = FeatureLevel.Release080;
 
     /// <summary>The level of version 0.3.0. It is switched on as soon as all nodes know it.</summary>
     public const int LastImmediate = 2;

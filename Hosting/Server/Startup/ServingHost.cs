@@ -53,6 +53,8 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     public bool IsActive => services.GetRequiredService<ILocalSiloDetails>().SiloAddress
         .Equals(services.GetRequiredService<SiloAddresses>().Find(Name));
 
+    private FormatFloor Floor => field ??= new(progress.Router, services, waitsForLevel: Formation is not null);
+
     public void Participate(ISiloLifecycle lifecycle)
     {
         Publish(Driver.State, Driver.State);
@@ -84,7 +86,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
             if (nodes.Serving.IsFaulted) await nodes.Serving;
             if (nodes.WhyNotLive is { } failure && failure != host.Gate.WhyNotReady) throw new FormationException(failure);
             if (holds(state)) return;
-            if (notices.TryPass() && nodes.Options.OutlivesGrains && !(state.HasLeaders && KnowsLevel()))
+            if (notices.TryPass() && nodes.Options.OutlivesGrains && !(state.HasLeaders && Floor.KnowsLevel))
                 LogWaiting(logger, nodes.WhyNotReady?.TrimEnd('.') ?? "its controller has not answered yet");
             await Task.Delay(CheckPeriod, token);
         }
@@ -208,19 +210,17 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     {
         if (Driver.State.WasStandby) HeldGrainCalls.LetPass();
         await ResumeAsync(ServiceLifecycleStage.BecomeActive, token);
-        while (!KnowsLevel()) await Task.Delay(CheckPeriod, token);
+        var notices = new LogThrottle(TimeProvider.System, NoticePeriod);
+        while (!Floor.IsReached)
+        {
+            nodes.FormedStore?.ReportSoon();
+            if (Floor.KnowsLevel && notices.TryPass()) LogWaiting(logger, await Floor.DescribeAsync(token));
+            await Task.Delay(CheckPeriod, token);
+        }
         // Side by side, an outage of the store delays the start only once.
         await Task.WhenAll(services.GetService<ServiceIdCheck>()?.RunAsync(token) ?? Task.CompletedTask,
             services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
-    }
-
-    /// <summary>All providers use transactions, which block until the cluster's feature level is known.</summary>
-    private bool KnowsLevel()
-    {
-        if (Formation is null || nodes.FormedStore is not { Ranges.Level: < 0 } store) return true;
-        store.ReportSoon();
-        return false;
     }
 
     /// <summary>Asks all silos, because any of them may be doing the work, or be unable to read the backup.</summary>

@@ -3,12 +3,12 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>
-/// Upgrades three nodes of 0.3.0 among crashes, rollbacks, new controllers and wrong clocks. The model knows for how
+/// Upgrades three nodes of the previous release among crashes, rollbacks, new controllers and wrong clocks. The model knows for how
 /// long all nodes have really run the new version since the last rollback.
 /// </summary>
 internal sealed class FormatHoldModel(int seed, FaultPoints faults = default)
 {
-    private const int Old = FeatureLevel.Ranges;
+    private const int Old = FeatureLevel.Floor;
 
     private static readonly int New = FeatureLevel.Highest.Number;
     private static readonly TimeSpan Hold = TimeSpan.FromHours(2);

@@ -325,30 +325,40 @@ public sealed class MetaRegistryTests
         }
         Assert.False(_registry.RaiseLevel(later));
         Assert.Equal(0, _registry.LevelToTell(later));
-        // A node that is down may return with its old version.
-        _registry.Take(Nodes[3], Report(3, []) with { Level = 1 }, later);
+        // A node that is down may return with the previous version.
+        Assert.True(RaiseAfter(later + Options.SuspectAfter, reporting: [1, 2, 3]));
+        Assert.Equal(FeatureLevel.Floor, _registry.Level);
         TimeSpan muchLater = later + Options.SuspectAfter;
-        for (int node = 1; node < 4; node++) _registry.Take(Nodes[node], Report(node, []) with { Level = 1 }, muchLater);
-        Assert.False(_registry.RaiseLevel(muchLater));
-        _registry.Take(Nodes[0], Report(0, []) with { Level = 1 }, muchLater);
-        Assert.True(_registry.RaiseLevel(muchLater));
-        Assert.Equal((1, -1), (_registry.Level, _registry.LevelToTell(muchLater)));
+        Assert.Equal(-1, _registry.LevelToTell(muchLater));
         _registry.MakeDurable(_registry.Revision);
-        Assert.Equal(1, _registry.LevelToTell(muchLater));
-        Assert.Equal(1, Reread(_registry).Level);
+        Assert.False(_registry.RaiseLevel(muchLater));
+        Assert.True(RaiseAfter(muchLater, reporting: [0]));
+        int highest = FeatureLevel.Highest.Number;
+        Assert.Equal((highest, FeatureLevel.Floor), (_registry.Level, _registry.LevelToTell(muchLater)));
+        _registry.MakeDurable(_registry.Revision);
+        Assert.Equal(highest, _registry.LevelToTell(muchLater));
+        Assert.Equal(highest, Reread(_registry).Level);
         // The cluster's feature level never falls, even if a node reports a lower one.
         _registry.Take(Nodes[2], Report(2, []), muchLater);
         Assert.False(_registry.RaiseLevel(muchLater));
-        Assert.Equal(1, _registry.Level);
+        Assert.Equal(highest, _registry.Level);
+    }
+
+    [Fact]
+    public void A_node_that_has_had_no_time_to_report_holds_back_even_the_floor()
+    {
+        Assert.False(RaiseAfter(Options.SuspectAfter / 2, reporting: [0, 1, 2]));
+        Assert.True(RaiseAfter(Options.SuspectAfter, reporting: [0, 1, 2]));
+        Assert.Equal(FeatureLevel.Floor, _registry.Level);
     }
 
     [Fact]
     public void A_removed_node_without_replicas_does_not_hold_back_the_feature_level()
     {
-        for (int node = 0; node < 3; node++) _registry.Take(Nodes[node], Report(node, [], isFull: true) with { Level = 1 }, default);
-        Assert.False(_registry.RaiseLevel(default));
+        Assert.False(RaiseAfter(default, reporting: [0, 1, 2]));
         _registry.SetNode(_registry.Nodes[Nodes[3]].Row with { Intent = NodeIntent.Removed }, default);
         Assert.True(_registry.RaiseLevel(default));
+        Assert.Equal(FeatureLevel.Highest.Number, _registry.Level);
     }
 
     [Fact]
@@ -357,6 +367,13 @@ public sealed class MetaRegistryTests
         ulong before = _registry.Revision;
         Assert.False(_registry.Take(new NodeName("stranger"), Report(0, [Of(Group(1, "", "", 9, 9), 1)]), default));
         Assert.Equal(before, _registry.Revision);
+    }
+
+    private bool RaiseAfter(TimeSpan now, int[] reporting)
+    {
+        foreach (int node in reporting)
+            _registry.Take(Nodes[node], Report(node, []) with { Level = FeatureLevel.Highest.Number }, now);
+        return _registry.RaiseLevel(now);
     }
 
     private void Tell(int node, GroupDescriptor group, ulong term = 1) =>

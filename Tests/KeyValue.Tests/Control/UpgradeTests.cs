@@ -5,7 +5,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>A cluster that begins with the formats of version 0.3.0.</summary>
+/// <summary>A cluster that begins with the formats of version 0.7.0.</summary>
 public sealed class UpgradeTests
 {
     private static readonly TimeSpan Hold = TimeSpan.FromMinutes(10);
@@ -36,23 +36,24 @@ public sealed class UpgradeTests
     public void A_new_cluster_begins_with_the_newest_formats()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = new ControllerOptions() });
-        Assert.Equal("0.7.0", cluster.Run(() => cluster.CreateClient().GetFormatsAsync()));
-        Assert.StartsWith("formats 0.7.0: older versions cannot", cluster.Administer(new UpgradeStatusRequest()).Text);
+        Assert.Equal("0.8.0", cluster.Run(() => cluster.CreateClient().GetFormatsAsync()));
+        Assert.StartsWith("formats 0.8.0: older versions cannot", cluster.Administer(new UpgradeStatusRequest()).Text);
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public void The_old_formats_stay_for_the_set_time_and_a_new_controller_continues_the_count()
     {
         RestartAll(options => options);
-        Assert.StartsWith("formats 0.3.0: kept for 0 h 10 min more", Status);
+        Assert.StartsWith("formats 0.7.0: kept for 0 h 10 min more", Status);
         _cluster.RunFor(Hold / 2);
         Restart(_cluster.Leader(GroupId.Meta), options => options);
         _cluster.RunFor(Hold * 0.4);
-        // The calls of 0.3.0 do not end the wait.
+        // The calls of 0.7.0 do not end the wait.
+        Assert.Equal(2, _cluster.Run(() => _client.IncrementAsync("a", 1, Hold)));
         Assert.Equal((1, 1), (_cluster.Count(_client), _cluster.DeletePrefix(_client, "a")));
-        Assert.Equal("0.3.0", Formats);
-        _cluster.RunFor(Hold * 0.25);
         Assert.Equal("0.7.0", Formats);
+        _cluster.RunFor(Hold * 0.25);
+        Assert.Equal("0.8.0", Formats);
         Assert.All(_cluster.Nodes.Values.SelectMany(node => node.Replicas),
             replica => Assert.Equal(FeatureLevel.Highest, replica.State.Level));
     }
@@ -71,8 +72,8 @@ public sealed class UpgradeTests
     public void Finishing_is_refused_while_a_node_is_older_or_down_and_then_takes_effect_at_once()
     {
         foreach (NodeName node in _cluster.Names.Skip(1)) Restart(node, options => options);
-        RequireRefused("a version before 0.7.0 or has KeepFormats (reported by node-1)");
-        Restart(_cluster.Names[0], options => options with { HasOlderHosts = () => true });
+        RequireRefused("a version before 0.8.0 or has KeepFormats (reported by node-1)");
+        Restart(_cluster.Names[0], options => options with { LevelLimit = () => FeatureLevel.Floor });
         RequireRefused("KeepFormats (reported by node-1)");
         _cluster.CrashNode(_cluster.Names[0]);
         _cluster.RunFor(Seconds(10));
@@ -87,85 +88,23 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public void A_query_catches_up_only_after_the_wait_and_does_not_end_it()
-    {
-        RestartAll(options => options);
-        Assert.False(_cluster.Run(() => _client.CanCatchUpAsync(default).AsTask()));
-        Assert.StartsWith("formats 0.3.0: kept for", Status);
-        _cluster.Complete(new FinishUpgradeRequest());
-        Assert.True(_cluster.Run(() => _client.CanCatchUpAsync(default).AsTask()));
-    }
-
-    [Fact]
-    public void No_transaction_appends_to_a_queue_while_the_old_formats_are_kept()
-    {
-        RestartAll(options => options);
-        byte[] prefix = Bytes.Of("q/");
-        StoreTransaction append = _client.Transaction().Add(new(QueueKeys.Last(prefix), prefix) { Enqueues = true });
-        Assert.False(_client.CanEnqueueTogether([prefix]));
-        Assert.Throws<UnavailableException>(() => _cluster.Run(() => append.CommitAsync()));
-        _cluster.Complete(new FinishUpgradeRequest());
-        Assert.True(_cluster.Run(() => append.CommitAsync()).Committed);
-        Assert.Equal(1, _cluster.Run(() => new StoreQueue(_client, "q/").CountAsync()));
-    }
-
-    [Fact]
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
-        Assert.StartsWith("A new call needs all nodes to run version 0.4.0", Assert.Throws<UpgradeNeededException>(
-            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A new call", default))).Message);
+        Assert.StartsWith("A new call needs all nodes to run version 0.8.0", Assert.Throws<UpgradeNeededException>(
+            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release080, "A new call", default))).Message);
         RestartAll(options => options);
-        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A new call", default));
-        Assert.StartsWith("formats 0.4.0: kept for", Status);
-    }
-
-    [Fact]
-    public void A_call_of_version_0_4_0_works_beside_its_silos_and_leaves_the_way_back_to_them_open()
-    {
-        RestartAll(options => options with { KnownLevel = FeatureLevel.Release040 });
-        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release040, "A history", default));
-        RestartAll(options => options);
-        Assert.True(AdministrationCodec.TryDecodeRequest([1, 0, 15], out AdministrationRequest released));
-        Assert.StartsWith("formats 0.4.0: kept for", _cluster.Complete(released).Text);
-        Assert.StartsWith("formats 0.7.0", _cluster.Complete(new FinishUpgradeRequest()).Text);
-    }
-
-    [Fact]
-    public void An_increment_is_refused_beside_older_nodes_and_then_ends_the_wait()
-    {
-        Assert.Contains("version 0.6.0", Assert.Throws<UpgradeNeededException>(() => _cluster.Run(() => _client.IncrementAsync("a"))).Message);
-        RestartAll(options => options);
-        Assert.Equal((2, "0.6.0"), (_cluster.Run(() => _client.IncrementAsync("a")), Formats));
-    }
-
-    [Fact]
-    public void An_increment_with_a_time_to_live_is_refused_beside_nodes_of_0_6_0_and_then_ends_the_wait()
-    {
-        RestartAll(options => options with { KnownLevel = FeatureLevel.Release060 });
-        Assert.Equal(2, _cluster.Run(() => _client.IncrementAsync("a")));
-        Assert.StartsWith("An increment with a time to live needs all nodes to run version 0.7.0",
-            Assert.Throws<UpgradeNeededException>(
-                () => _cluster.Run(() => _client.IncrementAsync("a", 1, Hold))).Message);
-        RestartAll(options => options);
-        Assert.Equal((3, "0.7.0"), (_cluster.Run(() => _client.IncrementAsync("a", 1, Hold)), Formats));
-    }
-
-    [Fact]
-    public void A_scan_with_a_stamp_leaves_the_way_back_open()
-    {
-        RestartAll(options => options);
-        _cluster.Run(() => _client.ScanWithStampAsync(new KeyRange(Bytes.Of("a"), Bytes.Of("b"))));
-        Assert.StartsWith("formats 0.3.0: kept for", Status);
+        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release080, "A new call", default));
+        Assert.StartsWith("formats 0.8.0: older versions cannot", Status);
     }
 
     [Theory]
-    [InlineData(4, "0.5.0")]
-    [InlineData(5, "0.6.0")]
-    public void The_tool_of_an_earlier_version_leaves_the_way_back_to_it_open(byte level, string version)
+    [InlineData(new byte[] { 1, 0, 15 })]
+    [InlineData(new byte[] { 1, 0, 15, FeatureLevel.Floor })]
+    public void The_tool_of_an_earlier_version_leaves_the_way_back_open(byte[] finish)
     {
         RestartAll(options => options);
-        Assert.True(AdministrationCodec.TryDecodeRequest([1, 0, 15, level], out AdministrationRequest released));
-        Assert.StartsWith($"formats {version}: kept for", _cluster.Complete(released).Text);
+        Assert.True(AdministrationCodec.TryDecodeRequest(finish, out AdministrationRequest released));
+        Assert.StartsWith("formats 0.7.0: kept for", _cluster.Complete(released).Text);
     }
 
     [Fact]
@@ -173,11 +112,11 @@ public sealed class UpgradeTests
     {
         var joining = new NodeName("node-4");
         _cluster.Complete(new SwitchBalanceRequest(On: false));
-        _programs[joining] = options => options with { HasOlderHosts = () => true };
+        _programs[joining] = options => options with { LevelLimit = () => FeatureLevel.Floor };
         _cluster.StartJoiningNode(joining);
         _cluster.RunFor(Seconds(20));
         Assert.Empty(_cluster.Nodes[joining].Replicas);
-        Assert.Equal(FeatureLevel.Ranges, _cluster.Nodes[joining].Ranges.Level);
+        Assert.Equal(FeatureLevel.Floor, _cluster.Nodes[joining].Ranges.Level);
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -186,7 +125,7 @@ public sealed class UpgradeTests
         for (int seed = 0; seed < 100; seed++) new FormatHoldModel(seed).Run();
     }
 
-    private static StoreNodeOptions Older(StoreNodeOptions options) => options with { KnownLevel = FeatureLevel.Ranges };
+    private static StoreNodeOptions Older(StoreNodeOptions options) => options with { KnownLevel = FeatureLevel.Floor };
 
     private void RequireRefused(string why)
     {
@@ -194,7 +133,7 @@ public sealed class UpgradeTests
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
         Assert.Contains(why, answer.Text);
         Assert.Contains(why, Status);
-        Assert.Equal("0.3.0", Formats);
+        Assert.Equal("0.7.0", Formats);
     }
 
     private void RestartAll(Func<StoreNodeOptions, StoreNodeOptions> program)

@@ -54,22 +54,18 @@ public sealed class ConversionTests
     }
 
     [Theory]
-    [InlineData(null, false, true, null)]
-    [InlineData(null, true, true, "formats are kept")]
-    [InlineData(StoreEngine.Disk, true, true, "formats are kept")]
-    [InlineData(null, false, false, "has set no DiskEngine")]
-    public void A_new_store_uses_the_disk_or_warns_why_it_cannot(
-        StoreEngine? named, bool keepsFormats, bool hasEngine, string? reason)
+    [InlineData(true, null)]
+    [InlineData(false, "has set no DiskEngine")]
+    public void A_new_store_uses_the_disk_or_warns_why_it_cannot(bool hasEngine, string? reason)
     {
         var log = new LogLines();
         var stage = new EngineStage(nodes: 1, change: options => options with
         {
-            Engine = _ => named,
+            Engine = _ => null,
             Logger = log,
             PerNode = node => node with
             {
                 EngineOfNewStores = StoreEngine.Disk,
-                HasOlderHosts = () => keepsFormats,
                 DiskEngine = hasEngine ? node.DiskEngine : null,
             },
         });
@@ -91,19 +87,6 @@ public sealed class ConversionTests
         cluster.StartNode(cluster.Names[0]);
         cluster.RunFor(Seconds(1));
         Assert.Contains("is set to keep its rows on the disk", cluster.StartFailure[cluster.Names[0]].Message);
-    }
-
-    [Fact]
-    public void Rows_on_disk_stay_there_while_the_formats_of_the_previous_version_are_kept()
-    {
-        bool keepsFormats = false;
-        var stage = new EngineStage(nodes: 1, change: options => options with
-        {
-            PerNode = node => node with { HasOlderHosts = () => keepsFormats },
-        });
-        (keepsFormats, stage.Engine) = (true, null);
-        stage.Restart(stage.FirstNode);
-        Assert.True(IsOnDisk(stage));
     }
 
     [Fact]

@@ -140,7 +140,7 @@ public sealed class VersionTests
     public void A_replica_stops_at_an_unsupported_entry_and_names_the_version_that_it_needs()
     {
         TestGroup group = new TestGroup().Raised();
-        var newer = new FeatureLevel(7, "3.1.0");
+        var newer = new FeatureLevel(FeatureLevel.Highest.Number + 1, "3.1.0");
         string message = Assert.Throws<InvariantViolationException>(() => group.Apply(newer.Encode(), EntryKind.Level)).Message;
         Assert.Contains("needs version 3.1.0", message, StringComparison.Ordinal);
         SessionId session = group.Open();

@@ -32,7 +32,7 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         ReplaceNodeRequest replace => Replace(replace),
         SwitchBalanceRequest balance => Switch(balance),
         UpgradeStatusRequest => Done(registry.DescribeFormats(now)),
-        FinishUpgradeRequest finish => FinishUpgrade(finish.Level),
+        FinishUpgradeRequest finish => FinishUpgrade(Math.Max(finish.Level, FeatureLevel.Floor)),
         _ => throw new UnreachableException(),
     };
 

@@ -17,7 +17,7 @@ internal sealed class LevelKeeper(IControlNode node, ILogger logger)
     /// </summary>
     public Func<NodeName, bool> ReadsLevel { get; init; } = _ => false;
 
-    public void Raise(MetaRegistry registry, int wanted = FeatureLevel.LastImmediate)
+    public void Raise(MetaRegistry registry, int wanted = FeatureLevel.Floor)
     {
         if (registry.RaiseLevel(node.Now, wanted))
             ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);

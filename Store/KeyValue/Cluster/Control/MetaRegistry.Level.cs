@@ -4,23 +4,24 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// The cluster's <see cref="FeatureLevel"/>, which is raised only when every node reports support for the new level.
+/// The cluster's <see cref="FeatureLevel"/>. It is raised to the floor when every running node reports support for it,
+/// and further only when every node does.
 /// </content>
 internal sealed partial class MetaRegistry
 {
     private ulong _levelRevision;
 
     /// <summary>
-    /// Invariant: the level never falls, and every node with replicas has reported that it supports it.
+    /// Invariant: the level never falls. Above the floor, every node with replicas has reported that it supports it.
     /// </summary>
     public int Level { get; private set; }
 
-    /// <summary>Delays the levels above <see cref="FeatureLevel.LastImmediate"/>.</summary>
+    /// <summary>Delays the levels above <see cref="FeatureLevel.Floor"/>.</summary>
     public FormatHold Hold { private get; init; } = new(TimeSpan.Zero, stored: null, () => DateTimeOffset.UnixEpoch);
 
     /// <summary>Raises the level to the highest that all nodes support; false if it is unchanged.</summary>
     /// <param name="wanted">The highest level that does not wait for the hold.</param>
-    public bool RaiseLevel(TimeSpan now, int wanted = FeatureLevel.LastImmediate)
+    public bool RaiseLevel(TimeSpan now, int wanted = FeatureLevel.Floor)
     {
         int highest = FeatureLevel.Highest.Number;
         if (Level == highest) return false;
@@ -28,8 +29,9 @@ internal sealed partial class MetaRegistry
         int known = KnownByAll(nodes, now);
         if (Hold.Count(now, known == highest, nodes.Any(node => IsOlder(node, now, highest))) is { } row)
             _unwritten.Add(MetaRows.Put(row));
-        if (Hold.Left > TimeSpan.Zero) known = Math.Min(known, wanted);
-        if (known <= Level) return false;
+        if (Hold.Left > TimeSpan.Zero) known = Math.Min(known, Math.Max(wanted, FeatureLevel.Floor));
+        // A node below the floor runs a version that is too old, and the formats must stay as that version left them.
+        if (known <= Level || (known < FeatureLevel.Floor && Level > 0)) return false;
         Level = known;
         _levelRevision = ++Revision;
         _unwritten.Add(MetaRows.PutLevel(known));
@@ -63,7 +65,8 @@ internal sealed partial class MetaRegistry
     {
         string formats = $"formats {FeatureLevel.Of(Level).Program}";
         if (Level == FeatureLevel.Highest.Number) return $"{formats}: older versions cannot read the cluster's data";
-        if (WhyNotUpgraded(now, FeatureLevel.Highest.Number) is { } why) return $"{formats}: kept, because {why}";
+        int next = Level < FeatureLevel.Floor ? FeatureLevel.Floor : FeatureLevel.Highest.Number;
+        if (WhyNotUpgraded(now, next) is { } why) return $"{formats}: kept, because {why}";
         long minutes = (long)Math.Ceiling(Hold.Left.TotalMinutes);
         return string.Create(CultureInfo.InvariantCulture, $"{formats}: kept for {minutes / 60} h {minutes % 60} min more")
             + $", so that the cluster can go back; 'upgrade finish' switches to {FeatureLevel.Highest.Program} now";
@@ -81,16 +84,18 @@ internal sealed partial class MetaRegistry
     }
 
     /// <summary>
-    /// The highest level that all nodes support. A node that is down counts as 0, since it may return with another
-    /// version.
+    /// The highest level that all nodes support. A node that is down may return with the previous version, so it
+    /// counts as the floor. If it returns with an older one, its replicas stop at the level's entry.
     /// </summary>
     private int KnownByAll(NodeEntry[] nodes, TimeSpan now)
     {
         int known = FeatureLevel.Highest.Number;
+        // A node that has had no time to report may well be running an older version.
+        int silent = IsListening(now) ? 0 : FeatureLevel.Floor;
         foreach (NodeEntry node in nodes)
         {
             if (_faults.Has(FaultPoint.LevelRisesTooEarly) && node.Level == 0) continue;
-            known = Math.Min(known, Reports(node.Row.Name, now) ? node.Level : 0);
+            known = Math.Min(known, Reports(node.Row.Name, now) ? node.Level : silent);
         }
         return known;
     }

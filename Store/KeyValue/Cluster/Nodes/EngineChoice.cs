@@ -62,10 +62,7 @@ internal static partial class EngineChoice
         if ((options.Engine ?? (isNew ? options.EngineOfNewStores : StoreEngine.Memory)) == StoreEngine.Memory)
             return StoreEngine.Memory;
 
-        string? why = options.HasOlderHosts?.Invoke() == true
-            ? "the previous version, whose formats are kept, cannot read them there."
-            : options.Engine is null ? WhyUnusable(options, disk) : null;
-        if (why is null) return StoreEngine.Disk;
+        if (options.Engine is not null || WhyUnusable(options, disk) is not { } why) return StoreEngine.Disk;
         LogFallback(options.Logger, options.Name, why);
         return StoreEngine.Memory;
     }

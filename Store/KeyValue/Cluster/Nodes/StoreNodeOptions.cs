@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Storage;
@@ -125,16 +124,8 @@ internal sealed record StoreNodeOptions
     internal int KnownLevel { get; init; } = FeatureLevel.Highest.Number;
 
     /// <summary>
-    /// Tells whether a process of any earlier version may take over this node's storage. While that is the case, the
-    /// cluster does not start using newer commands. Null if there can be no such process.
+    /// Returns the highest <see cref="FeatureLevel"/> that the cluster may rise to. Null if there is no such limit.
     /// </summary>
-    public Func<bool>? HasOlderHosts { get; init; }
-
-    /// <summary>
-    /// Returns the highest feature level that the cluster may rise to: 0 for the formats of version 0.1.0, 1 for those
-    /// of 0.2.0. Null if there is no such limit.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<int>? LevelLimit { get; init; }
 
     /// <summary>
@@ -205,7 +196,7 @@ internal sealed record StoreNodeOptions
     internal int LevelToReport(int clusterLevel)
     {
         if (clusterLevel >= KnownLevel) return KnownLevel;
-        int limit = HasOlderHosts?.Invoke() == true ? 0 : LevelLimit?.Invoke() ?? KnownLevel;
+        int limit = LevelLimit?.Invoke() ?? KnownLevel;
         return Math.Min(KnownLevel, Math.Max(clusterLevel, limit));
     }
 }
