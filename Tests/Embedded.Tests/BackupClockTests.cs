@@ -96,7 +96,7 @@ public sealed class BackupClockTests
         foreach ((double date, double stored) in dates.Zip(written ?? dates))
         {
             long next = new BackupCatalog(files).NextPosition;
-            Guid id = At(date).ToUnixTimeMilliseconds() < next ? StoredBackup.NewId(next, false) : Guid.NewGuid();
+            Guid id = At(date).ToUnixTimeMilliseconds() < next ? StoredBackup.NewId(next) : Guid.NewGuid();
             var head = new BackupHead(id, At(date), 1, Since: null, SincePath: null) { Store = Guid.Empty };
             files.Add(new PlacedFile(StoredBackup.NameOf(head, head.Moment), 1, At(stored)));
         }

@@ -109,9 +109,20 @@ public sealed class ScheduledBackupTests : ShellTests
         await ExpectDayAsync("wednesday", $"'{Place}'");
         await ExpectDayAsync("wednesday", $"'{Place}' --at {TimeProvider.System.GetUtcNow().UtcDateTime:O}");
         await ExpectDayAsync("tuesday", $"'{Place}' --at {tuesday.UtcDateTime:O}");
-        // Version 0.3.0 takes the file with the last name, which is the one pointer.
-        Assert.Equal(5, Files.Length);
-        await ExpectDayAsync("wednesday", $"'{Files[^1]}'");
+        Assert.Equal(4, Files.Length);
+    }
+
+    [Fact]
+    public void A_pointer_of_an_earlier_version_is_no_backup_and_is_removed()
+    {
+        const string Id = "01a000000000" + "80000000000000000001", PointerId = "01a000000000" + "81000000000000000002";
+        var backup = new PlacedFile($"20260101T000000.000Z-{Id}-full.bak", 1);
+        var pointer = new PlacedFile($"20260815T000000.000Z-{PointerId}-since-{Id}.bak", 1);
+        var catalog = new BackupCatalog([backup, pointer]);
+        Assert.Equal(backup, Assert.Single(catalog.All).File);
+        IReadOnlyList<StoredBackup> outdated =
+            catalog.FindOutdated(new Retention(Age: null, Count: 5), catalog.All[0], TimeSpan.FromHours(1), default);
+        Assert.Equal(pointer, Assert.Single(outdated).File);
     }
 
     [Fact]

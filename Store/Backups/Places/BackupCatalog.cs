@@ -55,10 +55,7 @@ internal sealed class BackupCatalog
         HashSet<StoredBackup> kept = [];
         foreach (StoredBackup backup in wanted.Append(lastGood))
             kept.UnionWith([.. ChainOf(backup).TakeWhile(link => !kept.Contains(link))]);
-        IEnumerable<StoredBackup> oldPointers =
-            Pointers.Where(pointer => pointer != Pointers[^1] || All[^1] is { HasPositionInId: false }
-                || !kept.Any(backup => backup.Id == pointer.Since));
-        return [.. All.Where(backup => !kept.Contains(backup)).Concat(oldPointers)
+        return [.. All.Where(backup => !kept.Contains(backup)).Concat(Pointers)
             .OrderByDescending(backup => ChainOf(backup).Count())];
     }
 

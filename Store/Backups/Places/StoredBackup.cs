@@ -30,16 +30,16 @@ internal sealed partial record StoredBackup(PlacedFile File, string Folder, Date
     public bool HasPositionInId => PositionIn(Id) is not null;
 
     /// <summary>
-    /// Whether this is an empty backup of changes whose TIME is the position of the backup that it builds on. Version
-    /// 0.3.0 sorts by TIME, so it needs such a pointer to find the latest data.
+    /// Whether this is an empty backup of changes whose TIME is the position of the backup that it builds on. Versions
+    /// up to 0.7.0 wrote such pointers for 0.3.0, which sorts by TIME.
     /// </summary>
     public bool IsPointer => Since is not null && MarkOf(Id) == PointerMark;
 
     public static string FolderOf(Guid store) => $"{store:N}/";
 
-    public static Guid NewId(long position, bool isPointer)
+    public static Guid NewId(long position)
     {
-        string start = $"{position:x12}{(isPointer ? PointerMark : BackupMark)}";
+        string start = $"{position:x12}{BackupMark}";
         return Guid.Parse(start + Guid.NewGuid().ToString("N")[start.Length..]);
     }
 

@@ -13,9 +13,6 @@ internal sealed class BackupTaker(
     private const int MostAttempts = 3;
     private const int MostListedChains = 100;
 
-    /// <summary>Leaves room for a pointer.</summary>
-    private const int MostChainFiles = BackupFormat.MaxChainLength - 1;
-
     /// <summary>A chain ends when its changes outweigh its full backup, but not for less than this.</summary>
     private const long LeastChangeBytes = 1 << 20;
 
@@ -158,11 +155,10 @@ internal sealed class BackupTaker(
                     content = content.Since(earlier, changes, token);
                 bool isInOrder = image.Moment.ToUnixTimeMilliseconds() >= position;
                 BackupHead head = content.Head;
-                if (!isInOrder) head = head with { Id = StoredBackup.NewId(position, isPointer: false) };
+                if (!isInOrder) head = head with { Id = StoredBackup.NewId(position) };
                 head = await Sign(head, token);
                 (long rows, long bytes) = await StoreAsync(
-                    content with { Head = head }, head.Moment, key, await content.FindBytesAsync(image, token), token);
-                if (!isInOrder) await StorePointerAsync(head, position, key, token);
+                    content with { Head = head }, key, await content.FindBytesAsync(image, token), token);
                 return new GoodBackup(
                     head.Id, image.Moment, head.Since is null, rows, bytes, time.GetElapsedTime(start));
             }
@@ -173,20 +169,6 @@ internal sealed class BackupTaker(
         }
     }
 
-    /// <summary>See <see cref="StoredBackup.IsPointer"/>.</summary>
-    private async Task StorePointerAsync(BackupHead target, long position, BackupKey? key, CancellationToken token)
-    {
-        BackupHead head = target with
-        {
-            Id = StoredBackup.NewId(position, isPointer: true),
-            Since = target.Id,
-            SincePath = place.Describe(StoredBackup.NameOf(target, target.Moment)),
-            Sections = null,
-        };
-        await StoreAsync(new BackupContent(head, AsyncEnumerable.Empty<BackupRow>()),
-            DateTimeOffset.FromUnixTimeMilliseconds(position), key, totalBytes: null, token);
-    }
-
     /// <summary>Opens the last good backup; null if the next one must be a full one.</summary>
     private async Task<BackupFile?> OpenToExtendAsync(
         BackupCatalog catalog, GoodBackup? good, BackupKey? key, CancellationToken token)
@@ -194,7 +176,7 @@ internal sealed class BackupTaker(
         if (Find(catalog, good) is not { } last) return null;
         StoredBackup[] chain = [.. catalog.ChainOf(last)];
         long changes = chain[..^1].Sum(link => link.File.Length);
-        if (chain.Length >= MostChainFiles || changes > Math.Max(chain[^1].File.Length, LeastChangeBytes))
+        if (chain.Length >= BackupFormat.MaxChainLength || changes > Math.Max(chain[^1].File.Length, LeastChangeBytes))
             return null;
         try
         {
@@ -209,9 +191,9 @@ internal sealed class BackupTaker(
     }
 
     private async Task<(long Rows, long Bytes)> StoreAsync(
-        BackupContent content, DateTimeOffset timeInName, BackupKey? key, long? totalBytes, CancellationToken token)
+        BackupContent content, BackupKey? key, long? totalBytes, CancellationToken token)
     {
-        string name = StoredBackup.NameOf(content.Head, timeInName);
+        string name = StoredBackup.NameOf(content.Head, content.Head.Moment);
         (long rows, long length) = (0, 0);
         var pace = new WorkPace(time, token);
         await place.WriteAsync(name, async write =>

@@ -293,27 +293,6 @@ public sealed class OldCopyTests
         }
     }
 
-    /// <summary>Nodes of both versions run side by side during a rolling upgrade.</summary>
-    [Fact]
-    public void A_node_still_works_with_nodes_that_run_an_earlier_version()
-    {
-        StoreCluster cluster = StoreCluster.Start();
-        FormationRecord record = cluster.Nodes[N1].Formation;
-        cluster.Network.Filter = (_, _, frame) =>
-            !FormationMessage.IsFormationFrame(frame.Span) && !LivenessFrame.IsLivenessFrame(frame.Span);
-        cluster.CrashNode(N3);
-        cluster.StartNode(N3);
-        cluster.RunFor(Seconds(5));
-        Assert.False(cluster.IsFormed(N3));
-        foreach (NodeName node in new[] { N1, N2 })
-        {
-            var header = new FrameHeader(record.Cluster, record.StoreOf(node), record.StoreOf(N3));
-            cluster.Nodes[N3].Receive(new LivenessFrame(header, BootNonce: 5, Sequence: 17).Encode());
-        }
-        cluster.RunUntil(() => cluster.IsFormed(N3) && cluster.Nodes[N3].Find(First)?.Leader is not null, Seconds(5),
-            "it takes part");
-    }
-
     [Theory]
     [InlineData(1, 10, true)] // Exactly the amount that the folder had written when that run of the node ended.
     [InlineData(1, 11, false)]

@@ -38,9 +38,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             int nodes = Math.Max(1, _registry?.Nodes.Values.Count(entry => entry.Row.Intent == NodeIntent.Member) ?? 0);
             PlacementOptions placement = options.Placement.ForNodes(nodes);
-            // After a rollback, version 0.5.0 would split all larger groups at once.
             return !node.AreAllOnDisk ? placement
-                : _registry is not { Level: >= FeatureLevel.Release060 } registry ? placement.OnDisk()
+                : _registry is not { } registry ? placement.OnDisk()
                 // A split is for good, so a store whose size is not known yet counts as a large one.
                 : registry.Groups.Values.Any(group => group.Report is null) ? placement.OnDisk(long.MaxValue, nodes)
                 : placement.OnDisk(registry.Groups.Values.Sum(group => group.Report!.Bytes), nodes);
@@ -312,8 +311,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         GroupId child = registry.TakeGroupId();
         registry.NoteSplit(split.Group, child, now);
         registry.Boundaries.RemoveUnused(registry.NextGroup, registry.Groups.ContainsKey);
-        // A controller of 0.5.0 cannot read the rows of boundaries that were made for size.
-        if (split.Cause == SplitCause.Load || (split.Cause == SplitCause.Size && registry.Level >= FeatureLevel.Release060))
+        // Below the floor, a silo that is too old may run. Its controller would refuse a row of a boundary for size.
+        if (split.Cause == SplitCause.Load || (split.Cause == SplitCause.Size && registry.Level >= FeatureLevel.Floor))
             registry.Boundaries.Add(child, new Boundary(split.Cause, split.Key ?? []));
         return split with { Child = child };
     }
@@ -382,7 +381,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             Merged = registry.Durable.MergedSince(since),
             NextGroup = registry.NextGroup,
-            Level = entry.Level > 0 || Levels.ReadsLevel(to) ? registry.LevelToTell(node.Now) : null,
+            Level = registry.LevelToTell(node.Now),
         };
     }
 

@@ -11,12 +11,6 @@ internal sealed class LevelKeeper(IControlNode node, ILogger logger)
 
     public Func<DateTimeOffset> UtcNow { get; init; } = () => DateTimeOffset.UnixEpoch;
 
-    /// <summary>
-    /// Whether a node that reports level 0 can be told the level all the same. A new node with KeepFormats reports 0,
-    /// as one of version 0.1.0 does.
-    /// </summary>
-    public Func<NodeName, bool> ReadsLevel { get; init; } = _ => false;
-
     public void Raise(MetaRegistry registry, int wanted = FeatureLevel.Floor)
     {
         if (registry.RaiseLevel(node.Now, wanted))

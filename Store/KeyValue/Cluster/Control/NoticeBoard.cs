@@ -51,7 +51,7 @@ internal sealed class NoticeBoard(NodeName self, ControllerOptions options, Self
         }
     }
 
-    /// <summary>Drops the notices of former members, and of nodes that went back to an older version.</summary>
+    /// <summary>Drops the notices of former members.</summary>
     public void Keep(Func<NodeName, bool> isCurrent)
     {
         lock (_lock)

@@ -169,7 +169,7 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
             foreach (FolderPeer peer in _peers.All)
             {
                 bool knows = peer.NotedAt is not null && peer.NotedWritten == written;
-                if (knows || peer.IsEarlierProgram || time < peer.TellAt) continue;
+                if (knows || time < peer.TellAt) continue;
                 peer.TellAt = time + (peer.NotedAt is null ? AskAgainAfter : TellAgainAfter);
                 (told ??= []).Add(peer.Node.Name);
             }
@@ -228,30 +228,6 @@ internal sealed partial class FolderGuard(NodeName self, INodeStorage storage, I
                 + "that is done.";
         }
         _ = StopAsync(_refusal);
-    }
-
-    /// <summary>
-    /// Records that a peer runs version 0.1.0. That version does not track lives, so this node does not wait for its
-    /// confirmation.
-    /// </summary>
-    public void HearEarlierProgram(StoreId store)
-    {
-        lock (_lock)
-        {
-            FolderPeer? peer = _peers.All.FirstOrDefault(peer => peer.Node.Store == store);
-            if (peer is null || peer.IsEarlierProgram) return;
-            peer.IsEarlierProgram = true;
-            peer.NotedAt ??= now();
-        }
-    }
-
-    /// <summary>
-    /// Inspects a frame that arrives while this node is still waiting to start, to detect peers of version 0.1.0.
-    /// </summary>
-    public void HearWhileWaiting(ReadOnlySpan<byte> frame)
-    {
-        if (LivenessFrame.IsLivenessFrame(frame) && LivenessFrame.TryDecode(frame, out LivenessFrame alive) == FrameStatus.Ok
-            && !alive.RemembersFolders && alive.Header.To == storage.StoreId) HearEarlierProgram(alive.Header.From);
     }
 
     /// <summary>Answers a node that is not a known member.</summary>

@@ -78,13 +78,9 @@ internal sealed class FolderPeer(FormationNode node)
 
     public TimeSpan TellAt { get; set; }
 
-    /// <summary>Whether the peer runs version 0.1.0, which does not support folder checks.</summary>
-    public bool IsEarlierProgram { get; set; }
-
     public void TellAgain()
     {
         NotedWritten = 0;
         TellAt = TimeSpan.Zero;
-        IsEarlierProgram = false;
     }
 }

@@ -34,7 +34,7 @@ internal sealed class DamageReports(StoreNode node)
         {
             if (member.Node == node.Name)
                 replica.Deliver(replica.Id, node.Name, Request);
-            else if (node.Directory.Contains(member.Node) && node.Liveness.IsUpgraded(member.Node))
+            else if (node.Directory.Contains(member.Node))
                 node.Send(member.Node, new MessageAddress(replica.Group, replica.Id, member.Id), Request);
         }
         node.FlushLinks();

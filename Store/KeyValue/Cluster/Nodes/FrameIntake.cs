@@ -50,11 +50,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         if (status != FrameStatus.Ok) Refuse($"liveness frame: {status}");
         else if (FindSender(header, record) is not { } sender)
             RefuseStranger("liveness frame", header);
-        else
-        {
-            node.Liveness.Heard(sender, decoded.BootNonce, decoded.Sequence);
-            if (!decoded.RemembersFolders) node.Folders.HearEarlierProgram(header.From);
-        }
+        else node.Liveness.Heard(sender, decoded.BootNonce, decoded.Sequence);
     }
 
     /// <summary>Does nothing on a node without a controller.</summary>
@@ -77,7 +73,6 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
     /// <summary>Takes a frame while this node waits for a member to check its folder. That member may be a newcomer.</summary>
     public void ReceiveWhileWaiting(ReadOnlySpan<byte> frame)
     {
-        node.Folders.HearWhileWaiting(frame);
         if (ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message) != FrameStatus.Ok
             || message is not Newcomer newcomer) return;
         node.Folders.ChangeMembersWhileWaiting(record =>

@@ -49,7 +49,7 @@ internal sealed partial class NodeControl
 
     private void TakeReport(NodeName from, NodeReport report)
     {
-        if (MetaTerm is null && from != Name && report.Level >= FeatureLevel.Versions)
+        if (MetaTerm is null && from != Name)
         {
             GroupDescriptor meta = KnownMeta;
             // Introduce only nodes that joined later, since every node knows the cluster's original nodes.

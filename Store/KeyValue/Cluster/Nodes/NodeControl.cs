@@ -53,11 +53,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         Controller = new ClusterController(this, controller, options.Logger)
         {
             Shortages = host.Space.Shortages,
-            Levels = new LevelKeeper(this, events)
-            {
-                UtcNow = options.Time.GetUtcNow,
-                ReadsLevel = node => node == host.Name || host.Liveness.HasThirdRelease(node),
-            },
+            Levels = new LevelKeeper(this, events) { UtcNow = options.Time.GetUtcNow },
             Notices = controller.SelfRepair is { } repair
                 ? new NoticeBoard(host.Name, controller, repair, host.Liveness, options.Signs, options.Faults) { FirstMembers = host.Formation.Members }
                 : null,
@@ -202,7 +198,6 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             });
             return;
         }
-        if (message is NodeNotice or Outlook && !_host.Liveness.HasThirdRelease(to)) return;
         if (_host.Directory.StoreOf(to) is { } store) Send(to, store, message);
         if (message is NodeReport report) ReportToIntroduced(to, report);
     }

@@ -54,9 +54,8 @@ internal sealed class NodeLifeCycle
         get
         {
             if (!HasMetaMajority()) return "g0, which repairs the other groups, has no majority that this node hears";
-            // An older controller sends no outlooks.
-            string? unanswered = HasOlderController() ? null : "the controller, which repairs groups, does not answer";
-            lock (_lock) return IsUnanswered ? unanswered : _whyNotRedundant;
+            lock (_lock)
+                return IsUnanswered ? "the controller, which repairs groups, does not answer" : _whyNotRedundant;
         }
     }
 
@@ -68,20 +67,16 @@ internal sealed class NodeLifeCycle
     {
         NodeNotice notice;
         if (now < _tellAt) return;
-        bool hasOlderController = HasOlderController();
         lock (_lock)
         {
-            // The node waits for an answer, or the other nodes' versions are not known yet.
+            // A node that waits for an answer asks more often.
             _tellAt = now + (_outlook is null && !IsUnanswered ? _options.ReportInterval / 5 : _options.ReportInterval);
-            // An older controller sends no outlooks.
-            if (IsUnanswered && hasOlderController) NoteFilled();
             notice = _notice;
         }
         if (_isFilled && _node.Formation.IsUnfilled) _control.Start(_node.RecordFilledAsync);
         foreach (FormationNode other in _node.Directory.Nodes) _control.Send(other.Name, notice);
         Notices.NoteMembers(_node.Directory, now);
-        Notices.Keep(name => name == _node.Name
-            || (_node.Directory.Contains(name) && _node.Liveness.HasThirdRelease(name)));
+        Notices.Keep(name => name == _node.Name || _node.Directory.Contains(name));
     }
 
     public void Receive(Outlook outlook)
@@ -127,9 +122,6 @@ internal sealed class NodeLifeCycle
         _isFilled = true;
         if (_notice.IsNew) (_notice, _tellAt) = (_notice with { IsNew = false }, default);
     }
-
-    private bool HasOlderController() => _control.Agent.Controller is { } controller
-        && controller != _node.Name && !_node.Liveness.HasThirdRelease(controller);
 
     private bool HasMetaMajority() =>
         _control.KnownMeta is { Replicas.Count: > 0 } meta && meta.HasMajority(node => !Notices.IsUnheard(node));

@@ -45,8 +45,6 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
 
     public string? WhySlow => Probes.WhySlow is { } why ? $"{why}: check its host and its network" : null;
 
-    private bool CanTell => node.Ranges.Level >= FeatureLevel.Release060;
-
     /// <summary>Notes that a group has served calls of this node's own client while further ones wait for it.</summary>
     public void NoteBacklog(TimeSpan waited)
     {
@@ -61,7 +59,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
         if (Interlocked.Exchange(ref _longWaits, longWaits) != longWaits || waitsForCheckpoints) NoteBacklog(LongWait);
         TimeSpan flushing = waitsForCheckpoints ? LongWait : node.Storage.StalledFor;
         _overload.Tick(now, flushing, node.HasRealCores && ProcessCores.AreAllInUse());
-        if (CanTell) Probes.Tick(node.Directory, now, isOverloaded: Overload is not null);
+        Probes.Tick(node.Directory, now, isOverloaded: Overload is not null);
         TellIfDue(now);
     }
 
@@ -81,7 +79,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
             (_told, _tellAt) = (notice, now + NoticePeriod);
         }
         node.Liveness.Strained.Note(node.Name, notice.IsBusy, notice.IsSlow, now);
-        foreach (FormationNode other in CanTell ? node.Directory.Nodes : [])
+        foreach (FormationNode other in node.Directory.Nodes)
             if (other.Name != node.Name) control.Send(other.Name, notice);
     }
 

@@ -83,14 +83,11 @@ internal sealed partial class RecoveryAgent(StoreNode node, ClusterRecord cluste
 
     private NodeSurvey BeginSurvey()
     {
-        bool keepsOldFormats = node.Control!.KnownLevel < FeatureLevel.Versions;
         bool isLost = !node.CanRecover;
         string? stall = node.DescribeStall();
         lock (_lock)
         {
             (SurveyStatus status, string text) = isLost ? (SurveyStatus.Lost, "")
-                : keepsOldFormats ? (SurveyStatus.Refusing, $"{node.Name} keeps the formats of version 0.1.0, which " +
-                    "a recovery cannot do. Finish the upgrade on the remaining silos first.")
                 : _failure is { } failure ? (SurveyStatus.Refusing, failure)
                 : stall is not null ? (SurveyStatus.Busy, $"waiting for the storage of {node.Name}")
                 : _isWorking ? (SurveyStatus.Busy, $"{node.Name} is writing to its storage")

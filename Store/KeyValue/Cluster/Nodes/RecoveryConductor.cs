@@ -62,7 +62,8 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
     {
         NodeName[] others = [.. node.Directory.Nodes.Select(member => member.Name)
             .Where(name => name != node.Name && node.Liveness.UnheardFor(name) < LostAfter)];
-        if (WhyNotAsk(others) is { } early) return early;
+        NodeName[] quiet = [.. others.Where(name => !node.Liveness.Hears(name))];
+        if (quiet.Length > 0) return UnderWay($"waiting for {string.Join(", ", quiet)}");
 
         List<NodeSurvey> surveys = [];
         foreach ((NodeName name, Task<NodeSurvey?> asking) in others.Append(node.Name).Order()
@@ -86,15 +87,6 @@ internal sealed class RecoveryConductor(StoreNode node, RecoveryAgent agent, Sto
             node.Control!.Send(order.Node, new RecoveryMessage(Call: 0, IsSurvey: false, body));
         }
         return step.Answer;
-    }
-
-    private AdministrationAnswer? WhyNotAsk(NodeName[] others)
-    {
-        NodeName[] quiet = [.. others.Where(name => !node.Liveness.Hears(name))];
-        if (quiet.Length > 0) return UnderWay($"waiting for {string.Join(", ", quiet)}");
-        NodeName[] old = [.. others.Where(name => !node.Liveness.IsUpgraded(name))];
-        return old.Length == 0 ? null
-            : Refused($"{FeatureLevel.Refusal("A recovery")}. Upgrade {string.Join(", ", old)} first.");
     }
 
     private AdministrationAnswer? WhyNotPlan(List<NodeSurvey> surveys)

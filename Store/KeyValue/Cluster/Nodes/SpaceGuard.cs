@@ -89,10 +89,6 @@ internal sealed class SpaceGuard
             Shortages.Note(_node.Name, state, _toldAt);
         }
         foreach (FormationNode other in _node.Directory.Nodes)
-        {
-            if (other.Name == _node.Name || !_node.Liveness.IsUpgraded(other.Name)) continue;
-            bool isUnknownThere = state >= SpaceState.MemoryFull && !_node.Liveness.HasThirdRelease(other.Name);
-            _node.Control?.Send(other.Name, new SpaceNotice(isUnknownThere ? SpaceState.Full : state));
-        }
+            if (other.Name != _node.Name) _node.Control?.Send(other.Name, new SpaceNotice(state));
     }
 }

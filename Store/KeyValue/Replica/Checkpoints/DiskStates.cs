@@ -37,10 +37,10 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         ? new DiskCheckpoint(_access, storage, state)
         : files.BeginCheckpoint(storage, state);
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst) =>
-        state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint, checksumFirst)
-        : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits, checksumFirst)
-        : state.LastApplied.Index > LogIndex.Zero ? new ReadAheadTransfer(new ViewTransfer(state, disk, checksumFirst))
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
+        state.Rows is not DiskRows disk ? files.BeginTransfer(storage, state, onlyCheckpoint)
+        : onlyCheckpoint ? BeginCheckpointTransfer(storage, disk, state.Limits)
+        : state.LastApplied.Index > LogIndex.Zero ? new ReadAheadTransfer(new ViewTransfer(state, disk))
         : null;
 
     public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => KeepsInMemory(storage.Group)
@@ -59,13 +59,13 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
     public Task CloseAsync() => keeper.CloseAsync();
 
     /// <remarks>Reads the checkpoint's header within the turn, which is rare enough.</remarks>
-    private ReadAheadTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits, bool checksumFirst)
+    private ReadAheadTransfer? BeginCheckpointTransfer(IReplicaStorage storage, DiskRows rows, StoreLimits limits)
     {
         if (storage.Snapshot is not { } file || rows.PinCheckpoint() is not { } source) return null;
         try
         {
             using GroupState saved = Read(source, file, limits);
-            return new ReadAheadTransfer(new ViewTransfer(saved, rows, checksumFirst));
+            return new ReadAheadTransfer(new ViewTransfer(saved, rows));
         }
         finally
         {

@@ -24,7 +24,7 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
     public ICheckpoint BeginCheckpoint(IReplicaStorage storage, GroupState state) =>
         new Checkpoint(storage, state.Lend());
 
-    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst) =>
+    public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
         storage.Snapshot is { } file ? new FileTransfer(storage, file) : null;
 
     public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => new MemoryRowsBuilder(Owners);

@@ -35,8 +35,7 @@ internal interface IStateStorage
     /// Chooses what to send to a follower; null if a checkpoint must be taken first. Call it within the replica's turn.
     /// </summary>
     /// <param name="onlyCheckpoint">Whether the follower must get the later entries from the log.</param>
-    /// <param name="checksumFirst">Whether the follower needs the checksum with the first chunk, as version 0.3.0 does.</param>
-    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint, bool checksumFirst);
+    IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint);
 
     /// <summary>Begins rows that will replace those of a replica's state.</summary>
     IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes);

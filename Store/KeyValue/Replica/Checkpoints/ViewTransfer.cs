@@ -15,7 +15,6 @@ internal sealed class ViewTransfer : IStateTransfer
     private readonly GroupStateSnapshot _header;
     private readonly long _rowsBytes;
     private readonly IRowsOnDisk _disk;
-    private readonly bool _checksumFirst;
     private GroupStateEncoder _encoder;
     private long _lengthBytes;
 
@@ -24,10 +23,9 @@ internal sealed class ViewTransfer : IStateTransfer
     private uint _checksumSoFar;
 
     /// <param name="state">Is sent as it is now.</param>
-    /// <param name="checksumFirst">Whether the first read must find the checksum. The rows are then read twice.</param>
-    public ViewTransfer(GroupState state, IRowsOnDisk disk, bool checksumFirst)
+    public ViewTransfer(GroupState state, IRowsOnDisk disk)
     {
-        (_snapshot, _header, _disk, _checksumFirst) = (state.Snapshot(), state.Header(), disk, checksumFirst);
+        (_snapshot, _header, _disk) = (state.Snapshot(), state.Header(), disk);
         _rowsBytes = state.KeyValueBytes + (state.KeyCount * SnapshotFormat.For(state.Level).RowBytes)
             + (state.Rows.CountDeadlines() * SnapshotFormat.DeadlineBytes);
         _encoder = new GroupStateEncoder(_snapshot);
@@ -41,7 +39,7 @@ internal sealed class ViewTransfer : IStateTransfer
 
     public async Task<ReadOnlyMemory<byte>> ReadAsync(long offset, int mostBytes)
     {
-        if (LengthBytes == 0) Volatile.Write(ref _lengthBytes, await MeasureAsync());
+        if (LengthBytes == 0) Volatile.Write(ref _lengthBytes, _rowsBytes + await _disk.RunAsync(MeasureHeader));
         if (offset < _position)
         {
             _encoder.Dispose();
@@ -56,14 +54,6 @@ internal sealed class ViewTransfer : IStateTransfer
         _encoder.Dispose();
         _snapshot.Dispose();
         return default;
-    }
-
-    private async Task<long> MeasureAsync()
-    {
-        if (!_checksumFirst) return _rowsBytes + await _disk.RunAsync(MeasureHeader);
-        await SkipToAsync(long.MaxValue);
-        Checksum = _checksumSoFar;
-        return _position;
     }
 
     private long MeasureHeader()

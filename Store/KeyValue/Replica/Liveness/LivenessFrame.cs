@@ -10,30 +10,22 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="BootNonce">Changes with every start of the sender.</param>
 /// <param name="Sequence">
-/// Starts at <see cref="ThirdReleaseSequence"/> or <see cref="OnDiskSequence"/> with every start of the sender, and grows
+/// Starts at <see cref="InMemorySequence"/> or <see cref="OnDiskSequence"/> with every start of the sender, and grows
 /// by one per frame.
 /// </param>
 internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonce, ulong Sequence)
 {
-    /// <summary>
-    /// The first sequence number of version 0.2.0. It also serves as a capability flag: version 0.1.0, which does not
-    /// track the history of other nodes' folders, starts at 0.
-    /// </summary>
-    public const ulong FirstSequence = 1UL << 63;
-
-    /// <summary>The first sequence number since version 0.3.0, whose nodes understand more control messages.</summary>
-    public const ulong ThirdReleaseSequence = FirstSequence + (1UL << 62);
+    /// <summary>The first sequence number of a node that keeps its rows in memory. A node of 0.7.0 takes a lower one
+    /// for that of an older version.</summary>
+    public const ulong InMemorySequence = 0b110UL << 61;
 
     /// <summary>The first sequence number of a node that keeps its rows on disk.</summary>
-    public const ulong OnDiskSequence = ThirdReleaseSequence + (1UL << 61);
+    public const ulong OnDiskSequence = 0b111UL << 61;
 
     private const uint Magic = 0x564C_524F; // "ORLV"
     private const byte Version = 1;
     private const int CoveredBytes = 4 + 1 + 16 + 16 + 16 + 8 + 8;
     private const int FrameBytes = CoveredBytes + 4;
-
-    /// <summary>Whether the sender's program tracks the history of other nodes' folders.</summary>
-    public bool RemembersFolders => Sequence >= FirstSequence;
 
     public static bool IsLivenessFrame(ReadOnlySpan<byte> frame) =>
         frame.Length >= 4 && BinaryPrimitives.ReadUInt32LittleEndian(frame) == Magic;

@@ -84,20 +84,6 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// <summary>Records a node's liveness frame. Late and duplicate frames are ignored.</summary>
     public void Heard(NodeName node, ulong bootNonce, ulong sequence) => Note(node, (bootNonce, sequence));
 
-    /// <summary>
-    /// Whether a node is known to run a version after 0.1.0, so that newer frame types may be sent to it.
-    /// </summary>
-    public bool IsUpgraded(NodeName node)
-    {
-        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.IsUpgraded;
-    }
-
-    /// <summary>Whether a node is known to run version 0.3.0 or later.</summary>
-    public bool HasThirdRelease(NodeName node)
-    {
-        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasThirdRelease;
-    }
-
     /// <summary>Whether a node is known to keep its rows in memory.</summary>
     public bool HasRowsInMemory(NodeName node)
     {
@@ -211,10 +197,6 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public ulong? Life => _life;
 
         public bool WasAlive => _life is not null;
-
-        public bool IsUpgraded => _sequence >= LivenessFrame.FirstSequence;
-
-        public bool HasThirdRelease => _sequence >= LivenessFrame.ThirdReleaseSequence;
 
         public bool HasRowsInMemory => WasAlive && _sequence < LivenessFrame.OnDiskSequence;
 

@@ -27,7 +27,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The notes that count the rows of a split before it is proposed, and that announce its commit.</summary>
     public const int CountedSplits = 3;
 
-    /// <summary>Snapshots with several chunks in flight and the checksum at the end, and fills from a backup.</summary>
+    /// <summary>Fills from a backup.</summary>
     public const int Bulk = 3;
 
     /// <summary>The marks and the seal of continuous backups.</summary>

@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Sends snapshots to followers that need entries which are no longer in the log. Several chunks are in flight,
-/// unless a node of version 0.3.0 may be among the followers. Used only within the replica's turn.
+/// Sends snapshots to followers that need entries which are no longer in the log. Several chunks are in flight.
+/// Used only within the replica's turn.
 /// </summary>
 internal sealed class SnapshotSender(Replica replica)
 {
@@ -42,15 +42,14 @@ internal sealed class SnapshotSender(Replica replica)
         // A new group that has committed nothing has no snapshot to give, and may need this follower for its majority.
         // So the follower must not skip the split.
         bool onlyCheckpoint = replica.Snapshots.SplitOff.NeedAppliedEntries();
-        bool mayBeOld = replica.Host.Level < FeatureLevel.Bulk;
-        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State, onlyCheckpoint, mayBeOld) is not { } content)
+        if (replica.Host.States.BeginTransfer(replica.Storage, replica.State, onlyCheckpoint) is not { } content)
         {
             Await(follower);
             return;
         }
         ReplicaLog.SendingSnapshot(
             replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
-        int chunks = mayBeOld ? 1 : Math.Clamp(WindowBytes / replica.Options.SnapshotChunkBytes, 1, SnapshotSending.MostChunks);
+        int chunks = Math.Clamp(WindowBytes / replica.Options.SnapshotChunkBytes, 1, SnapshotSending.MostChunks);
         var sending = new SnapshotSending(follower, replica.Core.Term, content, chunks) { ProgressAt = replica.Now };
         _sending[follower] = sending;
         Continue(sending);
