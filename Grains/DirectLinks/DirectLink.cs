@@ -20,8 +20,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 {
     private const int LongPoolQueue = 256;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(15);
+    private static readonly Backoff Retries = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(15));
 
     private readonly LinkRequests _asked = new();
     private readonly CancellationTokenSource _closing = new();
@@ -30,7 +29,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 
     // The earliest timestamp at which the incoming connection is opened; the largest one while it is open.
     private long _opensAt;
-    private TimeSpan _pause = FirstPause;
+    private int _failures;
 
     /// <summary>Whether messages take this link now.</summary>
     public bool IsInUse => _pulse.IsAlive;
@@ -114,8 +113,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 
     private void PauseOpening()
     {
-        TimeSpan pause = _pause;
-        _pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+        TimeSpan pause = Retries.After(++_failures);
         Volatile.Write(ref _opensAt, time.GetTimestamp() + (long)(pause.TotalSeconds * time.TimestampFrequency));
     }
 
@@ -127,7 +125,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
             var reader = new LinkReader(incoming);
             while (reader.Fill() && host.IsMember(silo))
             {
-                _pause = FirstPause;
+                _failures = 0;
                 TakeAll(reader);
             }
         }

@@ -1,4 +1,5 @@
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Streams;
 
 namespace Orleans.Raft.Streaming;
@@ -14,6 +15,7 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
 
     /// <summary>A lookup that takes longer no longer counts among those that run at once.</summary>
     private static readonly TimeSpan SlowTime = TimeSpan.FromMilliseconds(500);
+    private static readonly Backoff Retries = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(6.4));
 
     /// <summary>
     /// A full store refuses the row of a subscription that ends, and an absent subscriber may be given up. So explicit
@@ -111,8 +113,7 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
         _running--;
         StartSome();
         await lookup;
-        if (list.Failures > 0)
-            await queue.Runtime.DelayAsync(TimeSpan.FromMilliseconds(50 << Math.Min(list.Failures, 7)), queue.Stopping);
+        if (list.Failures > 0) await queue.Runtime.DelayAsync(Retries.After(list.Failures), queue.Stopping);
         list.IsDue = false;
         if (list.HeldFrom is { } from) Hold(stream, from);
     }

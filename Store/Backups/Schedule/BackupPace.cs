@@ -1,3 +1,5 @@
+using Orleans.Raft.KeyValue;
+
 namespace Orleans.Raft.Backups;
 
 /// <summary>The pauses between attempts.</summary>
@@ -10,9 +12,7 @@ internal static class BackupPace
 
     /// <param name="failures">How many attempts in a row have failed.</param>
     public static TimeSpan PauseAfter(int failures, TimeSpan every) =>
-        failures is > 0 and <= MostDoublings && FirstRetry * (1 << (failures - 1)) is var pause && pause < every
-            ? pause
-            : every;
+        failures is > 0 and <= MostDoublings ? new Backoff(FirstRetry, every).After(failures) : every;
 
     /// <summary>The sum of the pauses after so many failures. It measures their time without any clock.</summary>
     public static TimeSpan Waited(int failures, TimeSpan every) =>

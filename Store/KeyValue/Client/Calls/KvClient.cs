@@ -243,11 +243,11 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
 
     private async Task BackOffAsync(int failures, TimeSpan deadline)
     {
-        double limit = Math.Min(Options.MaxBackoff.TotalMilliseconds,
-            Options.FirstBackoff.TotalMilliseconds * Math.Pow(2, Math.Min(failures, 20)));
+        // The first wait is already twice FirstBackoff, and the jitter takes off up to half.
+        TimeSpan limit = new Backoff(Options.FirstBackoff, Options.MaxBackoff).After(failures + 1);
         double unit;
         lock (_lock) unit = _random.NextUnit();
-        var wait = TimeSpan.FromMilliseconds(limit * (0.5 + unit / 2));
+        TimeSpan wait = limit * (0.5 + unit / 2);
         TimeSpan left = EndOf(deadline) - Now;
         // A delay of less than a millisecond ends at once, so the caller would spin until its deadline.
         if (left > TimeSpan.Zero) await Task.Delay(wait < left ? wait : TimeSpan.FromTicks(Math.Max(left.Ticks, TimeSpan.TicksPerMillisecond)), _time);

@@ -10,6 +10,8 @@ public sealed class StoreView<T> : IAsyncDisposable, IMeasuredView
     /// <summary>How often a view has the store confirm that it has missed nothing.</summary>
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
 
+    private static readonly Backoff Retries = new(CheckPeriod / 64, CheckPeriod);
+
     /// <summary>A check may take two seconds, which covers an election.</summary>
     private static readonly TimeSpan StaleAfter = CheckPeriod + TimeSpan.FromSeconds(2);
 
@@ -227,7 +229,7 @@ public sealed class StoreView<T> : IAsyncDisposable, IMeasuredView
         {
             try
             {
-                if (failures > 0) await Task.Delay(RetryDelay(failures), _source.Time, _stop.Token);
+                if (failures > 0) await Task.Delay(Retries.After(failures), _source.Time, _stop.Token);
                 await (_follower = new ViewFollower<T>(this, _source, _rows)).RunAsync(_stop.Token);
             }
 #pragma warning disable CA1031 // The view must outlive every failure. Its callers, its log and its metric report it.
@@ -241,8 +243,6 @@ public sealed class StoreView<T> : IAsyncDisposable, IMeasuredView
         await _timer.DisposeAsync();
         ViewMetrics.Remove(this);
         _ended!.SetResult();
-
-        static TimeSpan RetryDelay(int failures) => CheckPeriod / (1 << Math.Max(0, 7 - failures));
     }
 
     private void AskForCheck()

@@ -7,7 +7,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class SnapshotTrouble
 {
-    private static readonly TimeSpan FirstWait = TimeSpan.FromSeconds(1);
+    private static readonly Backoff Retries = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(64));
 
     private volatile string? _problem;
     private int _failures;
@@ -24,7 +24,7 @@ internal sealed class SnapshotTrouble
     /// <returns>How long to wait before the next try.</returns>
     public TimeSpan Note(EntryId last, string problem, TimeSpan now)
     {
-        TimeSpan wait = FirstWait * (1 << Math.Min(_failures++, 6));
+        TimeSpan wait = Retries.After(++_failures);
         _retryAt = now + wait;
         Last = last;
         _problem = problem;
