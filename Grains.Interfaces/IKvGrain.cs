@@ -54,22 +54,19 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
     /// </summary>
     [Alias("DeleteRange"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
-    Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement DeleteRange.");
+    Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default);
 
     /// <summary>Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot.</summary>
     [Alias("Count"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
     Task<long> Count(KvRange range, KvFamily family = KvFamily.Default,
-        KvConsistency consistency = KvConsistency.Linearizable) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement Count.");
+        KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>
     /// The value of a key with its version and its remaining time to live; null if the key is missing.
     /// </summary>
     [Alias("Read"), NeedsUpgradedSilo]
     Task<KvVersionedValue?> Read(byte[] key, KvFamily family = KvFamily.Default,
-        KvConsistency consistency = KvConsistency.Linearizable) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement Read.");
+        KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>
     /// Reads several keys, each possibly at a different point in time. To read them atomically, use
@@ -79,8 +76,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// <returns>One item for each key, in the same order; null for a missing key.</returns>
     [Alias("ReadMany"), NeedsUpgradedSilo]
     Task<KvVersionedValue?[]> ReadMany(byte[][] keys, KvFamily family = KvFamily.Default,
-        KvConsistency consistency = KvConsistency.Linearizable) =>
-        Task.WhenAll(keys.Select(key => Read(key, family, consistency)));
+        KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>
     /// Applies a transaction's writes atomically if all its conditions hold, whatever groups own the keys. It takes
@@ -88,8 +84,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// </summary>
     /// <param name="transaction">At least one condition or write, and at most 4 MiB.</param>
     [Alias("Commit"), NeedsUpgradedSilo]
-    Task<KvTransactionResult> Commit(KvTransaction transaction) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement Commit.");
+    Task<KvTransactionResult> Commit(KvTransaction transaction);
 
     /// <summary>
     /// Waits up to five seconds for changes in a range. Pass the page's <see cref="KvChangePage.Next"/> to get the
@@ -97,8 +92,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// and the retries for you.
     /// </summary>
     [Alias("GetChanges"), NeedsUpgradedSilo, ResponseTimeout("00:00:08")]
-    Task<KvChangePage> GetChanges(KvWatch watch) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement GetChanges.");
+    Task<KvChangePage> GetChanges(KvWatch watch);
 
     // This method cannot move to a separate interface: Orleans identifies a method by its interface and name, and
     // released clients call it on this interface.

@@ -26,18 +26,18 @@ public interface IGrainStates
     /// <summary>Lists the versions of a state whose class has <c>AddStateHistory</c>, beginning with the present one.</summary>
     /// <exception cref="InvalidOperationException">No history is kept for this state.</exception>
     IAsyncEnumerable<StateVersion<TState>> ListVersionsAsync<TState>(GrainId grain, string stateName,
-        string provider = "Default", CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        string provider = "Default", CancellationToken cancellationToken = default);
 
     /// <summary>Reads the version that a state had at a moment, by the clock of the silo that wrote it.</summary>
     /// <returns>Null if the state did not exist.</returns>
     /// <exception cref="InvalidOperationException">No history is kept for this state, or it does not reach back so far.</exception>
     Task<StateVersion<TState>?> ReadAsOfAsync<TState>(GrainId grain, string stateName, DateTimeOffset moment,
-        string provider = "Default", CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        string provider = "Default", CancellationToken cancellationToken = default);
 
     /// <summary>Removes the former versions of all states of a grain. The present states stay, and so do backups.</summary>
     /// <returns>How many versions were removed.</returns>
     /// <exception cref="InvalidOperationException">The id names an unknown grain type.</exception>
-    Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default);
 }
 
 /// <summary>Finds states by their values. A query sees every write that has returned before it.</summary>
@@ -69,15 +69,14 @@ public interface IStateIndex<TState>
     /// <param name="limit">The most states to return; at least 1.</param>
     /// <inheritdoc cref="RangeAsync"/>
     IAsyncEnumerable<StoredState<TState>> ReverseRangeAsync(object? first, object? before, int limit, string? after = null,
-        CancellationToken cancellationToken = default) => throw new NotSupportedException();
+        CancellationToken cancellationToken = default);
 
     /// <summary>Counts what <see cref="FindAllAsync"/> would find, without reading the states.</summary>
-    Task<long> CountAsync(object value, CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    Task<long> CountAsync(object value, CancellationToken cancellationToken = default);
 
     /// <summary>Counts what <see cref="RangeAsync"/> would find, without reading the states.</summary>
     /// <inheritdoc cref="RangeAsync"/>
-    Task<long> CountRangeAsync(object? first, object? before, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException();
+    Task<long> CountRangeAsync(object? first, object? before, CancellationToken cancellationToken = default);
 }
 
 /// <summary>A grain's state as it was stored.</summary>

@@ -1,20 +1,21 @@
 using System.Text;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Chaos.Silos;
 
 /// <summary>Makes puts and gets through <see cref="IKvGrain"/>, so that the probes and checkers of a store can use it.</summary>
 /// <remarks>A stale get begins a watch of its key, and returns all values that this watch has delivered, with spaces between.</remarks>
-internal sealed class GrainStore(IKvGrain grain) : IKeyValueStore
+internal sealed class GrainStore(IKvGrain grain) : FakeStore
 {
     private readonly Lock _lock = new();
     private readonly List<string> _watched = [];
     private Task? _watching;
     private bool _hasStarted;
 
-    public async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family = default,
-        CancellationToken cancellationToken = default)
+    public override async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+        ColumnFamily family = default, CancellationToken cancellationToken = default)
     {
         try
         {
@@ -30,7 +31,7 @@ internal sealed class GrainStore(IKvGrain grain) : IKeyValueStore
         }
     }
 
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+    public override async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default)
     {
         if (options.Consistency == Consistency.Stale) return ReadWatched(key.ToArray());
@@ -43,24 +44,6 @@ internal sealed class GrainStore(IKvGrain grain) : IKeyValueStore
             throw new UnavailableException(failure.Message);
         }
     }
-
-    public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family = default,
-        CancellationToken cancellationToken = default) => throw Unsupported();
-
-    public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = default,
-        CancellationToken cancellationToken = default) => throw Unsupported();
-
-    public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-        ReadOnlyMemory<byte>? replacement, ColumnFamily family = default, CancellationToken cancellationToken = default) =>
-        throw Unsupported();
-
-    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
-        throw Unsupported();
-
-    public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-        ScanOptions options = default, CancellationToken cancellationToken = default) => throw Unsupported();
-
-    private static NotSupportedException Unsupported() => new("Only puts and gets are passed to the grain.");
 
     private static bool IsOutage(Exception failure) =>
         failure is KvGrainException { Code: "Unavailable" or "OutcomeUnknown" } or TimeoutException or OrleansException;

@@ -2,11 +2,12 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Shell.Tests;
 
 /// <summary>A store in one sorted dictionary, with the limits, groups and faults of a real one.</summary>
-internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFaultControl, INodeControl
+internal sealed class FakeCluster : FakeStore, IClusterAdministration, IFaultControl, INodeControl
 {
     private static readonly WatchToken s_token = WatchToken.Parse("");
 
@@ -32,9 +33,8 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
 
     public Func<Task<ClusterStatus>>? Status { get; set; }
 
-    public async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
-        ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
+    public override async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+        ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default)
     {
         byte[] keyCopy = key.ToArray();
         byte[] valueCopy = value.ToArray();
@@ -48,9 +48,8 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         }
     }
 
-    public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
-        ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default) => Run(() =>
+    public override Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
+        ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) => Run(() =>
     {
         Check(key.ToArray(), suffix.ToArray());
         byte[] value = [.. Find(family, key)?.Value.ToArray() ?? [], .. suffix.Span];
@@ -59,7 +58,7 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         return true;
     });
 
-    public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
+    public override Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) => Run(() =>
     {
         Check(key.ToArray(), []);
@@ -67,8 +66,8 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         return true;
     });
 
-    public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-        ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
+    public override Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) => Run(() =>
     {
         Check(key.ToArray(), replacement?.ToArray() ?? []);
@@ -79,7 +78,8 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         return new CompareAndSetResult(true, null);
     });
 
-    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
+    public override Task BatchAsync(IReadOnlyList<WriteOperation> operations,
+        CancellationToken cancellationToken = default) =>
         Run(() =>
     {
         foreach (WriteOperation operation in operations) Check(operation.Key.ToArray(),
@@ -88,21 +88,21 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         return true;
     });
 
-    public Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+    public override Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default) => Run(() =>
     {
         Check(key.ToArray(), []);
         return Find(options.Family, key)?.Value;
     });
 
-    public Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+    public override Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default) => Run(() =>
     {
         Check(key.ToArray(), []);
         return Find(options.Family, key);
     });
 
-    public Task<TransactionResult> CommitAsync(
+    public override Task<TransactionResult> CommitAsync(
         StoreTransaction transaction, CancellationToken cancellationToken = default) => Run(() =>
     {
         foreach (TransactionCondition condition in transaction.Conditions)
@@ -122,7 +122,7 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
         return new TransactionResult(null, [.. transaction.Writes.Select(_ => _version)]);
     });
 
-    public async IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from = null,
+    public override async IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var changes = Channel.CreateUnbounded<Change>();
@@ -132,10 +132,8 @@ internal sealed class FakeCluster : IKeyValueStore, IClusterAdministration, IFau
             if (range.Contains(change.Key.Span)) yield return change;
     }
 
-    public ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) =>
-        ValueTask.FromResult<StoreLimits?>(new StoreLimits());
-
-    public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+    public override async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end,
         ScanOptions options = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         KeyValueEntry[] entries = await Run(() => _rows

@@ -11,6 +11,14 @@ internal sealed record ListedBackup(string Name, BackupRow[] Content) : IBackup
     public IBackup? Earlier => null;
 
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken) => Content.ToAsyncEnumerable();
+
+    public IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken) =>
+        BackupRows.InPages(ReadAsync(cancellationToken));
+
+    /// <summary>Leaves out some kinds of rows that belong to running processes, as a backup file does.</summary>
+    public bool Restores(ReadOnlySpan<byte> key) => !key.StartsWith("~orleans/directory/"u8)
+        && !key.StartsWith("~orleans/locks/"u8) && !key.StartsWith("~orleans/leaders/"u8)
+        && !key.StartsWith("~orleans/backup/"u8) && !key.StartsWith("~orleans/leases/"u8);
 }
 
 /// <summary>The backups that the nodes of a simulated cluster can read.</summary>

@@ -24,8 +24,11 @@ public sealed class ExampleTests
     [InlineData("((KvClient)store).PutAsync(new byte[1], new byte[1].AsMemory(), 0, default)")]
     [InlineData("store.DeleteAsync(new byte[1], 0)")]
     [InlineData("new StoreQueue(store, \"q/\").TrimAsync(100)")]
-    public void The_compiler_warns_of_a_number_that_can_be_misread(string call) =>
-        Assert.Equal("RAFT001", Assert.Single(Compile([$"await {call};"])).Id);
+    public void The_compiler_refuses_a_number_that_can_be_misread(string call)
+    {
+        Diagnostic found = Assert.Single(Compile([$"await {call};"]));
+        Assert.Equal(("RAFT001", DiagnosticSeverity.Error), (found.Id, found.Severity));
+    }
 
     private static IEnumerable<Diagnostic> Compile(string[] examples)
     {

@@ -1,28 +1,29 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Chaos;
 
 /// <summary>One client's store, behind a pipe to a process that may be killed. Calls wait for the process to be up; a
 /// call under way when it dies has an unknown outcome.</summary>
 /// <param name="upAsync">Completes with the process as soon as it is up.</param>
-public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : IKeyValueStore
+public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : FakeStore
 {
-    public async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+    public override async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
         await WriteAsync(family, "put", PipeText.Word(key), PipeText.Word(value));
 
-    public async Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
+    public override async Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
         await WriteAsync(family, "append", PipeText.Word(key), PipeText.Word(suffix));
 
-    public async Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
+    public override async Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
         await WriteAsync(family, "delete", PipeText.Word(key));
 
-    public async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-        ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
+    public override async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default)
     {
         string[] answer = await WriteAsync(family, "cas", PipeText.Word(key), PipeText.Word(expected),
@@ -30,10 +31,7 @@ public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : 
         return new CompareAndSetResult(answer[0] == "1", PipeText.Bytes(answer[1]));
     }
 
-    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException("The pipe protocol does not support batches.");
-
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+    public override async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default)
     {
         if (options.Family != default)
@@ -41,8 +39,9 @@ public sealed class RemoteStore(int client, Func<Task<StoreProcess>> upAsync) : 
         return PipeText.Bytes((await ReadAsync("get", PipeText.Word(key), $"{options.Consistency}"))[0]);
     }
 
-    public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-        ScanOptions options = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public override async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end, ScanOptions options = default,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         if (options.Family != default || options.Consistency != default)
             throw new NotSupportedException("The pipe protocol supports only linearizable scans.");

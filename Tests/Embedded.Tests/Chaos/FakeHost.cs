@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Chaos.Tests;
 
@@ -98,30 +99,30 @@ internal sealed class FakeHost : IChaosHost
         }
     }
 
-    private sealed class Store(FakeHost host) : IKeyValueStore
+    private sealed class Store(FakeHost host) : FakeStore
     {
-        public async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+        public override async Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
             ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default)
         {
             await host.UpAsync();
             host.Write(Text(key), _ => Text(value));
         }
 
-        public async Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
+        public override async Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
             ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default)
         {
             await host.UpAsync();
             host.Write(Text(key), old => old + Text(suffix), isAppend: true);
         }
 
-        public async Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
+        public override async Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
             CancellationToken cancellationToken = default)
         {
             await host.UpAsync();
             host.Write(Text(key), _ => null);
         }
 
-        public async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
+        public override async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
             ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte>? replacement,
             ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default)
         {
@@ -139,11 +140,8 @@ internal sealed class FakeHost : IChaosHost
                 : Encoding.Latin1.GetBytes(found));
         }
 
-        public Task BatchAsync(IReadOnlyList<WriteOperation> operations,
-            CancellationToken cancellationToken = default) => throw new NotSupportedException();
-
-        public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
-            CancellationToken cancellationToken = default)
+        public override async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key,
+            ReadOptions options = default, CancellationToken cancellationToken = default)
         {
             await host.UpAsync();
             lock (host._lock)
@@ -154,7 +152,8 @@ internal sealed class FakeHost : IChaosHost
             }
         }
 
-        public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+        public override async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start,
+            ReadOnlyMemory<byte> end,
             ScanOptions options = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
         {
             await host.UpAsync();

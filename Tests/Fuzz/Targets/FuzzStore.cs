@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
 /// <summary>A store that answers everything at once; the value of each key is the key itself.</summary>
-internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFaultControl, INodeControl
+internal sealed class FuzzStore : FakeStore, IClusterAdministration, IFaultControl, INodeControl
 {
     private static readonly ClusterStatus s_status = new(
         [new GroupStatus(new GroupId(1), default, default, new NodeName("node-1"), new Term(1), new LogIndex(1))], [],
@@ -26,33 +27,35 @@ internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFault
         Balance = new BalanceOverview(IsOn: true, ["moves\nmuch"], ["moved\tmuch"]),
     };
 
-    public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family,
+    public override Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family,
         CancellationToken cancellationToken) => Taken(key);
 
-    public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family,
+    public override Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family,
         CancellationToken cancellationToken) => Taken(key);
 
-    public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family, CancellationToken cancellationToken) =>
+    public override Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family,
+        CancellationToken cancellationToken) =>
         Taken(key);
 
-    public async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
+    public override async Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? expected,
         ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken)
     {
         await Taken(key);
         return new CompareAndSetResult(expected is null, key);
     }
 
-    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
+    public override Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
         Taken(operations[0].Key);
 
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options,
+    public override async Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options,
         CancellationToken cancellationToken)
     {
         await Taken(key);
         return key;
     }
 
-    public async Task<VersionedValue?> ReadAsync(
+    public override async Task<VersionedValue?> ReadAsync(
         ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken)
     {
         await Taken(key);
@@ -60,18 +63,19 @@ internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFault
     }
 
     /// <summary>Every condition holds, except one that requires a missing key.</summary>
-    public async Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken)
+    public override async Task<TransactionResult> CommitAsync(StoreTransaction transaction,
+        CancellationToken cancellationToken)
     {
-        foreach (TransactionCondition condition in transaction.AllConditions) await Taken(condition.Key);
-        foreach (WriteOperation write in transaction.AllWrites) await Taken(write.Key);
-        int place = transaction.AllConditions.ToList().FindIndex(condition => condition.Version == 0);
+        foreach (TransactionCondition condition in transaction.Conditions) await Taken(condition.Key);
+        foreach (WriteOperation write in transaction.Writes) await Taken(write.Key);
+        int place = transaction.Conditions.ToList().FindIndex(condition => condition.Version == 0);
         return place < 0
-            ? new TransactionResult(null, [.. transaction.AllWrites.Select(_ => 1L)]) { Counters = [1] }
-            : new TransactionResult(new TransactionConflict(place, transaction.AllConditions[place].Key, 1), []);
+            ? new TransactionResult(null, [.. transaction.Writes.Select(_ => 1L)]) { Counters = [1] }
+            : new TransactionResult(new TransactionConflict(place, transaction.Conditions[place].Key, 1), []);
     }
 
     /// <summary>Ends after one change of each kind.</summary>
-    public async IAsyncEnumerable<Change> WatchAsync(
+    public override async IAsyncEnumerable<Change> WatchAsync(
         KeyRange range, WatchToken? from, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await Task.CompletedTask;
@@ -79,8 +83,8 @@ internal sealed class FuzzStore : IKeyValueStore, IClusterAdministration, IFault
             yield return new Change(kind, range.Start, range.End, Version: 1, WatchToken.Parse(""));
     }
 
-    public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-        ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public override async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start,
+        ReadOnlyMemory<byte> end, ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await Task.CompletedTask;
         // A scan that goes on after that row finds no more.

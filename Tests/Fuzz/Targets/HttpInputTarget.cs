@@ -48,7 +48,7 @@ internal sealed class HttpInputTarget : FuzzTarget
         if (reading.Content is byte[] key)
             RequireSame(key, Wire.Unescape(string.Concat(key.Select(one => $"%{one:x2}"))));
         if (reading.Content is StoreTransaction built
-            && built.AllWrites.Any(one => one.Key.Span.StartsWith("~orleans/"u8)))
+            && built.Writes.Any(one => one.Key.Span.StartsWith("~orleans/"u8)))
             throw new FindingException("a transaction writes a reserved key");
         if (reading.Content is Preconditions { OnlyVersion: { } only } conditions
             && (!conditions.Allow(only) || conditions.Allow(only ^ 1)))

@@ -1,10 +1,9 @@
 using System.Text;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Api;
 
-/// <summary>
-/// Tests the application API against a simple store, such as an application would write for its own tests.
-/// </summary>
+/// <summary>Tests the calls that are built on <see cref="IKeyValueStore"/>, against a store in memory.</summary>
 public sealed class ContractTests
 {
     // Always null, but the compiler cannot know that.
@@ -53,18 +52,6 @@ public sealed class ContractTests
         Assert.Equal((3, 2), (moved, attempts));
         await _store.TransactAsync(async transaction => transaction.Put("from", $"0{(await transaction.ReadAsync("from"))!.Text}"));
         Assert.Equal(("07", "8"), (await _store.GetTextAsync("from"), await _store.GetTextAsync("to")));
-    }
-
-    [Fact]
-    public async Task A_transaction_that_always_conflicts_eventually_stops_retrying()
-    {
-        await Assert.ThrowsAsync<ConflictException>(() => _store.TransactAsync(async transaction =>
-        {
-            await transaction.ReadAsync("a");
-            await _store.PutAsync("a", "theirs");
-            transaction.Put("a", "mine");
-        }));
-        Assert.Equal("theirs", await _store.GetTextAsync("a"));
     }
 
     [Fact]
@@ -134,65 +121,38 @@ public sealed class ContractTests
         Assert.False(KeyRange.Between("a", "b").Contains("b"u8));
     }
 
-    [Fact]
-    public async Task A_store_that_lacks_the_newer_calls_says_so()
-    {
-        IKeyValueStore old = new OldStore();
-        await Assert.ThrowsAsync<NotSupportedException>(() => old.ReadAsync("a"));
-        await Assert.ThrowsAsync<NotSupportedException>(() => old.PutAsync("a", "b", ifVersion: 1));
-        Assert.Throws<NotSupportedException>(() => old.WatchAsync(KeyRange.All));
-    }
-
     private sealed record Order(int Number, string What);
 
-    /// <summary>An implementation that was written before the API had versions.</summary>
-    private class OldStore : IKeyValueStore
+    private sealed class MemoryStore : FakeStore
     {
-        protected Dictionary<string, (byte[] Value, long Version)> Rows { get; } = [];
+        private readonly Dictionary<string, (byte[] Value, long Version)> _rows = [];
+        private long _lastVersion;
 
-        protected long LastVersion { get; set; }
-
-        public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family = ColumnFamily.Default,
-            CancellationToken cancellationToken = default)
+        public override Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+            ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default)
         {
-            Rows[Convert.ToHexString(key.Span)] = (value.ToArray(), ++LastVersion);
+            _rows[Convert.ToHexString(key.Span)] = (value.ToArray(), ++_lastVersion);
             return Task.CompletedTask;
         }
 
-        public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
+        public override Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
             CancellationToken cancellationToken = default)
         {
-            LastVersion++;
-            Rows.Remove(Convert.ToHexString(key.Span));
+            _lastVersion++;
+            _rows.Remove(Convert.ToHexString(key.Span));
             return Task.CompletedTask;
         }
 
-        public Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+        public override Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
             CancellationToken cancellationToken = default) =>
-            Task.FromResult(Rows.TryGetValue(Convert.ToHexString(key.Span), out (byte[] Value, long) row)
+            Task.FromResult(_rows.TryGetValue(Convert.ToHexString(key.Span), out (byte[] Value, long) row)
                 ? row.Value
                 : default(ReadOnlyMemory<byte>?));
 
-        public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family = ColumnFamily.Default,
-            CancellationToken cancellationToken = default) => throw new NotSupportedException();
-
-        public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-            ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
-            CancellationToken cancellationToken = default) => throw new NotSupportedException();
-
-        public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
-            throw new NotSupportedException();
-
-        public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-            ScanOptions options = default, CancellationToken cancellationToken = default) => throw new NotSupportedException();
-    }
-
-    private sealed class MemoryStore : OldStore, IKeyValueStore
-    {
-        public Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
+        public override Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
             CancellationToken cancellationToken = default) => Task.FromResult(Find(key));
 
-        public async Task<TransactionResult> CommitAsync(
+        public override async Task<TransactionResult> CommitAsync(
             StoreTransaction transaction, CancellationToken cancellationToken = default)
         {
             for (int i = 0; i < transaction.Conditions.Count; i++)
@@ -209,11 +169,11 @@ public sealed class ContractTests
                 if (write.Value is { } value) await PutAsync(write.Key, value, cancellationToken: cancellationToken);
                 else await DeleteAsync(write.Key, cancellationToken: cancellationToken);
             }
-            return new TransactionResult(null, [.. transaction.Writes.Select(_ => LastVersion)]);
+            return new TransactionResult(null, [.. transaction.Writes.Select(_ => _lastVersion)]);
         }
 
         private VersionedValue? Find(ReadOnlyMemory<byte> key) =>
-            Rows.TryGetValue(Convert.ToHexString(key.Span), out (byte[] Value, long Version) row)
+            _rows.TryGetValue(Convert.ToHexString(key.Span), out (byte[] Value, long Version) row)
                 ? new VersionedValue(row.Value, row.Version)
                 : null;
     }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -76,18 +75,6 @@ public sealed class ReusedArgumentTests
     }
 
     [Fact]
-    public void The_default_count_and_range_delete_keep_to_the_range_of_the_call()
-    {
-        _cluster.Put(_client, "m", "2");
-        IKeyValueStore store = new LateStore(_client, _cluster.Time);
-        byte[] end = Bytes.Of("l");
-        Assert.Equal(1, _cluster.Run(() => Overwriting(store.CountAsync(new KeyRange(default, end)), end)));
-        Fill(end, 'l');
-        Assert.Equal(1, _cluster.Run(() => Overwriting(store.DeleteRangeAsync(new KeyRange(default, end)), end)));
-        Assert.Equal("m = 2", ReadRows());
-    }
-
-    [Fact]
     public void A_split_whose_first_answer_is_lost_is_sent_again_with_the_key_of_the_call()
     {
         var connection = new WrappedConnection(_cluster)
@@ -129,37 +116,5 @@ public sealed class ReusedArgumentTests
             },
         };
         return new KvClient(connection, _cluster.Time, _cluster.Scheduler, new KvClientOptions(), seed: 1);
-    }
-
-    /// <summary>An application's own store. It has only the required methods, and its scans begin late.</summary>
-    private sealed class LateStore(IKeyValueStore inner, TimeProvider time) : IKeyValueStore
-    {
-        public async IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
-            ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
-        {
-            await Task.Delay(Seconds(0.1), time, cancellationToken);
-            await foreach (KeyValueEntry row in inner.ScanAsync(start, end, options, cancellationToken))
-                yield return row;
-        }
-
-        public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family, CancellationToken cancellationToken) =>
-            inner.DeleteAsync(key, family, cancellationToken);
-
-        public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family,
-            CancellationToken cancellationToken) => throw new NotSupportedException();
-
-        public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family,
-            CancellationToken cancellationToken) => throw new NotSupportedException();
-
-        public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-            ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
-
-        public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
-
-        public Task<ReadOnlyMemory<byte>?> GetAsync(
-            ReadOnlyMemory<byte> key, ReadOptions options, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
     }
 }

@@ -56,23 +56,15 @@ public sealed class SlipTests
     }
 
     [Fact]
-    public void A_plain_number_means_what_it_always_did_and_a_long_zero_is_a_version() => _cluster.Run(async () =>
+    public void A_long_zero_is_a_version_and_so_is_a_named_one() => _cluster.Run(async () =>
     {
         const long Missing = 0;
         byte[] key = Bytes.Of("k");
-        int zero = 0;
         Assert.False((await _store.PutAsync(key, key, Missing)).Applied);
         Assert.False((await _store.DeleteAsync(key, Missing)).Applied);
-#pragma warning disable RAFT001
-        Assert.False((await _store.PutAsync("k", "1", 0)).Applied);
-        Assert.False((await _store.PutAsync(key, key, zero)).Applied);
-        Assert.False((await _store.DeleteAsync("k", 0)).Applied);
+        Assert.False((await _store.PutAsync(key, key, ifVersion: 0)).Applied);
+        Assert.False((await _store.DeleteAsync(key, ifVersion: 0)).Applied);
         Assert.Equal("1000", await _store.GetTextAsync("k"));
-        await _store.PutAsync(key, key, 0, CancellationToken.None);
-        Assert.Equal("k", await _store.GetTextAsync("k"));
-        await _store.DeleteAsync(key, 0);
-#pragma warning restore RAFT001
-        Assert.Null(await _store.GetTextAsync("k"));
     });
 
     [Fact]

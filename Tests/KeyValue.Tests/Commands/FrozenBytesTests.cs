@@ -75,7 +75,7 @@ public sealed class FrozenBytesTests
     {
         byte[] sample = Convert.FromHexString("0E0001" + "2400016BF7FFFFFFFFFFFFFFE0D403");
         Assert.Equal(sample, Operation.Transaction([],
-            new StoreTransaction(null!).Increment("k", -9, TimeSpan.FromSeconds(60)).AllWrites));
+            new StoreTransaction(null!).Increment("k", -9, TimeSpan.FromSeconds(60)).Writes));
         var group = new TestGroup();
         group.Apply(FeatureLevel.Of(level).Encode(), EntryKind.Level);
         Assert.Equal((status, seconds),

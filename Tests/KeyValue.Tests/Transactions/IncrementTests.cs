@@ -16,7 +16,7 @@ public sealed class IncrementTests
     {
         byte[] sample = Convert.FromHexString(Sample);
         Assert.Equal(sample, Operation.Transaction([], new StoreTransaction(null!)
-            .Put("k", "7", keepTimeToLive: true).Increment("k", -9).Renew("k", Seconds(60)).AllWrites));
+            .Put("k", "7", keepTimeToLive: true).Increment("k", -9).Renew("k", Seconds(60)).Writes));
         var group = new TestGroup();
         group.Apply(FeatureLevel.Of(FeatureLevel.Patches).Encode(), EntryKind.Level);
         Assert.Equal(AnswerStatus.Malformed, new TestClient(group).Write(sample).Status);
@@ -87,7 +87,7 @@ public sealed class IncrementTests
         new TestClient(group).Write(Operation.Transaction([], new StoreTransaction(null!).Put("k", new byte[1 << 20]).Writes));
         (SessionId session, var batch) = (group.Open(), new CommandBatchWriter());
         for (ulong i = 1; i <= 6; i++)
-            batch.Add(session, i, 1, Operation.Transaction([], new StoreTransaction(null!).Renew("k", Seconds((int)i)).AllWrites));
+            batch.Add(session, i, 1, Operation.Transaction([], new StoreTransaction(null!).Renew("k", Seconds((int)i)).Writes));
         group.Apply(batch.ToArray());
         Assert.Equal(Seconds(4), group.Row("k").Version.TimeLeft);
         group.Apply(batch.ToArray());
@@ -107,7 +107,6 @@ public sealed class IncrementTests
             TransactionResult result = await t.CommitAsync();
             Assert.Equal([5, -1, 6, 42, 1, 7], result.Counters);
             Assert.Equal([1, 7], result.Versions.Index().Where(found => found.Item == 0).Select(found => found.Index));
-            Assert.Throws<NotSupportedException>(() => t.Writes);
         });
         held.RequireRows("-1 42 7");
     }
@@ -170,7 +169,7 @@ public sealed class IncrementTests
     {
         TestGroup group = new TestGroup().Raised();
         var client = new TestClient(group);
-        byte[] increment = Operation.Transaction([], new StoreTransaction(null!).Increment("k").AllWrites);
+        byte[] increment = Operation.Transaction([], new StoreTransaction(null!).Increment("k").Writes);
         client.Write(Operation.Transaction([], new StoreTransaction(null!).Put("k", "5", TimeSpan.FromMilliseconds(10)).Writes));
         group.Unsessioned(Operation.AdvanceTime(10));
         Assert.Equal(LockedAnswer.Status, client.Write(increment).Status);

@@ -1,11 +1,12 @@
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>
 /// A real store, with hooks that let a test fail individual calls or run other work just before them.
 /// </summary>
-internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
+internal sealed class InterceptedStore(IKeyValueStore store) : FakeStore(store)
 {
     private int _calls;
 
@@ -38,31 +39,33 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
     public static Func<int, Task> DownFrom(int first) =>
         call => call >= first ? throw new UnavailableException("The test has cut the connection.") : Task.CompletedTask;
 
-    public Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken) =>
+    public override Task<TransactionResult> CommitAsync(StoreTransaction transaction,
+        CancellationToken cancellationToken) =>
         CallAsync(async () =>
         {
             BeforeCommit(transaction);
-            TransactionResult result = await store.CommitAsync(transaction, cancellationToken);
+            TransactionResult result = await Inner.CommitAsync(transaction, cancellationToken);
             AfterCommit();
             return result;
         });
 
-    public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
-        ReadOnlyMemory<byte>? replacement, ColumnFamily family, CancellationToken cancellationToken) =>
-        CallAsync(() => store.CompareAndSetAsync(key, expected, replacement, family, cancellationToken));
+    public override Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte>? replacement, ColumnFamily family,
+        CancellationToken cancellationToken) =>
+        CallAsync(() => Inner.CompareAndSetAsync(key, expected, replacement, family, cancellationToken));
 
-    public Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options,
-        CancellationToken cancellationToken) => CallAsync(() => store.GetAsync(key, options, cancellationToken));
+    public override Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options,
+        CancellationToken cancellationToken) => CallAsync(() => Inner.GetAsync(key, options, cancellationToken));
 
-    public Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options,
-        CancellationToken cancellationToken) => CallAsync(() => store.ReadAsync(key, options, cancellationToken));
+    public override Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options,
+        CancellationToken cancellationToken) => CallAsync(() => Inner.ReadAsync(key, options, cancellationToken));
 
     /// <summary>Forces linearizable scans, so that a single sweep for orphaned chunks sees every marker row.</summary>
-    public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+    public override IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOptions options, CancellationToken cancellationToken)
     {
         BeforeScan();
-        return store.ScanAsync(start, end, options with { Consistency = Consistency.Linearizable }, cancellationToken)
+        return Inner.ScanAsync(start, end, options with { Consistency = Consistency.Linearizable }, cancellationToken)
             .Select(row =>
             {
                 ScannedRows++;
@@ -70,29 +73,18 @@ internal sealed class InterceptedStore(IKeyValueStore store) : IKeyValueStore
             });
     }
 
-    public IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from, CancellationToken cancellationToken) =>
-        store.WatchAsync(range, from, cancellationToken).Select(change =>
+    public override IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from,
+        CancellationToken cancellationToken) =>
+        Inner.WatchAsync(range, from, cancellationToken).Select(change =>
         {
             Watching.TrySetResult();
             return change;
         });
 
-    public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, ColumnFamily family,
-        CancellationToken cancellationToken) => store.PutAsync(key, value, family, cancellationToken);
+    public override Task<long> EnqueueAsync(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value,
+        CancellationToken cancellationToken) => CallAsync(() => Inner.EnqueueAsync(prefix, value, cancellationToken));
 
-    public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix, ColumnFamily family,
-        CancellationToken cancellationToken) => store.AppendAsync(key, suffix, family, cancellationToken);
-
-    public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family, CancellationToken cancellationToken) =>
-        store.DeleteAsync(key, family, cancellationToken);
-
-    public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-        store.BatchAsync(operations, cancellationToken);
-
-    public Task<long> EnqueueAsync(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value,
-        CancellationToken cancellationToken) => CallAsync(() => store.EnqueueAsync(prefix, value, cancellationToken));
-
-    public ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken) =>
+    public override ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken) =>
         new(new StoreLimits { MaxValueBytes = MaxValueBytes });
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call)

@@ -52,17 +52,16 @@ public sealed partial class KvClient
         CancellationToken cancellationToken = default) where TNumber : IBinaryInteger<TNumber> =>
         BareNumbers.WriteIfAsync(this, key, value: null, long.CreateChecked(ifVersion), cancellationToken);
 
-    [Obsolete(BareNumbers.InWrite, DiagnosticId = BareNumbers.Warning), OverloadResolutionPriority(2)]
+    // The last parameter only gives these two overloads other signatures than the two above.
+    [Obsolete(BareNumbers.InWrite, error: true, DiagnosticId = BareNumbers.Error), OverloadResolutionPriority(2)]
     public Task<WriteResult> PutAsync<TInt>(StoreBytes key, StoreBytes value, TInt number,
-        CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(number))] string? source = null)
-        where TInt : IBinaryInteger<TInt>, IEquatable<int> =>
-        BareNumbers.WriteAsync(this, key, value.Required, long.CreateChecked(number), source, cancellationToken);
+        CancellationToken cancellationToken = default, bool unused = false)
+        where TInt : IBinaryInteger<TInt>, IEquatable<int> => throw new NotSupportedException(BareNumbers.InWrite);
 
-    [Obsolete(BareNumbers.InWrite, DiagnosticId = BareNumbers.Warning), OverloadResolutionPriority(2)]
+    [Obsolete(BareNumbers.InWrite, error: true, DiagnosticId = BareNumbers.Error), OverloadResolutionPriority(2)]
     public Task<WriteResult> DeleteAsync<TInt>(StoreBytes key, TInt number,
-        CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(number))] string? source = null)
-        where TInt : IBinaryInteger<TInt>, IEquatable<int> =>
-        BareNumbers.WriteAsync(this, key, value: null, long.CreateChecked(number), source, cancellationToken);
+        CancellationToken cancellationToken = default, bool unused = false)
+        where TInt : IBinaryInteger<TInt>, IEquatable<int> => throw new NotSupportedException(BareNumbers.InWrite);
 
     /// <summary>Adds a row at the end of a queue. A null array is refused.</summary>
     [OverloadResolutionPriority(2)]

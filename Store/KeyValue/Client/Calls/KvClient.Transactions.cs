@@ -62,7 +62,7 @@ public sealed partial class KvClient
     private Task<TransactionResult> CommitCoreAsync(StoreTransaction transaction, CancellationToken token) =>
         transaction.JoinConditions() is { } joined
             ? CommitJoinedAsync(transaction, joined, token)
-            : CommitAsync(NextDeadline(), transaction.AllConditions, transaction.AllWrites, token,
+            : CommitAsync(NextDeadline(), transaction.Conditions, transaction.Writes, token,
                 transaction.MayUseReserve);
 
     private async Task<TransactionResult> CommitJoinedAsync(
@@ -70,7 +70,7 @@ public sealed partial class KvClient
     {
         TransactionResult result =
             await CommitAsync(NextDeadline(), Array.ConvertAll(joined, static one => one.Condition),
-            transaction.AllWrites, token, transaction.MayUseReserve);
+            transaction.Writes, token, transaction.MayUseReserve);
         return result.Conflict is { } conflict
             ? result with { Conflict = conflict with { Condition = joined[conflict.Condition].Index } }
             : result;

@@ -17,17 +17,11 @@ internal interface IBackup
 
     /// <summary>The same rows, several at a time, which is faster. A page is never empty. Its array may be reused for
     /// the next page, but its keys and values stay valid.</summary>
-    IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken) =>
-        BackupRows.InPages(ReadAsync(cancellationToken));
+    IAsyncEnumerable<ArraySegment<BackupRow>> ReadPagesAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Whether a restore copies the row with this key, which begins with <c>~</c> and lies in the default column family.
     /// If not, the restore also leaves such a row of the new cluster alone.
     /// </summary>
-    /// <remarks>The default is what version 0.3.0 did, and never changes. Backup files use the table of reserved keys.
-    /// </remarks>
-    bool Restores(ReadOnlySpan<byte> key) =>
-        !(key.StartsWith("~orleans/directory/"u8) || key.StartsWith("~orleans/locks/"u8)
-        || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/backup/"u8)
-        || key.StartsWith("~orleans/leases/"u8));
+    bool Restores(ReadOnlySpan<byte> key);
 }

@@ -48,9 +48,6 @@ internal enum RequestKind : byte
 /// </param>
 internal readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<byte> Batch)
 {
-    /// <summary>Has no effect. The batches that may share a message are those of one round.</summary>
-    public bool MayShareMessage { get; init; }
-
     /// <summary>
     /// Lets a leader answer a linearizable read with a <see cref="GroupReply.Claim"/> instead of a ReadIndex round.
     /// Only a caller that checks the claim may set this. It is not passed on to other nodes.

@@ -92,8 +92,7 @@ public partial interface IKeyValueStore
     /// </summary>
     /// <exception cref="CounterException">The value is no such integer, or would overflow; nothing was
     /// changed.</exception>
-    async Task<long> IncrementAsync(StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
-        (await CommitAsync(new StoreTransaction(this).Increment(key, by), cancellationToken)).Counters[0];
+    Task<long> IncrementAsync(StoreBytes key, long by = 1, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Adds to the decimal integer that a key holds, at most once, and returns the new value. A missing key counts as
@@ -102,9 +101,8 @@ public partial interface IKeyValueStore
     /// <param name="timeToLive">Null if a new key should never expire.</param>
     /// <exception cref="CounterException">The value is no such integer, or would overflow; nothing was
     /// changed.</exception>
-    async Task<long> IncrementAsync(
-        StoreBytes key, long by, TimeSpan? timeToLive, CancellationToken cancellationToken = default) =>
-        (await CommitAsync(new StoreTransaction(this).Increment(key, by, timeToLive), cancellationToken)).Counters[0];
+    Task<long> IncrementAsync(
+        StoreBytes key, long by, TimeSpan? timeToLive, CancellationToken cancellationToken = default);
 
     /// <summary>Applies several writes atomically, even if their keys belong to different groups.</summary>
     /// <exception cref="CrossGroupException">The keys lie in several groups, and some node still runs version 0.1.0;
@@ -139,38 +137,15 @@ public partial interface IKeyValueStore
     /// </remarks>
     /// <exception cref="OutcomeUnknownException">Some of the keys may have been removed.</exception>
     /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
-    async Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default)
-    {
-        range = new KeyRange(range.Start.ToArray(), range.End.ToArray());
-        long count = 0;
-        foreach (KeyRange part in ReservedKeys.Spare(range))
-        {
-            var keys = new ScanOptions(family) { KeysOnly = true };
-            await foreach (KeyValueEntry row in ScanAsync(part.Start, part.End, keys, cancellationToken))
-            {
-                await DeleteAsync(row.Key, family, cancellationToken);
-                count++;
-            }
-        }
-        return count;
-    }
+    Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
+        CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot, and the deadline
     /// applies to each page. A group that lies wholly in the range answers from its totals.
     /// </summary>
     /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
-    async Task<long> CountAsync(
-        KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default)
-    {
-        // A scan may read its bounds again for each page.
-        range = new KeyRange(range.Start.ToArray(), range.End.ToArray());
-        long count = 0;
-        var keys = new ScanOptions(options.Family, options.Consistency) { KeysOnly = true };
-        await foreach (KeyValueEntry _ in ScanAsync(range.Start, range.End, keys, cancellationToken)) count++;
-        return count;
-    }
+    Task<long> CountAsync(KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Adds a row whose key sorts after those of all earlier rows that were added with this prefix, and returns its
@@ -180,14 +155,11 @@ public partial interface IKeyValueStore
     /// begin with it.</param>
     /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
     Task<long> EnqueueAsync(
-        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        Task.FromException<long>(new NotSupportedException($"{GetType().Name} does not implement EnqueueAsync."));
+        ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
     /// <summary>Reads a key's value, version and remaining time to live; null if the key is missing.</summary>
     Task<VersionedValue?> ReadAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
-        CancellationToken cancellationToken = default) =>
-        Task.FromException<VersionedValue?>(new NotSupportedException(
-            $"{GetType().Name} does not implement ReadAsync."));
+        CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Applies a transaction's writes atomically if all its conditions hold, even if its keys belong to different
@@ -195,9 +167,7 @@ public partial interface IKeyValueStore
     /// answer.
     /// </summary>
     /// <param name="transaction">Has at least one condition or write.</param>
-    Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default) =>
-        Task.FromException<TransactionResult>(
-            new NotSupportedException($"{GetType().Name} does not implement CommitAsync."));
+    Task<TransactionResult> CommitAsync(StoreTransaction transaction, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Runs an atomic read-modify-write. If a key that <paramref name="work"/> read has changed by the time of the
@@ -212,18 +182,7 @@ public partial interface IKeyValueStore
     /// <exception cref="ConflictException">
     /// Every attempt conflicted with another writer; none of the transaction's writes was applied.
     /// </exception>
-    async Task<T> TransactAsync<T>(Func<StoreTransaction, Task<T>> work, CancellationToken cancellationToken = default)
-    {
-        const int MostAttempts = 100;
-        ArgumentNullException.ThrowIfNull(work);
-        for (int attempt = 1; ; attempt++)
-        {
-            (TransactionConflict? conflict, T result) =
-                await StoreTransaction.TryWorkAsync(this, work, cancellationToken);
-            if (conflict is null) return result;
-            if (attempt == MostAttempts) throw StoreTransaction.AllConflicted(attempt, conflict);
-        }
-    }
+    Task<T> TransactAsync<T>(Func<StoreTransaction, Task<T>> work, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Reports changes to a range of keys in the default column family until it is cancelled. Each change comes once,
@@ -231,13 +190,10 @@ public partial interface IKeyValueStore
     /// </summary>
     /// <param name="from">Resumes an earlier watch of the same range. Null starts from now.</param>
     IAsyncEnumerable<Change> WatchAsync(KeyRange range, WatchToken? from = null,
-        CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement WatchAsync.");
+        CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Gets the store's limits, such as the largest key and value; null if the implementation does not report them.
-    /// </summary>
-    ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default) => new(default(StoreLimits));
+    /// <summary>Gets the store's limits, such as the largest key and value.</summary>
+    ValueTask<StoreLimits?> GetLimitsAsync(CancellationToken cancellationToken = default);
 }
 
 /// <summary>The column families, as in TinyKV. Stored and sent as one byte.</summary>

@@ -8,9 +8,7 @@ public readonly struct StoreBytes
 {
     private readonly ReadOnlyMemory<byte>? _bytes;
 
-    private StoreBytes(ReadOnlyMemory<byte>? bytes, bool isText = false) => (_bytes, IsText) = (bytes, isText);
-
-    internal bool IsText { get; }
+    private StoreBytes(ReadOnlyMemory<byte>? bytes) => _bytes = bytes;
 
     internal ReadOnlyMemory<byte>? Optional => _bytes;
 
@@ -19,7 +17,7 @@ public readonly struct StoreBytes
         "A key, prefix or value is null; nothing was sent. Give an empty array or string for no bytes.");
 
     public static implicit operator StoreBytes(string? text) =>
-        new(NullArrays.Optional(text is null ? null : Text.Encode(text)), isText: true);
+        new(NullArrays.Optional(text is null ? null : Text.Encode(text)));
 
     public static implicit operator StoreBytes(byte[]? bytes) => new(NullArrays.Optional(bytes));
 

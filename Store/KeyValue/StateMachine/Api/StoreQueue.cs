@@ -87,7 +87,8 @@ public sealed class StoreQueue(IKeyValueStore store, string prefix)
     public Task<long> TrimAsync(long through, CancellationToken cancellationToken = default) =>
         store.DeleteRangeAsync(Range with { End = RangeAfter(through).Start }, ColumnFamily.Default, cancellationToken);
 
-    [Obsolete("This is a sequence number, not a number of rows. Write 'through: item.Sequence'.", DiagnosticId = BareNumbers.Warning)]
+    [Obsolete("This is a sequence number, not a number of rows. Write 'through: item.Sequence'.", error: true,
+        DiagnosticId = BareNumbers.Error)]
     public Task<long> TrimAsync<TInt>(TInt number, CancellationToken cancellationToken = default)
         where TInt : IBinaryInteger<TInt>, IEquatable<int> => TrimAsync(long.CreateChecked(number), cancellationToken);
 

@@ -6,8 +6,6 @@ public sealed partial class StoreTransaction
     // Null until the first range is read.
     private JoinedRanges? _ranges;
 
-    private bool HasRanges => _ranges is not null;
-
     /// <summary>
     /// Reads a range, and requires that no key in it has been added, changed or removed when the transaction commits.
     /// The result includes the transaction's own writes, with version 0.

@@ -83,7 +83,7 @@ public sealed partial class StoreTransaction
         var reads = new StoreTransaction(store) { _ranges = _ranges };
         lock (_lock) reads._conditions.AddRange(_conditions);
         string? code = (failure as KeyValueException)?.Code;
-        return TransactionRules.MayComeFromMixedReads(failure, code, reads._conditions.Count, HasRanges)
+        return TransactionRules.MayComeFromMixedReads(failure, code, reads._conditions.Count, _ranges is not null)
             ? (await reads.CommitAsync(token)).Conflict
             : null;
     }

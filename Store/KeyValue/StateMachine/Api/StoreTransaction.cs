@@ -22,16 +22,10 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
     private Dictionary<(ColumnFamily Family, ReadOnlyMemory<byte> Key), CounterException>? _failedIncrements;
 
     /// <summary>The conditions so far, including those that reads have added.</summary>
-    /// <exception cref="NotSupportedException">The transaction has read a range.</exception>
-    public IReadOnlyList<TransactionCondition> Conditions => HasRanges ? throw NotListed() : _conditions;
+    internal IReadOnlyList<TransactionCondition> Conditions => _conditions;
 
     /// <summary>The writes so far, in the order in which they will be applied.</summary>
-    /// <exception cref="NotSupportedException">A write is an increment, or keeps or renews a time to live.</exception>
-    public IReadOnlyList<WriteOperation> Writes => _hasDerived ? throw NotListed() : _writes;
-
-    internal IReadOnlyList<TransactionCondition> AllConditions => _conditions;
-
-    internal IReadOnlyList<WriteOperation> AllWrites => _writes;
+    internal IReadOnlyList<WriteOperation> Writes => _writes;
 
     /// <summary>Whether <see cref="UseReserve"/> was called.</summary>
     internal bool MayUseReserve { get; private set; }
@@ -202,10 +196,6 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
         }
         return this;
     }
-
-    /// <summary>An implementation of the store that predates such items would take them for plain ones.</summary>
-    private static NotSupportedException NotListed() => new("This transaction has a range, an increment, or a kept or renewed "
-        + "time to live, which these lists cannot describe. Pass it to the store's own client.");
 
     private static TimeSpan? Checked(TimeSpan? timeToLive) => timeToLive <= TimeSpan.Zero
         ? throw new KeyValueArgumentException("BadArgument", $"The time to live is {timeToLive}; it must be positive.")

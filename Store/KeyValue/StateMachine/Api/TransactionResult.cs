@@ -16,8 +16,8 @@ public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyL
 }
 
 /// <summary>A condition that did not hold.</summary>
-/// <param name="Condition">The condition's index in <see cref="StoreTransaction.Conditions"/>. If ranges that overlap
-/// or touch had to be joined to fit the limits, it is the index of the first of them.</param>
+/// <param name="Condition">The condition's index, in the order of the transaction's reads and requirements. If ranges
+/// that overlap or touch had to be joined to fit the limits, it is the index of the first of them.</param>
 /// <param name="Key">For a range, the start of a part that has changed.</param>
 /// <param name="Version">The version that the key had; 0 if the key was missing, and for a range.</param>
 public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version);
