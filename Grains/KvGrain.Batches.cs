@@ -17,11 +17,11 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
         using CallMemory.Share? share = isLarge ? store.Memory.TryReserve(batch!.Length) : null;
         return ToMessage(isLarge && share is null
             ? CallMemory.Busy
-            : await store.ExecuteAsync(new GroupId(group), new GroupRequest((RequestKind)kind, batch)));
+            : await store.ExecuteAsync(new GroupId(group), GroupRequest.FromWire(kind, batch)));
     }
 
     public Task<BundleReplyMessage> ExecuteMany(byte kind, uint[] groups, byte[][] batches) =>
-        RunOnLoopAsync(batches, () => store.Bundles.ExecuteAsync((RequestKind)kind, groups, batches));
+        RunOnLoopAsync(batches, () => store.Bundles.ExecuteAsync(kind, groups, batches));
 
     public Task<WitnessReplyMessage> ReadAndTestify(uint[] groups, byte[][] batches, uint[] askedAbout) =>
         RunOnLoopAsync(batches, () => store.Bundles.ReadAsync(groups, batches, Testify(askedAbout)));
@@ -57,8 +57,11 @@ internal sealed partial class KvGrain : IBundleGrain, IWitnessGrain
     }
 
     public async Task<GroupReplyMessage> Collect(Guid ticket, int place) =>
-        ToMessage(await store.Bundles.CollectAsync(ticket, place))
-            with { IsCutOff = isolation.IsCutOff, Silos = silos.Active.Count };
+        ticket == GatewayProbe.Ticket ? Probe() : ToMessage(await store.Bundles.CollectAsync(ticket, place));
+
+    /// <summary>Answers a <see cref="GatewayProbe"/>.</summary>
+    private GroupReplyMessage Probe() => ToMessage(GroupReply.Of(GroupReplyStatus.Unknown))
+        with { IsCutOff = isolation.IsCutOff, Silos = silos.Active.Count };
 
     private GroupReplyMessage ToMessage(in GroupReply reply) =>
         MessageConverter.ToMessage(reply, nodes.SiloName, reply.LeaderHint is { } leader ? places.SiloOf(leader) : null)

@@ -75,7 +75,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
     {
         GroupReply reply = _replica is { } replica
             ? await Attempt.WithinAsync(
-                replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch)), nodes.AttemptTimeout, TimeProvider.System)
+                replica.ExecuteAsync(GroupRequest.FromWire(kind, batch)), nodes.AttemptTimeout, TimeProvider.System)
             : GroupReply.Of(GroupReplyStatus.Unavailable, reason: _node!.Peers.DescribeMissing(_key.Group));
         return MessageConverter.ToMessage(reply, nodes.SiloName);
     }

@@ -115,7 +115,7 @@ internal sealed class GatewayProber : IClusterConnectionStatusObserver
     {
         try
         {
-            return await grain.Collect(Guid.Empty, 0);
+            return await grain.Probe();
         }
         // The application's call filter may refuse the probe with any exception. That shows a living gateway too.
         catch (Exception failure) when (!failure.IsOfTransport())

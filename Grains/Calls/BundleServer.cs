@@ -34,15 +34,15 @@ internal sealed class BundleServer(
     /// <summary>The present factor for the time limit.</summary>
     public Func<double> Slowness { private get; init; } = () => 1;
 
-    public async Task<BundleReplyMessage> ExecuteAsync(RequestKind kind, uint[] groups, byte[][] batches) =>
-        (await RunAsync(new GroupRequest(kind, default), groups, batches)).Message;
+    public async Task<BundleReplyMessage> ExecuteAsync(byte kind, uint[] groups, byte[][] batches) =>
+        (await RunAsync(kind, acceptsClaim: false, groups, batches)).Message;
 
     /// <summary>Runs a bundle of linearizable reads whose leaders may answer with claims.</summary>
     /// <param name="witnesses">This silo's statements about other groups, which travel with the reply.</param>
     public async Task<WitnessReplyMessage> ReadAsync(uint[] groups, byte[][] batches, WitnessMessage[] witnesses)
     {
-        var read = new GroupRequest(RequestKind.LinearizableRead, default) { AcceptsClaim = true };
-        ((byte[]?[] answers, Guid ticket), Task<GroupReply>[] replies) = await RunAsync(read, groups, batches);
+        ((byte[]?[] answers, Guid ticket), Task<GroupReply>[] replies) =
+            await RunAsync((byte)RequestKind.LinearizableRead, acceptsClaim: true, groups, batches);
         var claims = new LeaderClaimMessage?[answers.Length];
         for (int i = 0; i < claims.Length; i++)
         {
@@ -60,9 +60,8 @@ internal sealed class BundleServer(
         _uncollected.GetValueOrDefault(ticket)?.ElementAtOrDefault(place)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
 
-    /// <summary>Runs the request once with each batch.</summary>
     private async Task<(BundleReplyMessage Message, Task<GroupReply>[] Replies)> RunAsync(
-        GroupRequest request, uint[] groups, byte[][] batches)
+        byte kind, bool acceptsClaim, uint[] groups, byte[][] batches)
     {
         if (groups is not { Length: > 0 } || groups.Length != batches?.Length)
             throw new KvGrainException("BadArgument", "A bundle needs one group for each batch; nothing was changed.");
@@ -72,13 +71,16 @@ internal sealed class BundleServer(
                 $"The bundle has {groups.Length} batches, but the limit is {MostBatches}; nothing was changed.");
         }
         // The audit log sees only the requests that come alone.
-        if (request.Kind == RequestKind.Administer)
+        if (kind == (byte)RequestKind.Administer)
             throw new KvGrainException("BadArgument",
                 "A bundle cannot hold requests to the controller; nothing was changed.");
         long began = time.GetTimestamp();
         var replies = new Task<GroupReply>[groups.Length];
         for (int i = 0; i < replies.Length; i++)
-            replies[i] = execute(new GroupId(groups[i]), request with { Batch = batches[i] });
+        {
+            GroupRequest request = GroupRequest.FromWire(kind, batches[i]) with { AcceptsClaim = acceptsClaim };
+            replies[i] = execute(new GroupId(groups[i]), request);
+        }
 
         // The exception of a failed batch is thrown when the client fetches its reply.
         await StragglerWait.WaitAsync(Task.WhenAny(replies), TimeLeft(began), time);

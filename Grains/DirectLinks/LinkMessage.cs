@@ -70,7 +70,7 @@ internal readonly ref struct LinkMessage(LinkMessageKind kind, uint number, Read
     {
         var start = ByteBuffer.Scratch(expectedBytes: 0);
         start.UInt32(group.Value);
-        start.Byte((byte)request.Kind);
+        start.Byte(request.WireKind);
         return start.Written;
     }
 
@@ -89,7 +89,7 @@ internal readonly ref struct LinkMessage(LinkMessageKind kind, uint number, Read
     {
         var reader = new ByteReader(Body);
         return reader.TryUInt32(out uint group) && reader.TryByte(out byte requestKind)
-            ? (new GroupId(group), new GroupRequest((RequestKind)requestKind, reader.Rest.ToArray()))
+            ? (new GroupId(group), GroupRequest.FromWire(requestKind, reader.Rest.ToArray()))
             : throw new InvalidDataException("a request is too short");
     }
 

@@ -66,7 +66,7 @@ internal sealed class SiloTransport(GrainId id, global::Orleans.Runtime.Silo sil
 
     public async Task<GroupReplyMessage> Execute(uint group, byte kind, byte[] batch) => MessageConverter.ToMessage(
         nodes.FindReplica(new GroupId(group)) is { } here
-            ? await here.Replica.ExecuteAsync(new GroupRequest((RequestKind)kind, batch))
+            ? await here.Replica.ExecuteAsync(GroupRequest.FromWire(kind, batch))
             : GroupReply.Of(GroupReplyStatus.Unavailable), nodes.SiloName);
 
     private void Receive(PooledFrame frame, string node)

@@ -38,11 +38,11 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
         return call.IsCompletedSuccessfully ? MessageConverter.ToReply(await call) : GroupReply.Of(GroupReplyStatus.Unknown);
     }
 
-    private AttemptTimer TimerFor(GroupRequest request) => request.Kind == RequestKind.Watch ? _pollTimer : _timer;
+    private AttemptTimer TimerFor(GroupRequest request) => request.IsLongPoll ? _pollTimer : _timer;
 
     private Task<GroupReplyMessage> CallPeerGrain(GroupId group, NodeName node, GroupRequest request) =>
         _peers.GetOrAdd(new PeerKey(group, node), static (key, grains) => grains.GetGrain<IRaftPeerGrain>(key.ToString()), grains)
-            .Execute((byte)request.Kind, Payload.Of(request.Batch));
+            .Execute(request.WireKind, Payload.Of(request.Batch));
 
     /// <summary>A shortcut: a replica on this silo takes a plain call.</summary>
     private Task<GroupReply>? TryLocalReplica(GroupId group, NodeName node, GroupRequest request) =>
@@ -58,6 +58,6 @@ internal sealed class PeerChannel(SiloNodes nodes, NodePlaces places, DirectLink
     /// <summary>A shortcut: a silo that shuts down has no grains any more, but its replicas still serve.</summary>
     private Task<GroupReplyMessage>? TryLeavingSilo(GroupId group, NodeName node, GroupRequest request) =>
         nodes.Options.TakesShortcuts && places.FindLeaving(node) is { } silo
-            ? transports.Of(silo).Execute(group.Value, (byte)request.Kind, request.Batch.ToArray())
+            ? transports.Of(silo).Execute(group.Value, request.WireKind, request.Batch.ToArray())
             : null;
 }

@@ -84,6 +84,22 @@ public sealed class ShapeTests
         }
     }
 
+    /// <summary><see cref="LongPoll.MaxWait"/> gives the reason for each step.</summary>
+    [Fact]
+    public void The_default_limits_of_a_call_rise_from_its_pauses_to_its_timeout()
+    {
+        var client = new OrleansRaftClientOptions();
+        var silo = new OrleansRaftOptions();
+        foreach (KvClientOptions calls in new[] { client.Client, silo.Client })
+        {
+            TimeSpan[] limits =
+                [calls.MaxBackoff, LongPoll.MaxWait, silo.AttemptTimeout, client.AttemptTimeout, calls.Timeout];
+            Assert.Equal(limits.Distinct().Order(), limits);
+        }
+        // The leader answers a long poll that is due at its next tick.
+        Assert.True(LongPoll.MaxWait + silo.TickPeriod < silo.AttemptTimeout);
+    }
+
     [Fact]
     public void Default_timeouts_and_timer_intervals_suit_Orleans()
     {

@@ -27,7 +27,7 @@ internal sealed class GatewayCalls(GatewayProber prober, GroupLeaders leaders, T
             return;
         }
         Task<BundleReplyMessage> call =
-            GrainsOf(bundle[0]).Bundles.ExecuteMany((byte)bundle[0].Request.Kind, GroupsOf(bundle), PayloadsOf(bundle));
+            GrainsOf(bundle[0]).Bundles.ExecuteMany(bundle[0].Request.WireKind, GroupsOf(bundle), PayloadsOf(bundle));
         if (await ReceiveAsync(bundle, call) is not { } reply) return;
         Task late = CollectLateAsync(bundle, reply.Answers, reply.Ticket);
         for (int i = 0; i < bundle.Count; i++)
@@ -51,7 +51,7 @@ internal sealed class GatewayCalls(GatewayProber prober, GroupLeaders leaders, T
     }
 
     public Task SendAloneAsync(WaitingBatch batch) => ReceiveAsync(batch,
-        prober.GrainOf(batch.Gateway.Key).Execute(batch.Group.Value, (byte)batch.Request.Kind,
+        prober.GrainOf(batch.Gateway.Key).Execute(batch.Group.Value, batch.Request.WireKind,
             Payload.Of(batch.Request.Batch)));
 
     /// <summary>Waits until a call ends or its time is up. Does not throw; the call's task holds the outcome.</summary>

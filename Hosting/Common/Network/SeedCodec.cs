@@ -11,7 +11,7 @@ internal static class SeedCodec
     // The status, and the length of the leader's name.
     private const int ReplyHeaderBytes = 3;
 
-    public static byte[] Encode(GroupRequest request) => [(byte)request.Kind, .. request.Batch.Span];
+    public static byte[] Encode(GroupRequest request) => [request.WireKind, .. request.Batch.Span];
 
     public static GroupRequest DecodeRequest(ReadOnlyMemory<byte> body) =>
         body.Span is [(byte)RequestKind.Write or (byte)RequestKind.LinearizableRead, ..]

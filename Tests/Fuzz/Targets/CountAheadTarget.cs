@@ -11,15 +11,17 @@ internal sealed class CountAheadTarget : FuzzTarget
         ColumnFamily.Default, new KeyRange((byte[])[(byte)random.Below(100)], (byte[])[(byte)(100 + random.Below(100))]), random.Below(3))).Batch.ToArray();
 
     public override Reading Read(byte[] input) => new(
-        CountAheadRequest.TryDecode(new GroupRequest(RequestKind.Watch, input), out ReadOnlySpan<byte> delete)
-        && ParsedOperation.Parse(delete, FuzzBatches.Limits, out AnswerStatus status).Kind == OperationKind.DeleteRange
+        GroupRequest.FromWire((byte)RequestKind.Watch, input) is { Kind: RequestKind.CountAhead } request
+        && ParsedOperation.Parse(CountAheadRequest.DeleteOf(request), FuzzBatches.Limits, out AnswerStatus status).Kind
+            == OperationKind.DeleteRange
         && status == AnswerStatus.Ok);
 
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.IsAccepted)
             RequireSame(input, CountAheadRequest.Encode(OperationTarget.Written(input.AsSpan(1))).Batch.Span);
-        if (CountAheadRequest.TryDecode(new GroupRequest(RequestKind.Write, input), out _)) throw new FindingException("a write was taken for a count");
+        if (GroupRequest.FromWire((byte)RequestKind.Write, input).Kind != RequestKind.Write)
+            throw new FindingException("a write was taken for a count");
     }
 
     public override long AllocationBound(int inputLength) => 500;

@@ -12,14 +12,16 @@ internal sealed class LockWaitTarget : FuzzTarget
             .Encode().Batch.ToArray();
 
     public override Reading Read(byte[] input) =>
-        new(LockWaitRequest.TryDecode(new GroupRequest(RequestKind.Watch, input), out _));
+        new(LockWaitRequest.TryDecode(Received(input), out _));
 
     public override void Check(byte[] input, Reading reading)
     {
-        if (!LockWaitRequest.TryDecode(new GroupRequest(RequestKind.Watch, input), out LockWaitRequest asked)) return;
+        if (!LockWaitRequest.TryDecode(Received(input), out LockWaitRequest asked)) return;
         RequireSame(input, asked.Encode().Batch.Span);
         if (WatchRequest.TryDecode(input, out _)) throw new FindingException("a question for a lock is also a watch");
     }
 
     public override long AllocationBound(int inputLength) => 500;
+
+    private static GroupRequest Received(byte[] input) => GroupRequest.FromWire((byte)RequestKind.Watch, input);
 }

@@ -60,8 +60,8 @@ public sealed class FrozenBytesTests
     {
         var request = new LockWaitRequest(LockTicket.Of(TestGroup.SessionOf(1), "123456789"u8), leaves);
         Assert.Equal(sample, Convert.ToHexString(request.Encode().Batch.Span));
-        Assert.True(LockWaitRequest.TryDecode(new(RequestKind.Watch, Convert.FromHexString(sample)),
-            out LockWaitRequest read));
+        Assert.True(LockWaitRequest.TryDecode(
+            GroupRequest.FromWire((byte)RequestKind.Watch, Convert.FromHexString(sample)), out LockWaitRequest read));
         Assert.Equal(request, read);
         Assert.Equal([LockWaitStatus.Waiting, LockWaitStatus.Free, LockWaitStatus.NoPlace], new byte[] { 0, 1, 2 }
             .Select(status => LockWaitRequest.StatusOf(new GroupReply(GroupReplyStatus.Answered, new[] { status }))));

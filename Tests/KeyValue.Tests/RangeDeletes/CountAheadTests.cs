@@ -105,12 +105,12 @@ public sealed class CountAheadTests
     {
         Cluster.Fill(Client, "a", 1500);
         var connection = new WrappedConnection(Cluster);
-        connection.Handle = (_, send) => connection.Requests[^1] is { Kind: RequestKind.Watch } asked
+        connection.Handle = (_, send) => connection.Requests[^1] is { Kind: RequestKind.CountAhead } asked
             && !WatchRequest.TryDecode(asked.Batch.Span, out WatchRequest? _)
                 ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed))
                 : send();
         Assert.Equal(1500, Cluster.DeletePrefix(ClientOn(connection), "a"));
-        Assert.Single(connection.Requests, request => request.Kind == RequestKind.Watch);
+        Assert.Single(connection.Requests, request => request.Kind == RequestKind.CountAhead);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ public sealed class BundleTests
     public async Task A_slow_group_does_not_delay_its_bundle_and_its_reply_is_fetched_later()
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
-        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync((byte)RequestKind.Write, [1, 2], [[], []]);
         Assert.False(bundle.IsCompleted);
         _time.Advance(StragglerWait.Least);
         BundleReplyMessage reply = await bundle;
@@ -67,7 +67,7 @@ public sealed class BundleTests
     public async Task A_group_that_never_replies_is_answered_Unknown_when_the_time_is_up()
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));
-        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync((byte)RequestKind.Write, [1, 2], [[], []]);
         _time.Advance(StragglerWait.Least);
         Task<GroupReply> late = _server.CollectAsync((await bundle).Ticket, 1);
         _time.Advance(Limit - StragglerWait.Least - TimeSpan.FromMilliseconds(1));
@@ -79,7 +79,7 @@ public sealed class BundleTests
     [Fact]
     public async Task A_bundle_ends_when_the_time_is_up_although_no_group_has_replied()
     {
-        Task<BundleReplyMessage> bundle = _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        Task<BundleReplyMessage> bundle = _server.ExecuteAsync((byte)RequestKind.Write, [1, 2], [[], []]);
         _time.Advance(Limit);
         BundleReplyMessage reply = await bundle;
         Assert.All(reply.Answers, Assert.Null);
@@ -91,7 +91,7 @@ public sealed class BundleTests
     {
         _replies[1].SetResult(GroupReply.Of(GroupReplyStatus.Busy));
         _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, default, new NodeName("there")));
-        BundleReplyMessage reply = await _server.ExecuteAsync(RequestKind.Write, [1, 2], [[], []]);
+        BundleReplyMessage reply = await _server.ExecuteAsync((byte)RequestKind.Write, [1, 2], [[], []]);
         Assert.All(reply.Answers, Assert.Null);
         Assert.Equal(GroupReplyStatus.Busy, (await _server.CollectAsync(reply.Ticket, 0)).Status);
         Assert.Equal(new NodeName("there"), (await _server.CollectAsync(reply.Ticket, 1)).LeaderHint);
@@ -104,18 +104,18 @@ public sealed class BundleTests
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[BundleServer.FullReplyBytes], Here));
         _replies[2].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 2 }, Here));
-        BundleReplyMessage reply = await _server.ExecuteAsync(RequestKind.LinearizableRead, [1, 2], [[], []]);
+        BundleReplyMessage reply = await _server.ExecuteAsync((byte)RequestKind.LinearizableRead, [1, 2], [[], []]);
         Assert.Equal([true, false], reply.Answers.Select(answers => answers is not null));
         Assert.Equal([2], (await _server.CollectAsync(reply.Ticket, 1)).Answers.ToArray());
     }
 
     [Fact]
     public Task A_bundle_with_more_batches_than_groups_is_refused() =>
-        Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync(RequestKind.Write, [1], [[], []]));
+        Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync((byte)RequestKind.Write, [1], [[], []]));
 
     [Fact]
     public Task A_bundle_cannot_take_a_request_to_the_controller_past_the_audit_log() =>
-        Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync(RequestKind.Administer, [0], [[]]));
+        Assert.ThrowsAsync<KvGrainException>(() => _server.ExecuteAsync((byte)RequestKind.Administer, [0], [[]]));
 
     [Fact]
     public async Task A_bundle_with_too_many_batches_is_refused_before_any_of_them_runs()
@@ -124,7 +124,7 @@ public sealed class BundleTests
         var server = new BundleServer(
             (group, _) => throw new InvalidOperationException($"{group} got a batch"), _ => true, Limit, _time);
         var refusal = await Assert.ThrowsAsync<KvGrainException>(
-            () => server.ExecuteAsync(RequestKind.Write, new uint[Count], new byte[Count][]));
+            () => server.ExecuteAsync((byte)RequestKind.Write, new uint[Count], new byte[Count][]));
         Assert.Contains("has 4097 batches, but the limit is 4096", refusal.Message, StringComparison.Ordinal);
     }
 

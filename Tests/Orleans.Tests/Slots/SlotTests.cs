@@ -242,7 +242,7 @@ public sealed class SlotTests(SharedSlots shared, ITestOutputHelper output)
         public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
         {
             GroupReplyMessage reply = await grains.GetGrain<IKvGrain>(0)
-                .Execute(group.Value, (byte)request.Kind, Payload.Of(request.Batch));
+                .Execute(group.Value, request.WireKind, Payload.Of(request.Batch));
             return new GroupReply((GroupReplyStatus)reply.Status, reply.Answers,
                 reply.LeaderHint is { } leader ? new NodeName(leader) : null, reply.Reason);
         }

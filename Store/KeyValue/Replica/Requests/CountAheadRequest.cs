@@ -16,22 +16,13 @@ internal enum CountAheadStatus : byte
 /// <summary>
 /// Asks a leader to count the rows of a range delete before the client sends it, so that no write waits for the count.
 /// </summary>
-/// <remarks>
-/// It is a batch of <see cref="RequestKind.Watch"/>, which every client may send, and which is never combined with
-/// other batches. No <see cref="WatchRequest"/> begins with its first byte, so older nodes answer Malformed.
-/// </remarks>
+/// <remarks>It is a <see cref="LongPoll"/>.</remarks>
 internal static class CountAheadRequest
 {
-    private const byte Mark = 0x80;
-
     /// <param name="delete">The output of <see cref="Operation.DeleteRange"/>.</param>
-    public static GroupRequest Encode(byte[] delete) => new(RequestKind.Watch, (byte[])[Mark, .. delete]);
+    public static GroupRequest Encode(byte[] delete) =>
+        new(RequestKind.CountAhead, (byte[])[(byte)RequestKind.CountAhead, .. delete]);
 
-    /// <param name="delete">The operation, which may be malformed.</param>
-    public static bool TryDecode(in GroupRequest request, out ReadOnlySpan<byte> delete)
-    {
-        bool isOne = request.Kind == RequestKind.Watch && request.Batch.Span is [Mark, ..];
-        delete = isOne ? request.Batch.Span[1..] : default;
-        return isOne;
-    }
+    /// <summary>The operation, which may be malformed.</summary>
+    public static ReadOnlySpan<byte> DeleteOf(in GroupRequest request) => request.Batch.Span[1..];
 }

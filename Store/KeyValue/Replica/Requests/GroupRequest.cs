@@ -3,6 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The kind of request that a batch makes of a group.</summary>
+/// <remarks>On the wire, use <see cref="GroupRequest.WireKind"/> and <see cref="GroupRequest.FromWire"/>.</remarks>
 internal enum RequestKind : byte
 {
     /// <summary>A command batch: proposed, replicated, applied.</summary>
@@ -36,9 +37,23 @@ internal enum RequestKind : byte
 
     /// <summary>
     /// A command batch that may use the reserve of a node that is nearly full. A client sends it only after a refusal.
-    /// Versions before 0.3.0 answer Malformed.
     /// </summary>
     WriteFromReserve = 8,
+
+    /// <summary>A <see cref="CountAheadRequest"/>.</summary>
+    CountAhead = 0x80,
+
+    /// <summary>A <see cref="RoomRequest"/>.</summary>
+    AskForRoom = 0x81,
+
+    /// <summary>A <see cref="BacklogNotice"/>.</summary>
+    ReportBacklog = 0x82,
+
+    /// <summary>A <see cref="LockWaitRequest"/>.</summary>
+    WaitForLock = 0x83,
+
+    /// <summary>Any kind that this program does not know. A replica answers Malformed.</summary>
+    Unknown = 0xFF,
 }
 
 /// <summary>A batch for one group.</summary>
@@ -53,6 +68,27 @@ internal readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<by
     /// Only a caller that checks the claim may set this. It is not passed on to other nodes.
     /// </summary>
     public bool AcceptsClaim { get; init; }
+
+    /// <summary>Whether the leader may hold the request for up to <see cref="LongPoll.MaxWait"/>.</summary>
+    public bool IsLongPoll =>
+        Kind is RequestKind.Watch or RequestKind.CountAhead or RequestKind.AskForRoom or RequestKind.WaitForLock;
+
+    /// <summary>
+    /// The byte that travels beside the batch. Four kinds share that of <see cref="RequestKind.Watch"/>, because
+    /// silos of 0.7.0 expect it. Their batches begin with their own kind, which no <c>WatchRequest</c> does.
+    /// </summary>
+    public byte WireKind => (byte)(IsNamedInBatch((byte)Kind) ? RequestKind.Watch : Kind);
+
+    /// <summary>Decodes the kind of a request that has come from another process.</summary>
+    public static GroupRequest FromWire(byte kind, ReadOnlyMemory<byte> batch) => new((RequestKind)kind switch
+    {
+        RequestKind.Watch when batch.Span is [var first, ..] && IsNamedInBatch(first) => (RequestKind)first,
+        <= RequestKind.WriteFromReserve and var known => known,
+        _ => RequestKind.Unknown,
+    }, batch);
+
+    private static bool IsNamedInBatch(byte kind) =>
+        (RequestKind)kind is >= RequestKind.CountAhead and <= RequestKind.WaitForLock;
 }
 
 /// <summary>The outcome of a <see cref="GroupRequest"/> as a whole.</summary>

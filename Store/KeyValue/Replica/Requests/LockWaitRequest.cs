@@ -28,15 +28,10 @@ internal readonly record struct LockTicket(SessionId Session, uint Checksum)
 }
 
 /// <summary>Asks a leader to answer when a write that a lock has refused should be sent again.</summary>
-/// <remarks>
-/// It travels like a <see cref="CountAheadRequest"/>, so it holds up none of the client's batches. It needs
-/// <see cref="FeatureLevel.LockLine"/>.
-/// </remarks>
+/// <remarks>It is a <see cref="LongPoll"/>.</remarks>
 /// <param name="Leaves">Whether the write gives up its place instead, because its call has ended.</param>
 internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves = false)
 {
-    private const byte Mark = 0x83;
-
     /// <summary>A reply that does not answer the question counts as <see cref="LockWaitStatus.NoPlace"/>.</summary>
     public static LockWaitStatus StatusOf(in GroupReply reply) =>
         reply is { Status: GroupReplyStatus.Answered, Answers.Span: [<= (byte)LockWaitStatus.NoPlace and var status] }
@@ -47,7 +42,7 @@ internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves =
     {
         asked = default;
         var reader = new ByteReader(request.Batch.Span);
-        if (request.Kind != RequestKind.Watch || !reader.TryByte(out byte mark) || mark != Mark
+        if (request.Kind != RequestKind.WaitForLock || !reader.TryByte(out _)
             || !reader.TryVarint(out ulong session) || !reader.TryUInt32(out uint checksum)
             || !reader.TryByte(out byte leaves) || leaves > 1 || !reader.IsAtEnd)
             return false;
@@ -58,10 +53,10 @@ internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves =
     public GroupRequest Encode()
     {
         var buffer = new ByteBuffer(capacity: 16);
-        buffer.Byte(Mark);
+        buffer.Byte((byte)RequestKind.WaitForLock);
         buffer.Varint(Ticket.Session.Value);
         buffer.UInt32(Ticket.Checksum);
         buffer.Byte(Leaves ? (byte)1 : (byte)0);
-        return new GroupRequest(RequestKind.Watch, buffer.ToArray());
+        return new GroupRequest(RequestKind.WaitForLock, buffer.ToArray());
     }
 }

@@ -17,15 +17,16 @@ internal enum RoomStatus : byte
 /// Asks a leader whose queue was full to answer when it has room for a batch. A batch that is sent again and again would
 /// cost the leader its bytes each time.
 /// </summary>
-/// <remarks>It travels like a <see cref="CountAheadRequest"/>, and is sent only to a leader that answered <see cref="Full"/>.</remarks>
+/// <remarks>It is a <see cref="LongPoll"/>, sent only to a leader that answered <see cref="Full"/>.</remarks>
 internal readonly record struct RoomRequest(SessionId Session, int Bytes)
 {
-    private const byte Mark = 0x81;
+    private const byte FullMark = 0x81;
 
-    /// <summary>The refusal of a full queue. Clients before 0.6.0 ignore its one byte, and back off.</summary>
-    public static GroupReply Full { get; } = new(GroupReplyStatus.Busy, (byte[])[Mark]);
+    /// <summary>The refusal of a full queue. Its one byte tells it from other answers of Busy.</summary>
+    public static GroupReply Full { get; } = new(GroupReplyStatus.Busy, (byte[])[FullMark]);
 
-    public static bool IsFull(in GroupReply reply) => reply is { Status: GroupReplyStatus.Busy, Answers.Span: [Mark] };
+    public static bool IsFull(in GroupReply reply) =>
+        reply is { Status: GroupReplyStatus.Busy, Answers.Span: [FullMark] };
 
     /// <summary>Null if the leader did not answer the question.</summary>
     public static RoomStatus? StatusOf(in GroupReply reply) =>
@@ -35,7 +36,7 @@ internal readonly record struct RoomRequest(SessionId Session, int Bytes)
     {
         asked = default;
         var reader = new ByteReader(request.Batch.Span);
-        if (request.Kind != RequestKind.Watch || !reader.TryByte(out byte mark) || mark != Mark
+        if (request.Kind != RequestKind.AskForRoom || !reader.TryByte(out _)
             || !reader.TryVarint(out ulong session) || !reader.TryUInt32(out uint bytes) || bytes > int.MaxValue || !reader.IsAtEnd)
             return false;
         asked = new RoomRequest(new SessionId(session), (int)bytes);
@@ -45,9 +46,9 @@ internal readonly record struct RoomRequest(SessionId Session, int Bytes)
     public GroupRequest Encode()
     {
         var buffer = new ByteBuffer();
-        buffer.Byte(Mark);
+        buffer.Byte((byte)RequestKind.AskForRoom);
         buffer.Varint(Session.Value);
         buffer.UInt32((uint)Bytes);
-        return new GroupRequest(RequestKind.Watch, buffer.ToArray());
+        return new GroupRequest(RequestKind.AskForRoom, buffer.ToArray());
     }
 }

@@ -23,10 +23,6 @@ internal sealed class ChangeKeeper
     private const long MostBytes = 16 << 20;
     private const long MostUnaskedBytes = 1 << 20;
 
-    /// <summary>
-    /// How long a request waits for changes. It is less than the caller's time limit for one attempt.
-    /// </summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ProposalPatience = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
@@ -62,7 +58,7 @@ internal sealed class ChangeKeeper
     public RowChanges? Entry => _ring is null && !_replica.Maintenance.TracksChanges ? null : _entry;
 
     /// <summary>When the oldest waiting request must be answered; null if none waits.</summary>
-    public TimeSpan? NextAt => _waiting.Count == 0 ? null : _waiting[0].Since + LongestWait;
+    public TimeSpan? NextAt => _waiting.Count == 0 ? null : _waiting[0].Since + LongPoll.MaxWait;
 
     /// <summary>A copy of the changes, for a group that is split off.</summary>
     public ChangeRing? CopyRing() => _replica.Faults.Has(FaultPoint.ChangesLostInSplit) ? new ChangeRing(0) : _ring?.Copy();
@@ -176,7 +172,7 @@ internal sealed class ChangeKeeper
     public void Tick()
     {
         int overdue = 0;
-        for (; overdue < _waiting.Count && _replica.Now - _waiting[overdue].Since >= LongestWait; overdue++)
+        for (; overdue < _waiting.Count && _replica.Now - _waiting[overdue].Since >= LongPoll.MaxWait; overdue++)
             Answer(_waiting[overdue].Request, new WatchReply(_waiting[overdue].Watch.After, []));
         _waiting.RemoveRange(0, overdue);
     }

@@ -3,14 +3,11 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Serves a <see cref="CountAheadRequest"/>. Only the leader counts, because only it answers writes.</summary>
 internal static class DeleteCounting
 {
-    /// <summary>How long a request waits for the count. It is less than the caller's time limit for one attempt.
-    /// </summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(250);
-
     /// <summary>Call it within the replica's turn.</summary>
-    public static void Serve(Replica replica, RequestInput request, ReadOnlySpan<byte> operation)
+    public static void Serve(Replica replica, RequestInput request)
     {
         GroupState state = replica.State;
+        ReadOnlySpan<byte> operation = CountAheadRequest.DeleteOf(request.Request);
         ParsedOperation delete = ParsedOperation.Parse(operation, state.Limits, out AnswerStatus status);
         if (status != AnswerStatus.Ok || delete.Kind != OperationKind.DeleteRange)
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Malformed));
@@ -41,7 +38,7 @@ internal static class DeleteCounting
 
     private static async Task AnswerLaterAsync(Replica replica, RequestInput request, Task<CountAheadStatus> ended) =>
         Answer(replica, request,
-            await Attempt.WithinAsync(ended, CountAheadStatus.Counting, LongestWait, replica.Host.Time));
+            await Attempt.WithinAsync(ended, CountAheadStatus.Counting, LongPoll.MaxWait, replica.Host.Time));
 
     private static void Answer(Replica replica, RequestInput request, CountAheadStatus status, byte[]? key = null) =>
         replica.Answer(request,

@@ -18,11 +18,8 @@ internal sealed class LockLine(Replica replica)
 
     private const int MaxClaimBytes = 1 << 20;
 
-    /// <summary>
-    /// How long a question is held, and how long a place is kept without one. It is less than the caller's time limit
-    /// for one attempt, and more than its longest pause between two.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(250);
+    /// <summary>How long a question is held, and how long a place is kept without one.</summary>
+    private static readonly TimeSpan Timeout = LongPoll.MaxWait;
 
     /// <summary>
     /// A lock stays while its deciding group is down. So when a place has waited this long for a lock, all places whose

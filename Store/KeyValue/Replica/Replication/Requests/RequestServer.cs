@@ -33,23 +33,26 @@ internal sealed class RequestServer(
             replica.Answer(request, GroupReply.Of(GroupReplyStatus.Unavailable));
             return;
         }
-        if (request.Request.Kind == RequestKind.Watch)
-        {
-            if (CountAheadRequest.TryDecode(request.Request, out ReadOnlySpan<byte> delete))
-                DeleteCounting.Serve(replica, request, delete);
-            else if (RoomRequest.TryDecode(request.Request, out RoomRequest room)) Writes.AskForRoom(request, room);
-            else if (LockWaitRequest.TryDecode(request.Request, out LockWaitRequest wait))
-                Writes.AskForLock(request, wait);
-            else if (BacklogNotice.Is(request.Request)) NoteBacklog(request);
-            else changes.OnRequest(request);
-            return;
-        }
-        if (request.Request.Kind is not (RequestKind.StaleRead or RequestKind.Maintain)) replica.KeepAwake();
-        switch (request.Request.Kind)
+        GroupRequest asked = request.Request;
+        if (asked.Kind is RequestKind.Write or RequestKind.Restore or RequestKind.LinearizableRead
+            or RequestKind.LeaseRead) replica.KeepAwake();
+        switch (asked.Kind)
         {
             case RequestKind.Write or RequestKind.Restore: Writes.Add(request); break;
+            case RequestKind.Watch: changes.OnRequest(request); break;
+            case RequestKind.CountAhead: DeleteCounting.Serve(replica, request); break;
+            case RequestKind.AskForRoom when RoomRequest.TryDecode(asked, out RoomRequest room):
+                Writes.AskForRoom(request, room);
+                break;
+            case RequestKind.WaitForLock when LockWaitRequest.TryDecode(asked, out LockWaitRequest wait):
+                Writes.AskForLock(request, wait);
+                break;
+            case RequestKind.ReportBacklog when asked.Batch.Length == 1: NoteBacklog(request); break;
             // The replica has no state to read from yet.
-            case not RequestKind.Write when State.Descriptor.IsUnknown: replica.SendElsewhere(request); break;
+            case RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Maintain
+                when State.Descriptor.IsUnknown:
+                replica.SendElsewhere(request);
+                break;
             case RequestKind.LinearizableRead: Reads.Add(request); break;
             case RequestKind.LeaseRead when HasLease():
                 // A follower may already have served what this leader has committed but not applied.

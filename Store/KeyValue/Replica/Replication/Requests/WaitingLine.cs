@@ -11,11 +11,8 @@ internal sealed class WaitingLine(Replica replica)
 {
     private const int MaxPlaces = 4096;
 
-    /// <summary>
-    /// How long a question is held, and how long a place is kept without one. It is less than the caller's time limit
-    /// for one attempt, and more than its longest pause between two.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(250);
+    /// <summary>How long a question is held, and how long a place is kept without one.</summary>
+    private static readonly TimeSpan Timeout = LongPoll.MaxWait;
 
     private readonly List<Place> _places = [];
 
