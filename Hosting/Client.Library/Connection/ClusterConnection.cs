@@ -101,7 +101,8 @@ internal sealed class ClusterConnection : IStoreConnection
 
     Task<GroupReply>[] IStoreConnection.ExecuteRound(IReadOnlyList<GroupBatch> round)
     {
-        WaitingBatch[] batches = [.. round.Select(static batch => new WaitingBatch(batch.Group, batch.Request))];
+        WaitingBatch[] batches =
+            [.. round.Select(static batch => new WaitingBatch(batch.Group, batch.Request, batch.Lateness))];
         _ = SendAsync(batches);
         return Array.ConvertAll(batches, static batch => batch.Task);
     }

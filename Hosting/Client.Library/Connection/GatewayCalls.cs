@@ -44,7 +44,7 @@ internal sealed class GatewayCalls(GatewayProber prober, GroupLeaders leaders, T
         List<Task> late = [];
         for (int i = 0; i < bundle.Count; i++)
         {
-            leaders.NoteBundled(bundle[i].Group, wasLate: answers[i] is null);
+            bundle[i].Lateness?.NoteBundle(wasLate: answers[i] is null);
             if (answers[i] is null) late.Add(ReceiveAsync(bundle[i], GrainsOf(bundle[i]).Bundles.Collect(ticket, i)));
         }
         return Task.WhenAll(late);

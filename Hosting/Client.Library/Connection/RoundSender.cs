@@ -26,8 +26,7 @@ internal sealed class RoundSender(GroupLeaders leaders, WitnessPlanner planner,
                 continue;
             }
             batch.Gateway = gateway;
-            // A long poll waits at the leader, and would hold up the reply to its bundle.
-            if (mayBundle && round.Length > 1 && !batch.Request.IsLongPoll) bundled.Add(batch);
+            if (mayBundle && round.Length > 1 && !batch.TravelsAlone) bundled.Add(batch);
             else sending.Add(SendOrFailAsync([batch], send));
         }
         if (bundled.Count == 0) return Task.WhenAll(sending);

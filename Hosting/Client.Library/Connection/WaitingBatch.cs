@@ -5,7 +5,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>A batch of a round, and the task that completes with its reply.</summary>
-internal sealed class WaitingBatch(GroupId group, GroupRequest request) : TaskCompletionSource<GroupReply>
+internal sealed class WaitingBatch(GroupId group, GroupRequest request, Lateness? lateness = null)
+    : TaskCompletionSource<GroupReply>
 {
     /// <summary>A bundle is closed when it has this many bytes or batches.</summary>
     internal const int FullBytes = 256 << 10, FullBatches = 64;
@@ -13,6 +14,12 @@ internal sealed class WaitingBatch(GroupId group, GroupRequest request) : TaskCo
     public GroupId Group => group;
 
     public GroupRequest Request => request;
+
+    /// <summary>That of the batch's lane; null if it has no lane.</summary>
+    public Lateness? Lateness => lateness;
+
+    /// <summary>A long poll or the batch of a slow group would hold up the reply to a bundle.</summary>
+    public bool TravelsAlone => request.IsLongPoll || lateness is { TravelsAlone: true };
 
     /// <summary>Is chosen just before the batch is sent.</summary>
     public ServingGateways.Gateway Gateway { get; set; } = null!;

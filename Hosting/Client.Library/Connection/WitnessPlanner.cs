@@ -16,7 +16,7 @@ internal sealed class WitnessPlanner(IWitnessCalls calls, OrleansRaftClientOptio
     public const int PausedDepartures = 16;
 
     private readonly Lock _lock = new();
-    private readonly StragglerPause _pause = new(PausedDepartures, PausedDepartures);
+    private int _departuresLeft;
     private volatile Lazy<Dictionary<GroupId, string[]>> _voters = new([]);
 
     /// <summary>Learns which silos hold the voters of each group.</summary>
@@ -30,7 +30,11 @@ internal sealed class WitnessPlanner(IWitnessCalls calls, OrleansRaftClientOptio
         if (!options.WitnessedReads || bundles.Count < 2) return null;
         lock (_lock)
         {
-            if (_pause.SkipDeparture()) return null;
+            if (_departuresLeft > 0)
+            {
+                _departuresLeft--;
+                return null;
+            }
         }
         return ChooseWitnesses(bundles) is { } askedAbout
             ? new WitnessedReads(calls, askedAbout, bundles.Count, Pause, time)
@@ -39,7 +43,7 @@ internal sealed class WitnessPlanner(IWitnessCalls calls, OrleansRaftClientOptio
 
     private void Pause()
     {
-        lock (_lock) _pause.NoteLate();
+        lock (_lock) _departuresLeft = PausedDepartures;
     }
 
     /// <returns>

@@ -171,6 +171,8 @@ public sealed class RoundWaitTests : IStoreConnection
 
         public RequestKind Kind => RequestKind.Write;
 
+        public Lateness Lateness { get; } = new();
+
         public bool IsQuick => true;
 
         /// <summary>Null while a batch is in flight.</summary>

@@ -49,6 +49,32 @@ public sealed class BundleTests
     }
 
     [Fact]
+    public async Task A_long_poll_and_the_batch_of_a_lane_that_has_held_up_a_bundle_travel_alone()
+    {
+        var reply = new GroupReplyMessage(0, [], "a", "a", LeaderSilo: "a") { TakesBundles = true };
+        var gateways = new ServingGateways(_ => Task.FromResult<GroupReplyMessage?>(reply));
+        await gateways.RunRoundAsync();
+        var leaders = new GroupLeaders(gateways);
+        var late = new Lateness();
+        late.NoteBundle(wasLate: true);
+        late.NoteDeparture();
+        GroupRequest write = new(RequestKind.Write, default), poll = new RoomRequest(new(1), Bytes: 1).Encode();
+        WaitingBatch[] round =
+        [
+            new(new(1), write, new()), new(new(2), write, late), new(new(3), write, new()),
+            new(new(4), poll, new()), new(new(5), poll, new()),
+        ];
+        foreach (WaitingBatch batch in round) leaders.NoteReply(batch.Group, gateways.Choose()!, reply);
+        List<string> messages = [];
+        await new RoundSender(leaders, planner: null!, bundle =>
+        {
+            messages.Add(string.Join(' ', bundle.Select(batch => batch.Group.Value)));
+            return Task.CompletedTask;
+        }).SendAsync(round);
+        Assert.Equal(["1 3", "2", "4", "5"], messages.Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task A_slow_group_does_not_delay_its_bundle_and_its_reply_is_fetched_later()
     {
         _replies[1].SetResult(new GroupReply(GroupReplyStatus.Answered, new byte[] { 1 }, Here));

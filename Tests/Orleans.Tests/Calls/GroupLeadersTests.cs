@@ -100,19 +100,6 @@ public sealed class GroupLeadersTests
     }
 
     [Fact]
-    public async Task A_group_that_is_repeatedly_late_is_left_out_of_bundles_for_longer_each_time()
-    {
-        await _gateways.RunRoundAsync();
-        Call(1, "silo-1");
-        int AloneAfter(bool wasLate)
-        {
-            _leaders.NoteBundled(new(1), wasLate);
-            return Enumerable.Range(0, 100).TakeWhile(_ => !MayBundle()).Count();
-        }
-        Assert.Equal([0, 1, 3, 7, 0, 0], Array.ConvertAll([true, true, true, true, false, true], AloneAfter));
-    }
-
-    [Fact]
     public async Task A_gateway_that_serves_batches_is_not_probed_until_it_misses_a_reply()
     {
         await _gateways.RunRoundAsync();

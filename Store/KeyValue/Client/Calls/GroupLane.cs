@@ -37,6 +37,8 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
 
     public RequestKind Kind { get; } = kind;
 
+    public Lateness Lateness { get; } = new();
+
     /// <summary>Other lanes must not wait for a group that keeps failing, or for a reply that takes long.</summary>
     public bool IsQuick => _failures == 0 && !MayTakeLong;
 

@@ -9,6 +9,8 @@ internal interface ILane
 
     RequestKind Kind { get; }
 
+    Lateness Lateness { get; }
+
     /// <summary>Whether other lanes may wait for the reply to the request that was taken last.</summary>
     bool IsQuick { get; }
 
@@ -26,7 +28,7 @@ internal interface ILane
 /// <remarks>
 /// A caller that gets an answer from one group often calls another group next, and a lane that sent its next batch at
 /// once would miss those calls. So in a busy client, a lane that has its reply waits for the other lanes' replies. This
-/// gains 7 to 17 % on real silos. A lane that is too late is left out for a while, and for longer each time.
+/// gains 7 to 17 % on real silos. A lane that is too late is left out for a while; see <see cref="Lateness"/>.
 /// </remarks>
 /// <param name="callers">Runs the callers. A round starts behind them, so that their calls still get into it.</param>
 /// <param name="mayWait">Whether the lanes of a kind should now wait for each other.</param>
@@ -41,9 +43,6 @@ internal sealed class Rounds(
     /// With so many lanes, each batch has only a few calls, and shared frames are worth a longer wait.
     /// </summary>
     public const int ManyLanes = 32;
-
-    /// <summary>The most rounds for which a late lane is left out.</summary>
-    private const int MaxPauseRounds = 32;
 
     private readonly Lock _lock = new();
 
@@ -121,10 +120,10 @@ internal sealed class Rounds(
     {
         if (WaitOf(lane) is not { } wait) return null;
         bool isExpected = wait.Expected.Remove(lane, out long sentAt);
-        if (isExpected) wait.Late.Remove(lane);
+        if (isExpected) lane.Lateness.NoteRound(wasLate: false);
         if (wait.Expected.Count == 0) Close(wait);
         else if (isExpected && opensWait && wait.Lanes is null && !_isDisposed) Open(wait, time.GetElapsedTime(sentAt));
-        return opensWait && lane.IsQuick && !wait.Late.ContainsKey(lane) ? wait : null;
+        return opensWait && lane.IsQuick && !lane.Lateness.IsLate ? wait : null;
     }
 
     /// <summary>
@@ -153,12 +152,7 @@ internal sealed class Rounds(
         lock (_lock)
         {
             if (wait.Lanes is null) return;
-            foreach (ILane lane in wait.Expected.Keys)
-            {
-                if (!wait.Late.TryGetValue(lane, out StragglerPause? pause))
-                    wait.Late[lane] = pause = new(1, MaxPauseRounds);
-                pause.NoteLate();
-            }
+            foreach (ILane lane in wait.Expected.Keys) lane.Lateness.NoteRound(wasLate: true);
             Close(wait);
         }
     }
@@ -186,8 +180,9 @@ internal sealed class Rounds(
         {
             if (lane.TakeRequest() is not { } request) continue;
             lanes.Add(lane);
-            round.Add(new GroupBatch(lane.Group, request));
-            if (lane.IsQuick && WaitOf(lane) is { } wait && mayWait(lane.Kind)) Expect(lane, wait);
+            round.Add(new GroupBatch(lane.Group, request, lane.Lateness));
+            bool pauses = lane.Lateness.NoteDeparture();
+            if (!pauses && lane.IsQuick && WaitOf(lane) is { } wait && mayWait(lane.Kind)) Expect(lane, wait);
         }
         if (round.Count == 0) return;
         Task<GroupReply>[] replies = connection.ExecuteRound(round);
@@ -199,8 +194,7 @@ internal sealed class Rounds(
     {
         lock (_lock)
         {
-            if (wait.Late.GetValueOrDefault(lane)?.SkipDeparture() != true && wait.Lanes is null)
-                wait.Expected[lane] = time.GetTimestamp();
+            if (wait.Lanes is null) wait.Expected[lane] = time.GetTimestamp();
         }
     }
 
@@ -209,9 +203,6 @@ internal sealed class Rounds(
     {
         /// <summary>The lanes whose replies are worth waiting for, with the timestamps of their batches.</summary>
         public Dictionary<ILane, long> Expected { get; } = [];
-
-        /// <summary>The lanes that have been late, and have not been in time since.</summary>
-        public Dictionary<ILane, StragglerPause> Late { get; } = [];
 
         /// <summary>Null unless a lane waits.</summary>
         public List<ILane>? Lanes { get; set; }

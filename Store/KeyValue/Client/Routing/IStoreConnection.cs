@@ -12,9 +12,10 @@ internal interface IStoreConnection
     ValueTask<StoreRoutes?> GetRoutesAsync();
 
     /// <summary>
-    /// One attempt to have a batch executed. Ends within the connection's attempt timeout and never throws. An outcome
-    /// that cannot be determined is reported as <see cref="GroupReplyStatus.Unknown"/>.
+    /// One attempt to have a batch executed. Ends within the connection's attempt timeout. A failure of the network or
+    /// of a node is a reply, such as <see cref="GroupReplyStatus.Unknown"/> for an outcome that cannot be determined.
     /// </summary>
+    /// <exception cref="AccessDeniedException">A gateway does not let this client send the batch.</exception>
     Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request);
 
     /// <summary>Does the same for batches that leave together, and so may share messages.</summary>
@@ -40,7 +41,8 @@ internal interface IStoreConnection
 }
 
 /// <summary>A batch, and the group that it is for.</summary>
-internal readonly record struct GroupBatch(GroupId Group, GroupRequest Request);
+/// <param name="Lateness">That of the batch's lane; null if it has no lane.</param>
+internal readonly record struct GroupBatch(GroupId Group, GroupRequest Request, Lateness? Lateness = null);
 
 /// <summary>The cluster's ranges and limits, as a client needs them.</summary>
 internal sealed record StoreRoutes(RangeMap Ranges, StoreLimits Limits)
