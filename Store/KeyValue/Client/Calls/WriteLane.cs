@@ -19,28 +19,43 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
     private byte[]? _start;
     private RangeMap? _startSeen;
 
-    // What the leader has said last about its queue. Room that was kept counts as full again once a batch has used it.
-    private volatile RoomStatus _room = RoomStatus.Free;
-    private bool _wasRefused;
+    private volatile Admission _admission = Admission.Open;
 
-    // The request in flight: a question for room, or else these writes. Without writes, it opens a session.
-    private volatile bool _isAskingForRoom;
+    // The writes in flight. A request without writes is a question for room, or else opens a session.
     private PendingOperation[] _sent = [];
 
-    public override bool IsBehind => base.IsBehind || _room == RoomStatus.Full || _isAskingForRoom;
+    /// <summary>What the lane knows about the room in its leader's queue.</summary>
+    private enum Admission
+    {
+        /// <summary>The lane sends its batches without asking.</summary>
+        Open,
 
-    protected override bool MayTakeLong => _isAskingForRoom;
+        /// <summary>The queue is full, so the lane asks for room before its next batch.</summary>
+        MustAsk,
+
+        /// <summary>The question is in flight.</summary>
+        Asking,
+
+        /// <summary>The leader keeps room for one batch. The lane asks again before the batch after that.</summary>
+        RoomKept,
+
+        /// <summary>The question got no answer. The batch is sent, and meets the same trouble.</summary>
+        Unanswered,
+    }
+
+    public override bool IsBehind => base.IsBehind || _admission is Admission.MustAsk or Admission.Asking;
+
+    protected override bool MayTakeLong => _admission == Admission.Asking;
 
     /// <summary>If the leader's queue was full, the next batch waits until the leader has room for it.</summary>
     protected override GroupRequest? AskForRoom()
     {
-        _isAskingForRoom = false;
-        if (_room != RoomStatus.Full || Calls.PlanForFullLeader() is not (> 0 and var bytes)) return null;
-        // The answer sets this again. Without one, the batch is sent, and meets the same trouble as the question.
-        _room = RoomStatus.Free;
-        if (_session is not { } session) return null;
-        _isAskingForRoom = true;
-        return new RoomRequest(session, bytes).Encode();
+        // The last question has ended with an exception.
+        if (_admission == Admission.Asking) _admission = Admission.Unanswered;
+        if (_admission != Admission.MustAsk || Calls.PlanForFullLeader() is not (> 0 and var bytes)) return null;
+        // The leader knows waiting clients by their sessions, so a lane without one cannot ask.
+        _admission = _session is null ? Admission.Unanswered : Admission.Asking;
+        return _session is { } session ? new RoomRequest(session, bytes).Encode() : null;
     }
 
     protected override GroupRequest Encode(IReadOnlyList<PendingOperation> batch)
@@ -63,18 +78,23 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
 
     protected override Retry? Distribute(in GroupReply reply)
     {
-        if (_isAskingForRoom)
+        if (_admission == Admission.Asking)
         {
-            _room = RoomRequest.StatusOf(reply) ?? RoomStatus.Free;
+            _admission = RoomRequest.StatusOf(reply) switch
+            {
+                RoomStatus.Free => Admission.Open,
+                RoomStatus.Full => Admission.MustAsk,
+                RoomStatus.Kept => Admission.RoomKept,
+                _ => Admission.Unanswered,
+            };
             return Retry.WhenRoom;
         }
         (PendingOperation[] sent, _sent) = (_sent, []);
         if (sent.Length == 0) return NoteSession(reply);
         bool isFull = RoomRequest.IsFull(reply);
-        // After a second refusal in a row, asking has not helped, so the lane backs off too.
-        bool waitsForRoom = isFull && !_wasRefused;
-        _wasRefused = isFull;
-        _room = isFull || _room == RoomStatus.Kept ? RoomStatus.Full : RoomStatus.Free;
+        // If the batch is refused although the lane has asked, asking has not helped, so the lane backs off too.
+        bool waitsForRoom = isFull && _admission == Admission.Open;
+        _admission = isFull || _admission == Admission.RoomKept ? Admission.MustAsk : Admission.Open;
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
