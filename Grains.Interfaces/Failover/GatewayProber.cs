@@ -8,10 +8,10 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// </summary>
 internal sealed class GatewayProber : IClusterConnectionStatusObserver
 {
-    /// <summary>The probes pause after this many rounds without a call.</summary>
-    private const int IdleRounds = 10;
+    /// <summary>The probes pause after this many cycles without a call.</summary>
+    private const int IdleCycles = 10;
 
-    private static readonly TimeSpan RoundPeriod = TimeSpan.FromMilliseconds(500), FilterTimeout = RoundPeriod / 5;
+    private static readonly TimeSpan CyclePeriod = TimeSpan.FromMilliseconds(500), FilterTimeout = CyclePeriod / 5;
 
     private readonly ConcurrentDictionary<long, IKvGrain> _grains = new();
     private readonly Lock _lock = new();
@@ -59,19 +59,19 @@ internal sealed class GatewayProber : IClusterConnectionStatusObserver
             if (_awake is { } awake) return awake;
             var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             // The probes must not carry the first caller's trace or request context.
-            ThreadPool.UnsafeQueueUserWorkItem(state => _ = RunRoundsAsync(answered), null);
+            ThreadPool.UnsafeQueueUserWorkItem(state => _ = RunCyclesAsync(answered), null);
             return _awake = answered.Task;
         }
     }
 
-    private async Task RunRoundsAsync(TaskCompletionSource answered)
+    private async Task RunCyclesAsync(TaskCompletionSource answered)
     {
-        await Task.WhenAny(Gateways.Found, Gateways.RunRoundAsync(), Task.Delay(RoundPeriod));
+        await Task.WhenAny(Gateways.Found, Gateways.RunCycleAsync(), Task.Delay(CyclePeriod));
         answered.SetResult();
-        for (int idle = 0; idle < IdleRounds || !TryPause();)
+        for (int idle = 0; idle < IdleCycles || !TryPause();)
         {
-            await Task.Delay(RoundPeriod);
-            _ = Gateways.RunRoundAsync();
+            await Task.Delay(CyclePeriod);
+            _ = Gateways.RunCycleAsync();
             (idle, _wasCalled) = (_wasCalled ? 0 : idle + 1, false);
         }
     }

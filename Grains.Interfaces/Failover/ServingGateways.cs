@@ -8,20 +8,20 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// It learns from probes, and from the replies to the client library's batches. It counts rounds of probes and reads no
+/// It learns from probes, and from the replies to the client library's batches. It counts cycles of probes and reads no
 /// clock, so a pause of the client does not make gateways look lost.
 /// </remarks>
 /// <param name="probe">Asks the gateway of a grain key for its silo. Null if the call was answered with an error.</param>
 internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe)
 {
-    /// <summary>After this many rounds without an answer, new calls prefer other gateways.</summary>
-    internal const int SilentRounds = 3;
+    /// <summary>After this many cycles without an answer, new calls prefer other gateways.</summary>
+    internal const int SilentCycles = 3;
 
-    /// <summary>After this many rounds without an answer, a gateway's calls are given up, unless it may only be slow.</summary>
-    internal const int LostRounds = 10;
+    /// <summary>After this many cycles without an answer, a gateway's calls are given up, unless it may only be slow.</summary>
+    internal const int LostCycles = 10;
 
     /// <summary>The last calls of a key that has changed its gateway may have taken the new one. They get time for an election.</summary>
-    internal const int GraceRounds = 5;
+    internal const int GraceCycles = 5;
 
     /// <summary>Each key takes one of Orleans' 8,192 buckets, which the application's own grains share.</summary>
     private const int Keys = 1024;
@@ -29,15 +29,15 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     /// <summary>The number of silos to look for if none has said how many there are.</summary>
     private const int UsualSilos = 3;
 
-    private const int MaxSearchPauseRounds = 16, MaxUnnamed = 32;
+    private const int MaxSearchPauseCycles = 16, MaxUnnamed = 32;
 
     private readonly Lock _lock = new();
     private readonly List<Gateway> _known = [];
     private readonly List<(Gateway Gateway, long LostAt)> _changed = [];
     private volatile Gateway[] _best = [];
     private TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private (long Round, int Pause) _nextSearch;
-    private long _round, _connectionEndedAt = long.MinValue;
+    private (long Cycle, int Pause) _nextSearch;
+    private long _cycle, _connectionEndedAt = long.MinValue;
     private int _lastKey, _turn;
     private volatile bool _isSiloMissing;
 
@@ -70,7 +70,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
         if (gateway.Silo == reply.ServedBy && !gateway.HasMissedReply)
         {
             // A reply without a leader may come from a silo that is cut off, which only a probe can tell.
-            if (reply.LeaderSilo == reply.ServedBy) gateway.ServedAt = Volatile.Read(ref _round);
+            if (reply.LeaderSilo == reply.ServedBy) gateway.ServedAt = Volatile.Read(ref _cycle);
             NoteAnswered(gateway);
             return;
         }
@@ -99,7 +99,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     }
 
     /// <summary>Records a sign of life. Under load, the answers to calls come even if the probes are too late.</summary>
-    public void NoteAnswered(Gateway gateway) => gateway.HeardAt = Volatile.Read(ref _round);
+    public void NoteAnswered(Gateway gateway) => gateway.HeardAt = Volatile.Read(ref _cycle);
 
     /// <inheritdoc cref="NoteAnswered(Gateway)"/>
     public void NoteAnswered(long key)
@@ -113,37 +113,37 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     {
         lock (_lock)
         {
-            _connectionEndedAt = _round;
+            _connectionEndedAt = _cycle;
             foreach (Gateway unnamed in _known.FindAll(gateway => gateway.Reply is null)) Replace(unnamed);
         }
     }
 
-    /// <summary>Forgets all answers, because no rounds will run for a while. Call it while no call is under way.</summary>
+    /// <summary>Forgets all answers, because no cycles will run for a while. Call it while no call is under way.</summary>
     public void Forget()
     {
         lock (_lock)
         {
-            _round += SilentRounds;
-            foreach (Gateway gateway in _known) gateway.HeardAt = _round - SilentRounds;
+            _cycle += SilentCycles;
+            foreach (Gateway gateway in _known) gateway.HeardAt = _cycle - SilentCycles;
             (_best, _found) = ([], new(TaskCreationOptions.RunContinuationsAsynchronously));
         }
     }
 
     /// <summary>Gives up lost gateways, probes the others, and looks for missing ones.</summary>
-    /// <returns>Completes when all probes of this round have ended.</returns>
-    public Task RunRoundAsync()
+    /// <returns>Completes when all probes of this cycle have ended.</returns>
+    public Task RunCycleAsync()
     {
         Gateway[] lost;
         long[] keys;
         lock (_lock)
         {
-            _round++;
+            _cycle++;
             // If no gateway answers and all connections are open, the silos are overloaded or paused.
             bool doesAnotherServe = _known.Exists(gateway => RankOf(gateway) == 0);
-            lost = [.. _known.Where(gateway => _round - gateway.HeardAt > LostRounds
+            lost = [.. _known.Where(gateway => _cycle - gateway.HeardAt > LostCycles
                     && (doesAnotherServe || _connectionEndedAt >= gateway.HeardAt)),
-                .. _changed.Where(one => one.LostAt <= _round).Select(one => one.Gateway)];
-            _changed.RemoveAll(one => one.LostAt <= _round);
+                .. _changed.Where(one => one.LostAt <= _cycle).Select(one => one.Gateway)];
+            _changed.RemoveAll(one => one.LostAt <= _cycle);
             if (_known.RemoveAll(lost.Contains) > 0) _nextSearch = default;
             Rank();
             keys = [.. _known.Where(NeedsProbe).Select(gateway => gateway.Key), .. TakeNewKeys()];
@@ -156,7 +156,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     /// Probes would cost 64 clients with one caller each a twentieth of their rate, so batches replace most.
     /// </summary>
     private bool NeedsProbe(Gateway gateway) =>
-        gateway.ServedAt < _round - 1 || gateway.HasMissedReply || _round % LostRounds == 0;
+        gateway.ServedAt < _cycle - 1 || gateway.HasMissedReply || _cycle % LostCycles == 0;
 
     private static Gateway? FindSilo(Gateway[] gateways, string silo)
     {
@@ -170,10 +170,10 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     {
         Gateway[] serving = [.. _known.Where(gateway => RankOf(gateway) == 0)];
         int silos = serving.Max(gateway => gateway.Reply?.Silos) is > 0 and int told ? told : UsualSilos;
-        if ((serving.Length >= silos && !_isSiloMissing) || _round < _nextSearch.Round) return [];
+        if ((serving.Length >= silos && !_isSiloMissing) || _cycle < _nextSearch.Cycle) return [];
         _isSiloMissing = false;
-        int pause = serving.Length == 0 ? 1 : Math.Clamp(2 * _nextSearch.Pause, 1, MaxSearchPauseRounds);
-        _nextSearch = (_round + pause, pause);
+        int pause = serving.Length == 0 ? 1 : Math.Clamp(2 * _nextSearch.Pause, 1, MaxSearchPauseCycles);
+        _nextSearch = (_cycle + pause, pause);
         // Applications mostly use the keys from 0 up.
         return [.. Enumerable.Range(0, silos).Select(_ => -1L - (_lastKey = (_lastKey + 1) % Keys))];
     }
@@ -187,7 +187,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
         }
         catch (Exception failure) when (failure.IsOfTransport())
         {
-            // The rounds count how long the gateway has been silent.
+            // The cycles count how long the gateway has been silent.
             return;
         }
         lock (_lock) Learn(key, reply);
@@ -214,7 +214,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
             _nextSearch = default;
         }
         if (gateway is null) return;
-        (gateway.Reply, gateway.HeardAt, gateway.HasMissedReply) = (reply, _round, false);
+        (gateway.Reply, gateway.HeardAt, gateway.HasMissedReply) = (reply, _cycle, false);
         Rank();
         if (RankOf(gateway) == 0) _found.TrySetResult();
     }
@@ -222,7 +222,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     private void Replace(Gateway gateway)
     {
         _known.Remove(gateway);
-        _changed.Add((gateway, _round + GraceRounds));
+        _changed.Add((gateway, _cycle + GraceCycles));
         _nextSearch = default;
         Rank();
     }
@@ -231,7 +231,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     private int RankOf(Gateway gateway) =>
         IsSilent(gateway) || gateway.HasMissedReply ? 2 : gateway.Reply is { IsCutOff: true } ? 1 : 0;
 
-    private bool IsSilent(Gateway gateway) => _round - gateway.HeardAt >= SilentRounds;
+    private bool IsSilent(Gateway gateway) => _cycle - gateway.HeardAt >= SilentCycles;
 
     private void Rank() => _best = [.. _known.GroupBy(RankOf).MinBy(rank => rank.Key)?.AsEnumerable() ?? []];
 
@@ -255,7 +255,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
 
         public long HeardAt { get; set; }
 
-        /// <summary>The last round in which it has answered a batch as its group's leader.</summary>
+        /// <summary>The last cycle in which it has answered a batch as its group's leader.</summary>
         public long ServedAt { get; set; } = -1;
 
         public bool HasMissedReply { get; set; }

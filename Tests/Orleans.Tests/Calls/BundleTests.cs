@@ -41,7 +41,7 @@ public sealed class BundleTests
     public async Task All_callers_get_the_error_if_their_bundle_could_not_be_sent()
     {
         var gateways = new ServingGateways(_ => Task.FromResult<GroupReplyMessage?>(new(0, [], null, "a")));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         WaitingBatch[] round = [Batch(0, 1), Batch(0, 2)];
         await new RoundSender(new(gateways), planner: null!,
             _ => throw new InvalidOperationException("not connected")).SendAsync(round);
@@ -53,7 +53,7 @@ public sealed class BundleTests
     {
         var reply = new GroupReplyMessage(0, [], "a", "a", LeaderSilo: "a") { TakesBundles = true };
         var gateways = new ServingGateways(_ => Task.FromResult<GroupReplyMessage?>(reply));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         var leaders = new GroupLeaders(gateways);
         var late = new Lateness();
         late.NoteBundle(wasLate: true);

@@ -41,7 +41,7 @@ public sealed class ConnectionTests
     public async Task After_an_attempt_without_an_answer_the_next_one_uses_another_gateway()
     {
         var gateways = new ServingGateways(key => Task.FromResult<GroupReplyMessage?>(new(0, [], null, $"silo{key}")));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         var leaders = new GroupLeaders(gateways);
         var calls = new GatewayCalls(_prober, leaders, TimeSpan.FromMilliseconds(20), NullLogger.Instance);
         for (int i = 0; i < 3; i++)

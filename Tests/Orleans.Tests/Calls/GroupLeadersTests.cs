@@ -29,11 +29,11 @@ public sealed class GroupLeadersTests
     public async Task Calls_go_to_the_leaders_silo_once_a_reply_has_named_it(bool refusesProbes)
     {
         _refusesProbes = refusesProbes;
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         for (uint group = 1; group <= 3; group++)
         {
             for (int i = 0; i < 3; i++) Call(group, $"silo-{group}");
-            await _gateways.RunRoundAsync();
+            await _gateways.RunCycleAsync();
             for (int i = 0; i < 10; i++) Assert.Equal($"silo-{group}", Call(group, $"silo-{group}"));
         }
     }
@@ -41,18 +41,18 @@ public sealed class GroupLeadersTests
     [Fact]
     public async Task A_silo_that_gave_no_answer_for_one_group_is_avoided_for_all_groups_until_it_answers_again()
     {
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         for (uint group = 1; group <= 3; group++) Call(group, "silo-2");
         _leaders.NoteMissedReply(new(1), _leaders.Choose(new(1), out _)!);
         for (uint call = 0; call < 12; call++) Assert.NotEqual("silo-2", Call((call % 3) + 1, "silo-2"));
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         Assert.Equal("silo-2", Call(1, "silo-2"));
     }
 
     [Fact]
     public async Task A_silo_that_cannot_serve_a_group_is_asked_again_only_after_all_others()
     {
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         List<string> asked = [];
         for (int i = 0; i < 3; i++)
         {
@@ -67,18 +67,18 @@ public sealed class GroupLeadersTests
     public async Task A_leaders_silo_that_is_missing_from_the_table_is_searched_for()
     {
         _leadsTo = key => $"silo-{(-key % 5) + 1}";
-        await _gateways.RunRoundAsync();
-        for (int round = 0; Call(1, "silo-1") != "silo-1"; round++)
+        await _gateways.RunCycleAsync();
+        for (int cycle = 0; Call(1, "silo-1") != "silo-1"; cycle++)
         {
-            Assert.InRange(round, 0, 5);
-            await _gateways.RunRoundAsync();
+            Assert.InRange(cycle, 0, 5);
+            await _gateways.RunCycleAsync();
         }
     }
 
     [Fact]
     public async Task A_key_that_has_moved_to_another_silo_is_noticed_from_the_reply_to_a_batch()
     {
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         Call(1, "silo-2");
         _leadsTo = _ => "silo-3";
         Call(1, "silo-2");
@@ -94,7 +94,7 @@ public sealed class GroupLeadersTests
         bool isBundled)
     {
         _takesBundles = takesBundles;
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         Call(1, leader);
         Assert.Equal(isBundled, MayBundle());
     }
@@ -102,14 +102,14 @@ public sealed class GroupLeadersTests
     [Fact]
     public async Task A_gateway_that_serves_batches_is_not_probed_until_it_misses_a_reply()
     {
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         for (int i = 0; i < 2; i++) Call(1, "silo-1");
         _probed.Clear();
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         Assert.Equal(["silo-2", "silo-3"], _probed.Order());
         Call(1, "silo-1");
         _leaders.NoteMissedReply(new(1), _leaders.Choose(new(1), out _)!);
-        await _gateways.RunRoundAsync();
+        await _gateways.RunCycleAsync();
         Assert.Contains("silo-1", _probed);
     }
 

@@ -9,7 +9,7 @@ public sealed class ServingGatewaysTests
     private const int Runs = 200, Faults = 20;
 
     /// <summary>Enough for the longest pause of the search, several times.</summary>
-    private const int RoundsToSettle = 60;
+    private const int CyclesToSettle = 60;
 
     private enum Health { Serves, Killed, Silent, CutOff }
 
@@ -31,12 +31,12 @@ public sealed class ServingGatewaysTests
     public async Task If_a_filter_refuses_the_probes_the_end_of_any_connection_gives_up_the_calls()
     {
         var gateways = new ServingGateways(_ => Task.FromResult<GroupReplyMessage?>(null));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         ServingGateways.Gateway taken = gateways.Choose()!;
-        for (int round = 0; round < RoundsToSettle; round++) await gateways.RunRoundAsync();
+        for (int cycle = 0; cycle < CyclesToSettle; cycle++) await gateways.RunCycleAsync();
         Assert.False(taken.Loss.IsCancellationRequested);
         gateways.NoteConnectionEnded();
-        for (int round = 0; round < ServingGateways.GraceRounds; round++) await gateways.RunRoundAsync();
+        for (int cycle = 0; cycle < ServingGateways.GraceCycles; cycle++) await gateways.RunCycleAsync();
         Assert.True(taken.Loss.IsCancellationRequested);
         Assert.False(gateways.Choose()!.Loss.IsCancellationRequested);
     }
@@ -48,13 +48,13 @@ public sealed class ServingGatewaysTests
         var gateways = new ServingGateways(_ => answers
             ? Task.FromResult<GroupReplyMessage?>(new(0, [], null, "only"))
             : Task.FromException<GroupReplyMessage?>(new TimeoutException()));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         ServingGateways.Gateway taken = gateways.Choose()!;
         answers = false;
-        for (int round = 0; round < RoundsToSettle; round++) await gateways.RunRoundAsync();
+        for (int cycle = 0; cycle < CyclesToSettle; cycle++) await gateways.RunCycleAsync();
         Assert.False(taken.Loss.IsCancellationRequested);
         gateways.NoteConnectionEnded();
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         Assert.True(taken.Loss.IsCancellationRequested);
     }
 
@@ -65,9 +65,9 @@ public sealed class ServingGatewaysTests
         var gateways = new ServingGateways(key => key == moved
             ? Task.FromException<GroupReplyMessage?>(new TimeoutException())
             : Task.FromResult<GroupReplyMessage?>(new(0, [], null, "last") { IsCutOff = true }));
-        await gateways.RunRoundAsync();
+        await gateways.RunCycleAsync();
         moved = gateways.Choose()!.Key;
-        for (int round = 0; round <= ServingGateways.SilentRounds; round++) await gateways.RunRoundAsync();
+        for (int cycle = 0; cycle <= ServingGateways.SilentCycles; cycle++) await gateways.RunCycleAsync();
         Assert.NotEqual(moved, gateways.Choose()!.Key);
     }
 
@@ -92,16 +92,16 @@ public sealed class ServingGatewaysTests
             for (int fault = 0; fault < Faults; fault++)
             {
                 if (_random.Next(4) == 0) _gateways.Forget();
-                await RunRoundsAsync(RoundsToSettle);
+                await RunCyclesAsync(CyclesToSettle);
                 (ServingGateways.Gateway Gateway, int Silo)[] calls = Call();
                 if (calls.DistinctBy(call => call.Silo).Count() < _silos.Length) return "a gateway gets no calls";
                 (int victim, var health) = (_random.Next(_silos.Length), (Health)_random.Next(1, 4));
                 _silos[victim] = health;
                 if (health == Health.Killed)
                     foreach ((long key, _) in _bound.Where(key => key.Value == victim).ToArray()) _bound.Remove(key);
-                await RunRoundsAsync(ServingGateways.SilentRounds);
+                await RunCyclesAsync(ServingGateways.SilentCycles);
                 if (Call().Any(call => call.Silo == victim)) return $"new calls take a gateway that is {health}";
-                await RunRoundsAsync(ServingGateways.LostRounds);
+                await RunCyclesAsync(ServingGateways.LostCycles);
                 foreach ((ServingGateways.Gateway gateway, int silo) in calls)
                 {
                     bool isLost = silo == victim && health != Health.CutOff;
@@ -116,9 +116,9 @@ public sealed class ServingGatewaysTests
         private (ServingGateways.Gateway Gateway, int Silo)[] Call() =>
             [.. Enumerable.Range(0, 2 * _silos.Length).Select(_ => _gateways.Choose()!).Select(gateway => (gateway, SiloOf(gateway.Key)))];
 
-        private async Task RunRoundsAsync(int rounds)
+        private async Task RunCyclesAsync(int cycles)
         {
-            for (int round = 0; round < rounds; round++) await _gateways.RunRoundAsync();
+            for (int cycle = 0; cycle < cycles; cycle++) await _gateways.RunCycleAsync();
         }
 
         /// <summary>As Orleans does: a key without a connection takes the next gateway that accepts one.</summary>

@@ -28,7 +28,7 @@ public sealed class WitnessedReadTests : IWitnessCalls
         _planner = new WitnessPlanner(this, _options, _time);
         // The table's keys run from -1 down.
         _gateways = new ServingGateways(key => Task.FromResult<GroupReplyMessage?>(ReplyOf((int)(-1 - key) % 5)));
-        for (int round = 0; round < 5; round++) Assert.True(_gateways.RunRoundAsync().IsCompleted);
+        for (int round = 0; round < 5; round++) Assert.True(_gateways.RunCycleAsync().IsCompleted);
         _leaders = new GroupLeaders(_gateways);
         for (int key = 0; key < 5; key++)
             _leaders.NoteReply(new(GroupOf(key)), _gateways.Choose(SiloOf(key))!, ReplyOf(key));
