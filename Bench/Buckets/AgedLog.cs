@@ -1,6 +1,5 @@
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Orleans.Tests;
 
 namespace Orleans.Raft.Bench;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Orleans.Tests;
 
 namespace Orleans.Raft.Bench;
 

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Headers;
 using Microsoft.Net.Http.Headers;
 
-namespace Orleans.Raft.Orleans.Tests;
+namespace Orleans.Raft.Bench;
 
 /// <summary>
 /// A model of S3 and of its token service on loopback, with the strictest documented rules of several providers. All

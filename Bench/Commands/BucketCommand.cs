@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orleans.Raft.Orleans.Tests;
 
 namespace Orleans.Raft.Bench;
 

@@ -4,6 +4,7 @@ using Azure.Storage.Blobs.Models;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Backups.Azure;
+using Orleans.Raft.Bench;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Backups.S3;
+using Orleans.Raft.Bench;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
