@@ -167,6 +167,45 @@ internal static class JsonShapes
         public Cents Add(long c) { _cents += c; return this; }
     }
 
+    /// <summary>Its getters have more code than they need, as they do under a tool that measures coverage.</summary>
+    public class Measured
+    {
+        private static int s_hits;
+        private List<string> _kept = [];
+        private int _first, _second;
+
+        public List<string> Lines => Hit(_kept);
+
+        public int Count => Hit(_second);
+
+        public int Other => Hit(_first);
+
+        public int Sum => _first + _second;
+
+        public Measured Add(string line) { _kept.Add(line); (_first, _second) = (3, 4); return this; }
+
+        private static T Hit<T>(T value) { Interlocked.Increment(ref s_hits); return value; }
+    }
+
+    public class Invoice
+    {
+        private readonly Func<decimal, decimal> _tax = net => net * 1.2m;
+        private readonly int[] _digits = [2];
+
+        public decimal Net { get; set; }
+
+        public decimal Gross => Math.Round(_tax(Net), _digits[0]);
+    }
+
+    public class Digested
+    {
+        private string _secret = "";
+
+        public byte[] Digest => System.Text.Encoding.UTF8.GetBytes(_secret);
+
+        public Digested With(string secret) { _secret = secret; return this; }
+    }
+
     public class Hashed(string password) { public string Password { get; } = $"#{password}"; }
 
     public class Counting

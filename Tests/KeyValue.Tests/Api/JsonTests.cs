@@ -66,6 +66,7 @@ public sealed class JsonTests
         Kept(new Basket { Items = { "a" } });
         Kept(new Order().Add(5));
         Kept(new Ledger().Add(5));
+        Kept(new Measured().Add("tea"));
         Kept(new Aliased().Add(5));
         Kept(new Twins { count = 2, Items = { 3 } });
         Kept(new Names { Fixed = { ["a"] = 2 }, Settable = { ["b"] = 3 }, Falling = { 1, 2 } });
@@ -88,6 +89,8 @@ public sealed class JsonTests
         Refused(new Hashtable { [1] = null });
         Refused(new Dictionary<object, int> { [1] = 1 });
         Refused(new Cents().Add(150), "Euros");
+        Refused(new Digested().With("a"), "Digest");
+        Refused(new object[] { "half \ud83d" });
         Refused(new Viewed().Add(1), "Items");
         Refused(new Observed { Items = { 1 } }, "Changes");
         Refused(new Hashed("secret"), "Password");
@@ -119,6 +122,23 @@ public sealed class JsonTests
         Assert.Equal("EVE", Read<Computed>("""{"Name":"Eve","Upper":"ADA","Gate":{},"Order":{}}""").Upper);
         Assert.Equal([2, 3], Read<Ledger>("""{"Entries":[3,2],"Sorted":[1]}""").Sorted);
         Assert.Equal("""{"IsEmpty":false,"Content":5}""", Write(new Field<int> { Content = 5 }));
+    }
+
+    [Fact]
+    public void A_value_that_an_earlier_formula_has_computed_does_not_stop_writes()
+    {
+        Invoice invoice = Read<Invoice>("""{"Net":10,"Gross":11}""");
+        Assert.Equal("""{"Net":10,"Gross":12.0}""", Write(invoice));
+    }
+
+    [Fact]
+    public void A_query_may_give_other_items_each_time_but_each_must_read_back()
+    {
+        int calls = 0;
+        IEnumerable<int> numbers = ((int[])[1, 2]).Where(_ => true).Select(_ => ++calls);
+        Assert.Equal("[1,2]", Write(numbers));
+        Assert.Throws<ArgumentException>(() => Write(numbers.Select(Animal (_) => new Dog())));
+        Assert.Equal("""[{"Names":[1,2]}]""", Write(new[] { new { Names = ((int[])[2, 1]).Order() } }));
     }
 
     [Fact]

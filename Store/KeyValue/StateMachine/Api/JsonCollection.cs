@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -11,24 +10,17 @@ using System.Text.Json.Serialization.Metadata;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps what a collection has besides its items, or refuses the collection: a stack's order, a comparer, and the
-/// members of a subclass. An instance describes one class of collection.
+/// Keeps what a collection has besides its items, which is a stack's order or a comparer.
+/// An instance describes one class of collection.
 /// </summary>
 [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
 internal sealed class JsonCollection
 {
     private static readonly ConditionalWeakTable<Type, JsonCollection> s_known = [];
 
-    /// <summary>The collection that is written next, if its owner's class restores its comparer.</summary>
-    [ThreadStatic]
-    private static object? s_restored;
-
     private readonly Type? _item;
     private readonly PropertyInfo? _comparer;
     private readonly object? _defaultComparer;
-
-    /// <summary>The public members with data that an application's class adds. JSON has no place for them.</summary>
-    private readonly JsonReadBack.Getter[] _members;
 
     private JsonCollection(Type type)
     {
@@ -41,10 +33,6 @@ internal sealed class JsonCollection
             _defaultComparer =
                 standard.MakeGenericType(kind.GenericTypeArguments).GetProperty("Default")!.GetValue(null);
         }
-        _members = [.. type.GetMembers(BindingFlags.Instance | BindingFlags.Public)
-            .Where(member => !JsonFields.IsOfDotNet(member.DeclaringType!) && HoldsData(member))
-            .Select(member => new JsonReadBack.Getter(
-                member.Name, member is FieldInfo field ? field.GetValue : ((PropertyInfo)member).GetValue, false))];
     }
 
     /// <summary>What an empty collection reads back as; null if the serializer cannot create the type.</summary>
@@ -90,35 +78,9 @@ internal sealed class JsonCollection
         }) + contract.OnDeserialized;
     }
 
-    public static void AddChecks(JsonTypeInfo contract)
-    {
-        (Type type, bool holdsObjects) = (contract.Type, contract.ElementType == typeof(object));
-        object? empty = ReadEmpty(contract);
-        string? flaw = FindFlaw(contract, empty);
-        if (flaw is null && !holdsObjects && (type.IsArray || type.IsValueType) && JsonFields.IsOfDotNet(type)) return;
-        contract.OnSerializing += value =>
-        {
-            if (flaw is not null) throw new JsonLossException(flaw);
-            JsonCollection actual = Of(value);
-            if (actual._comparer is not null && !TakeRestored(value) && !HaveSameComparer(value, empty))
-                throw LostComparer();
-            if (actual._members.Length > 0) actual.CheckMembers(value, type);
-            if (holdsObjects) RequirePlainItems(value);
-        };
-    }
-
     /// <summary>Whether a member of this type can hold a set or a dictionary.</summary>
     public static bool MayHaveComparer(Type type) => type.IsAssignableTo(typeof(IEnumerable))
         && (type.IsInterface || s_known.GetValue(type, Create)._comparer is not null);
-
-    /// <summary>Accepts a member's collection if it has the default comparer, or one that its owner restores.
-    /// </summary>
-    public static object? CheckComparer(object? value, object owner, Type ownerType, Func<object, object?> get)
-    {
-        if (value is null || ComparerOf(value) is null) return value;
-        if (!HaveSameComparer(value, get(JsonReadBack.Copy(owner, ownerType)))) throw LostComparer();
-        return s_restored = value;
-    }
 
     /// <summary>The items that were read, in a collection with the comparer of the member's initial value.</summary>
     public static object? WithComparerOf(object? initial, object? read)
@@ -138,10 +100,10 @@ internal sealed class JsonCollection
             items.CopyTo(array, 0);
             return array;
         }
-        // Such a field is in doubt, so a write has checked that the value reads back.
+        // A write is refused if this loses any items.
         if (!JsonContracts.CanCreate(field)) return initial;
         return JsonSerializer.Deserialize(
-            JsonSerializer.SerializeToUtf8Bytes(read, JsonContracts.Unchecked), field, JsonContracts.Unchecked);
+            JsonSerializer.SerializeToUtf8Bytes(read, JsonContracts.ExactCase), field, JsonContracts.ExactCase);
     }
 
     public static bool CanFill(Type collection, Type source) =>
@@ -184,13 +146,14 @@ internal sealed class JsonCollection
     private static Type? ItemOf(Type type, Type generic) =>
         type.GetInterfaces().Prepend(type).FirstOrDefault(face => IsMadeFrom(face, generic))?.GenericTypeArguments[0];
 
-    private static bool HoldsData(MemberInfo member) => !member.IsDefined(typeof(JsonIgnoreAttribute)) && member switch
-    {
-        PropertyInfo { GetMethod.IsPublic: true } property => property.GetIndexParameters().Length == 0
-            && property.Name is not (nameof(ICollection.Count) or nameof(IList.IsReadOnly))
-            && (property.CanWrite || JsonFields.Behind(property) is not null),
-        _ => member is FieldInfo,
-    };
+    public static bool HoldsData(MemberInfo member, Type owner) =>
+        !member.IsDefined(typeof(JsonIgnoreAttribute)) && member switch
+        {
+            PropertyInfo { GetMethod.IsPublic: true } property => property.GetIndexParameters().Length == 0
+                && property.Name is not (nameof(ICollection.Count) or nameof(IList.IsReadOnly))
+                && (property.CanWrite || JsonFields.Behind(property, owner) is not null),
+            _ => member is FieldInfo,
+        };
 
     /// <summary>A collection's comparer; null if it compares as the default one does.</summary>
     private static object? ComparerOf(object? collection)
@@ -203,55 +166,9 @@ internal sealed class JsonCollection
     }
 
     // An initializer may make a new comparer for each object, and only those of strings can be compared.
-    private static bool HaveSameComparer(object written, object? read) => (ComparerOf(written), ComparerOf(read)) switch
+    public static bool HaveSameComparer(object written, object? read) => (ComparerOf(written), ComparerOf(read)) switch
     {
         (StringComparer first, var second) => first.Equals(second),
         var (first, second) => first?.GetType() == second?.GetType(),
     };
-
-    private static bool TakeRestored(object collection) => Interlocked.Exchange(ref s_restored, null) == collection;
-
-    private static JsonLossException LostComparer() => new("The collection would lose its comparer. Make it a member "
-        + "of a class that initializes it with this comparer, or copy it into a collection without one.");
-
-    private static string? FindFlaw(JsonTypeInfo contract, object? empty)
-    {
-        string name = JsonLossException.NameOf(contract.Type);
-        if (empty is null) return $"System.Text.Json cannot read a {name}. Use a list, an array or a dictionary.";
-        if (ItemOf(contract.Type, typeof(IImmutableStack<>)) is not null)
-            return $"An {name} reads back in reverse. Use a Stack or an ImmutableList.";
-        if (contract.KeyType == typeof(object) && contract.Type.IsGenericType)
-            return "System.Text.Json cannot read keys that are declared as object. Declare their type.";
-        return empty is IEnumerable items && items.Cast<object>().Any()
-            ? $"The constructor of {name} adds items, so each read would add them again."
-            : null;
-    }
-
-    private static void RequirePlainItems(object collection)
-    {
-        // A sequence may give its items only once, and the serializer still needs them.
-        if (collection is not (ICollection or ICollection<object> or IDictionary<string, object>))
-            throw new JsonLossException("Items that are declared as object lose their classes. Declare their type.");
-        if (collection is IDictionary untyped && ItemOf(collection.GetType(), typeof(IDictionary<,>)) is null
-            && untyped.Keys.Cast<object>().Any(key => key is not string))
-            throw new JsonLossException("Keys that are declared as object read back as strings. Declare their type.");
-        IEnumerable items = (collection as IDictionary)?.Values
-            ?? (collection as IDictionary<string, object>)?.Values ?? (IEnumerable)collection;
-        foreach (object? item in items) JsonContracts.RequirePlain(item);
-    }
-
-    private void CheckMembers(object value, Type declared)
-    {
-        const string Reason =
-            "JSON holds only the items of a collection. Use a class that has the collection as a member.";
-        if (value.GetType() != declared) throw new JsonLossException(Reason, _members[0].Name);
-        try
-        {
-            JsonReadBack.Compare(value, declared, _members);
-        }
-        catch (JsonLossException loss) when (loss.Member is { } member)
-        {
-            throw new JsonLossException(Reason, member);
-        }
-    }
 }

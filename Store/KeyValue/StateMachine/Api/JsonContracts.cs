@@ -18,41 +18,22 @@ internal static class JsonContracts
     /// <summary>System.Text.Json's own view of a type, with its public fields.</summary>
     public static readonly JsonSerializerOptions Original = Create(modify: null);
 
-    /// <summary>Writes anything, and reads names only in their exact case.</summary>
-    public static readonly JsonSerializerOptions Unchecked = Create(Complete);
-
-    /// <summary>Throws a <see cref="JsonLossException"/> when it writes something that would not read back.</summary>
-    public static readonly JsonSerializerOptions Checked = Create(AddChecks, options =>
-    {
-        options.Converters.Add(new JsonWholeText());
-        options.Converters.Add(new JsonWholeText.OneChar());
-    });
-
-    /// <summary>Leaves out computed getters, for comparisons.</summary>
-    public static readonly JsonSerializerOptions DataOnly = Create(type =>
-    {
-        if (IsClass(type)) new JsonClass(type).RemoveComputedGetters();
-    });
+    /// <summary>Writes every value, and reads names only in their exact case.</summary>
+    public static readonly JsonSerializerOptions ExactCase = Create(Complete);
 
     /// <summary>Reads only the members with a public setter or a constructor's parameter, as 0.6.0 did.</summary>
-    public static readonly JsonSerializerOptions PublicSetters = Create(type =>
-    {
-        if (IsClass(type)) new JsonClass(type).WatchUnreadMembers();
-    }, options => options.PropertyNameCaseInsensitive = true);
+    public static readonly JsonSerializerOptions PublicSetters =
+        Create(modify: null, options => options.PropertyNameCaseInsensitive = true);
 
     private static readonly JsonSerializerOptions s_anyCase =
         Create(CompleteForAnyCase, options => options.PropertyNameCaseInsensitive = true);
 
-    private static readonly JsonSerializerOptions s_exactCase = Create(CompleteAndWatch);
-
     private static readonly ConditionalWeakTable<Type, JsonSerializerOptions> s_reading = [];
-
-    private static readonly ConditionalWeakTable<Type, StrongBox<bool>> s_isPlain = [];
 
     /// <summary>Names match in any case, because <c>{"id":7}</c> would otherwise read as an empty object.</summary>
     public static JsonSerializerOptions ForReading(Type type) => s_reading.GetValue(type, static type =>
     {
-        if (HoldsNodes(type)) return s_exactCase;
+        if (HoldsNodes(type)) return ExactCase;
         try
         {
             return s_anyCase.GetTypeInfo(type).Options;
@@ -60,7 +41,7 @@ internal static class JsonContracts
         catch (InvalidOperationException)
         {
             // Two members differ only in case. If the type has another problem, the serializer reports it.
-            return s_exactCase;
+            return ExactCase;
         }
     });
 
@@ -83,26 +64,13 @@ internal static class JsonContracts
         return true;
     }
 
-    /// <summary>A value that is declared as <c>object</c> reads back as a JsonElement. This refuses it if it has a
-    /// class with members, which the reader could not know.</summary>
-    public static void RequirePlain(object? value)
-    {
-        if (value is null || s_isPlain.GetValue(value.GetType(), static type => new(IsPlain(type))).Value) return;
-        throw new JsonLossException($"A {JsonLossException.NameOf(value.GetType())} that is declared as object reads "
-            + "back as a JsonElement. Declare its type, or use a JsonElement or JsonNode.");
-    }
-
-    /// <summary>Makes a member's value go through <see cref="Unchecked"/>.</summary>
-    public static void Exempt(JsonPropertyInfo member)
+    /// <summary>Makes a member's value go through <see cref="ExactCase"/>.</summary>
+    private static void Exempt(JsonPropertyInfo member)
     {
         if (member is not { CustomConverter: null, NumberHandling: null, IsExtensionData: false }) return;
-        Type converter = typeof(UncheckedConverter<>).MakeGenericType(member.PropertyType);
+        Type converter = typeof(ExactCaseConverter<>).MakeGenericType(member.PropertyType);
         member.CustomConverter = (JsonConverter)Activator.CreateInstance(converter)!;
     }
-
-    /// <summary>Writes a member's collection as the interface that <see cref="JsonCollection.Widen"/> finds.</summary>
-    public static void WriteWidened(JsonPropertyInfo member) => member.CustomConverter =
-        (JsonConverter)Activator.CreateInstance(typeof(WideningConverter<>).MakeGenericType(member.PropertyType))!;
 
     private static JsonSerializerOptions Create(Action<JsonTypeInfo>? modify, Action<JsonSerializerOptions>? set = null)
     {
@@ -123,15 +91,6 @@ internal static class JsonContracts
         type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false)
         && type.Name.Contains("AnonymousType", StringComparison.Ordinal);
 
-    /// <summary>Whether a type is a single value such as a number, an anonymous one, or a collection of such. Items and
-    /// members that are declared as <c>object</c> are checked when they are written.</summary>
-    private static bool IsPlain(Type type) => Describe(type) switch
-    {
-        { Kind: JsonTypeInfoKind.None } => true,
-        { Kind: JsonTypeInfoKind.Object } => IsAnonymous(type),
-        var collection => (type.IsArray || JsonFields.IsOfDotNet(type)) && IsPlain(collection.ElementType!),
-    };
-
     // A nullable struct has the kind of its struct, but that has a contract of its own.
     private static bool IsClass(JsonTypeInfo type) =>
         type.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(type.Type) is null;
@@ -151,59 +110,22 @@ internal static class JsonContracts
         else if (IsCollection(type)) JsonCollection.CompleteReading(type);
     }
 
-    private static void CompleteAndWatch(JsonTypeInfo type)
-    {
-        if (IsClass(type))
-        {
-            var members = new JsonClass(type);
-            members.CompleteReading();
-            members.WatchUnreadMembers();
-        }
-        else Complete(type);
-    }
-
     private static void CompleteForAnyCase(JsonTypeInfo type)
     {
-        CompleteAndWatch(type);
+        Complete(type);
         foreach (JsonPropertyInfo member in type.Properties)
         {
             if (HoldsNodes(member.PropertyType) && member.ObjectCreationHandling is null) Exempt(member);
         }
     }
 
-    private static void AddChecks(JsonTypeInfo type)
-    {
-        if (type.PolymorphismOptions is { } subclasses)
-        {
-            // A subclass without a discriminator reads back as its base class. Let the base class's check refuse it.
-            JsonDerivedType[] unnamed = [.. subclasses.DerivedTypes.Where(one => one.TypeDiscriminator is null)];
-            foreach (JsonDerivedType subclass in unnamed) subclasses.DerivedTypes.Remove(subclass);
-            subclasses.UnknownDerivedTypeHandling = JsonUnknownDerivedTypeHandling.FallBackToBaseType;
-            if (subclasses.DerivedTypes.Count == 0) type.PolymorphismOptions = null;
-        }
-        if (IsClass(type)) new JsonClass(type).AddChecks();
-        else if (IsCollection(type)) JsonCollection.AddChecks(type);
-    }
-
     [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
-    private sealed class UncheckedConverter<T> : JsonConverter<T>
+    private sealed class ExactCaseConverter<T> : JsonConverter<T>
     {
         public override T? Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
-            JsonSerializer.Deserialize<T>(ref reader, Unchecked);
+            JsonSerializer.Deserialize<T>(ref reader, ExactCase);
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            JsonSerializer.Serialize(writer, value, Unchecked);
-    }
-
-    [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
-    private sealed class WideningConverter<T> : JsonConverter<T>
-    {
-        private readonly Type _wider = JsonCollection.Widen(typeof(T));
-
-        public override T? Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
-            throw new NotSupportedException("The checked options only write.");
-
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            JsonSerializer.Serialize(writer, value, _wider, options);
+            JsonSerializer.Serialize(writer, value, ExactCase);
     }
 }

@@ -6,7 +6,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Converts objects to and from JSON. Without options of the caller, an object either reads back with all its public
-/// data, or is refused when it is written. <see cref="JsonContracts"/> has the rules.
+/// data, or is refused when it is written. <see cref="JsonContracts"/> has the rules for reading, and
+/// <see cref="JsonComparison"/> checks each write.
 /// </summary>
 /// <remarks>Grains.Interfaces compiles the files named Json*, so they use nothing else of ours.</remarks>
 internal static class JsonValues
@@ -17,27 +18,15 @@ internal static class JsonValues
     // JsonSerializer.IsReflectionEnabledByDefault is no test: it is false under `dotnet run app.cs`, too.
     private static readonly bool s_isTrimmed = Canary.IsTrimmed() || Canary.IsDotNetTrimmed();
 
-    private static readonly ConditionalWeakTable<Type, Type> s_widened = [];
-
     /// <param name="refusal">Makes the calling interface's exception for a bad argument, from its message.</param>
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
     public static byte[] Write<T>(T value, JsonSerializerOptions? json, Func<string, Exception> refusal)
     {
         if (json is not null) return JsonSerializer.SerializeToUtf8Bytes(value, json);
         RequireReflection();
-        try
-        {
-            // The reader of a whole value chooses its own kind of collection.
-            return s_widened.GetValue(typeof(T), JsonCollection.Widen) is var wider && wider != typeof(T)
-                ? JsonSerializer.SerializeToUtf8Bytes(value, wider, JsonContracts.Checked)
-                : JsonSerializer.SerializeToUtf8Bytes(value, JsonContracts.Checked);
-        }
-        catch (JsonLossException loss)
-        {
-            string where = JsonLossException.NameOf(typeof(T) == typeof(object) ? value!.GetType() : typeof(T))
-                + loss.Path?.TrimStart('$') + (loss.Member is null ? "" : $".{loss.Member}");
-            throw refusal($"{where} would not read back from JSON; nothing was sent. {loss.Message}");
-        }
+        if (JsonComparison.FindLoss(value, typeof(T), out byte[] bytes) is not var (reason, path)) return bytes;
+        string name = JsonShape.NameOf(typeof(T) == typeof(object) ? value!.GetType() : typeof(T));
+        throw refusal($"{name}{path} would not read back from JSON; nothing was sent. {reason}");
     }
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
