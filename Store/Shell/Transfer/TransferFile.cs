@@ -1,3 +1,5 @@
+using Orleans.Raft.Backups;
+
 namespace Orleans.Raft.Shell;
 
 /// <summary>Opens files. Its error messages name the file.</summary>
@@ -7,6 +9,8 @@ internal static class TransferFile
     public static string PathOf(Word word)
     {
         string path = word.ToText("the file name");
+        if (BackupPlace.IsNearMiss(path) && !Path.Exists(path))
+            throw new ShellException("BadArgument", BackupPlace.NearMissAdvice);
         if (path.Length > 0 && !path.Contains('\0')) return path;
         throw new ShellException("BadArgument", $"{word.Quoted} is not a file name; give the path of a file");
     }

@@ -142,6 +142,7 @@ internal sealed class BackupTextTarget : FuzzTarget
             Try(() => MarkSummary.Decode(input)), LineageRecord.Decode(input), StoreFamily.StoreOf(text),
             Try(() => BackupRecords.Lineage.Decode(input)), Try(() => BackupRecords.Writers.Decode(input)),
             LineageFiles.VersionOf(new PlacedFile(text, 1)) > 0 ? text : null,
+            BackupPlace.IsNearMiss(text) ? text : null,
         ];
         return new Reading(read.Any(found => found is not null));
     }

@@ -21,6 +21,35 @@ public sealed class BackupPlaceTests
         A_large_file_is_created_only_once, A_log_gives_each_position_to_one_segment,
     ];
 
+    [Theory]
+    [InlineData("DefaultEndpointsProtocol=https;AccountName=shop;AccountKey=secret/a==;EndpointSuffix=example")]
+    [InlineData("/backups/AccountKey=secret")]
+    [InlineData("UseDevelopmentStorage=secret")]
+    [InlineData("s3:secret")]
+    [InlineData(" S3:/secret/shop")]
+    [InlineData("s3//secret")]
+    [InlineData(@"azure:\\secret")]
+    [InlineData("arn:aws:s3:::secret")]
+    [InlineData("secret.s3.eu-west-1.amazonaws.com/shop")]
+    [InlineData("secret.blob.core.windows.net")]
+    [InlineData("shop/backups?sv=1&sig=secret")]
+    [InlineData("https://shop.example/backups?sig=secret")]
+    public void A_near_miss_of_an_address_is_refused_and_not_quoted(string text)
+    {
+        BackupException refusal = Assert.Throws<BackupException>(() => BackupPlace.Open(text));
+        Assert.DoesNotContain("secret", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("backups")]
+    [InlineData("s3/backups")]
+    [InlineData("./s3:bucket")]
+    [InlineData("/mnt/env=production/2027-01-05T10:00")]
+    [InlineData("shop-2027-01-05T10:00:00.bak")]
+    [InlineData(@"D:\backups")]
+    [InlineData(@"\\files\backups")]
+    public void An_ordinary_path_is_no_near_miss(string text) => Assert.True(BackupPlace.IsValid(text));
+
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_folder_keeps_the_contract()
     {
