@@ -1,11 +1,13 @@
+using Microsoft.AspNetCore.DataProtection;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 
 var builder = WebApplication.CreateBuilder(args);
 // In a large store, the second call activates each grain on the silo that writes its state fastest.
 builder.UseOrleans(silo => silo.UseOrleansRaft().UseOrleansRaftStatePlacement());
-// Cookies, logins and antiforgery tokens are then valid on every silo.
-builder.Services.AddDataProtection().PersistKeysToOrleansRaft();
+// Cookies, logins and antiforgery tokens are then valid on every silo. Without a name, they would end with each
+// deployment into a new folder.
+builder.Services.AddDataProtection().SetApplicationName("RaftApp").PersistKeysToOrleansRaft();
 var app = builder.Build();
 
 app.MapGet("/count", async (IGrainFactory grains) => $"{await grains.GetGrain<ICounter>("visits").Get()}\n");
