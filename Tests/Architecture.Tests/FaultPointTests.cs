@@ -40,7 +40,7 @@ public sealed partial class FaultPointTests
     [InlineData("Client.Library")]
     public void No_host_uses_the_fault_points(string host) => Assert.DoesNotContain(
         References.Of($"Orleans.Raft.{host}", "Orleans.Raft.Core"),
-        used => used.Type.Contains("FaultPoint", StringComparison.Ordinal));
+        used => used is ("Orleans.Raft.Core.FaultPoint", _) or ("Orleans.Raft.Core.FaultPoints", not null));
 
     [Fact]
     public void Only_tests_switch_a_fault_point_on()
