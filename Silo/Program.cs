@@ -14,10 +14,11 @@ arguments.Root.SetAction((parsed, _) =>
 });
 arguments.InitDatabase.SetAction(async (parsed, cancellation) =>
 {
-    IConfigurationRoot configuration = Configure(parsed);
-    string? database = SiloSettings.ReadDatabase(configuration, out IReadOnlyList<string> problems);
-    IReadOnlyList<Slot>? slots = SiloSettings.ReadSlots(configuration, out IReadOnlyList<string> more);
-    if (database is null || more.Count > 0) return StrictCommandLine.Refuse(string.Join(" ", problems.Concat(more)));
+    var reader = new SettingsReader(Configure(parsed));
+    string? database = reader.ReadDatabase();
+    IReadOnlyList<Slot>? slots = reader.ReadSlots();
+    if (database is null || reader.Problems.Count > 0)
+        return StrictCommandLine.Refuse(string.Join(" ", reader.Problems));
     return await WithDatabaseAsync(async () =>
     {
         Console.WriteLine(await new ClusterDatabase(database).PrepareAsync(cancellation));
@@ -26,8 +27,9 @@ arguments.InitDatabase.SetAction(async (parsed, cancellation) =>
 });
 arguments.AcceptDatabase.SetAction((parsed, _) =>
 {
-    IReadOnlyList<Slot>? slots = SiloSettings.ReadSlots(Configure(parsed), out IReadOnlyList<string> problems);
-    if (problems.Count > 0) return Task.FromResult(StrictCommandLine.Refuse(string.Join(" ", problems)));
+    var reader = new SettingsReader(Configure(parsed));
+    IReadOnlyList<Slot>? slots = reader.ReadSlots();
+    if (reader.Problems.Count > 0) return Task.FromResult(StrictCommandLine.Refuse(string.Join(" ", reader.Problems)));
     return WithDatabaseAsync(async () => Console.WriteLine(
         await new SlotDatabases(slots ?? []).AcceptAsync(parsed.GetValue(arguments.SlotToAccept)!)));
 });

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
@@ -7,19 +7,16 @@ namespace Orleans.Raft.Silo;
 /// checks.</summary>
 internal sealed class SiloArguments
 {
-    private static readonly string[] Flags =
-        ["NoFsync", "NoBalance", "Join", "ListenAny", "TlsOptionalClientCert", "AutoJoin", "KeepFormats",
-            "StoresData", "RefuseEmptyDisk"];
-
     private readonly List<(string Key, Func<ParseResult, string?> Value)> _settings = [];
     private readonly Option<bool> _verbose = new("--verbose") { Description =
         "Log elections, activations and similar events to standard error." };
 
     public SiloArguments()
     {
-        foreach ((string key, string name, string description) in SiloSettings.All)
+        foreach (Setting setting in SiloSettings.All.Where(setting => !setting.IsSecret))
         {
-            if (Flags.Contains(key))
+            (string key, string name, string? description) = (setting.Key, setting.Option, setting.Help);
+            if (setting.IsFlag)
             {
                 var flag = new Option<bool>(name) { Description = description };
                 // An explicit false is passed on too, so that it overrides the environment and the configuration file.
@@ -35,7 +32,8 @@ internal sealed class SiloArguments
             if (key == "Slots") AcceptDatabase.Options.Add(option);
         }
         Root.Options.Add(_verbose);
-        foreach (string key in SecuritySettings.Secrets) Root.Options.Add(RefuseSecret(key));
+        foreach (Setting secret in SiloSettings.All.Where(setting => setting.IsSecret))
+            Root.Options.Add(RefuseSecret(secret));
         AcceptDatabase.Arguments.Add(SlotToAccept);
         Root.Subcommands.Add(InitDatabase);
         Root.Subcommands.Add(AcceptDatabase);
@@ -62,11 +60,11 @@ internal sealed class SiloArguments
 
     /// <summary>Makes a hidden option that refuses a secret on the command line. Without it, the parser would print the
     /// secret as an unknown argument.</summary>
-    private static Option<string> RefuseSecret(string key)
+    private static Option<string> RefuseSecret(Setting secret)
     {
-        var option = new Option<string>(SecuritySettingException.OptionOf(key)) { Hidden = true };
+        var option = new Option<string>(secret.Option) { Hidden = true };
         option.Validators.Add(result => result.AddError($"{option.Name} would show the secret to other users of this "
-            + $"machine; use {option.Name}-file, or {SiloSettings.Section}__{key} in the environment."));
+            + $"machine; use {option.Name}-file, or {SiloSettings.Section}__{secret.Key} in the environment."));
         return option;
     }
 }

@@ -4,24 +4,22 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Where a silo is reached, and where it listens.</summary>
-internal sealed record SiloEndpoints(IPAddress Advertised, IPEndPoint Silo, IPEndPoint Gateway, IPEndPoint? Health)
+/// <summary>Where a silo is reached, and where it listens. An endpoint that it does not have is null.</summary>
+internal sealed record SiloEndpoints(
+    IPAddress Advertised, IPEndPoint Silo, IPEndPoint? Gateway, IPEndPoint? Health, IPEndPoint? Http)
 {
-    public IPEndPoint? Http { get; init; }
-
     /// <summary>Finds the address that the silo's host name has now.</summary>
     /// <exception cref="ArgumentException">The host name has no address.</exception>
     public static async Task<SiloEndpoints> ResolveAsync(SiloSettings settings, CancellationToken cancellationToken)
     {
-        IPAddress advertised = await ResolveAsync(settings.Network.Address, settings.Clustering.Seeds, cancellationToken);
+        (OrleansRaftSiloOptions shared, ProgramOptions own) = (settings.Shared, settings.Own);
+        IPAddress advertised = await ResolveAsync(shared.Address!, shared.Seeds, cancellationToken);
         IPAddress any = advertised.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any;
-        IPAddress listens = settings.Network.ListensOnAny ? any : advertised;
-        return new SiloEndpoints(advertised, new IPEndPoint(listens, settings.Network.SiloPort),
-            new IPEndPoint(listens, settings.Network.GatewayPort),
-            settings.Network.HealthPort is { } health ? new IPEndPoint(any, health) : null)
-        {
-            Http = settings.Network.HttpPort is { } http ? new IPEndPoint(listens, http) : null,
-        };
+        IPAddress listens = own.ListenAny ? any : advertised;
+        return new SiloEndpoints(advertised, new IPEndPoint(listens, shared.SiloPort!.Value),
+            At(listens, shared.GatewayPort), At(any, own.HealthPort), At(listens, own.Http));
+
+        static IPEndPoint? At(IPAddress address, int? port) => port > 0 ? new IPEndPoint(address, port.Value) : null;
     }
 
     /// <summary>Describes the first port that another program uses; null if all are free.</summary>

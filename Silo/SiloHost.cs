@@ -2,16 +2,15 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue.RocksDb;
 using Orleans.Raft.Server;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Puts a silo together from its settings.</summary>
+/// <summary>Builds the host of an application that has the store, and no grains or providers of its own.</summary>
 internal static class SiloHost
 {
     /// <summary>
@@ -34,38 +33,37 @@ internal static class SiloHost
         // Standard output is for the program that starts the silo.
         builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         builder.Services.AddSingleton<IHostLifetime, NoSignalsLifetime>();
-        builder.Services.AddSiloHealth();
         // Started before the silo, and stopped after it.
-        if (settings.Collector is { } collector)
+        if (settings.Own.Collector is { } collector)
             builder.Services.AddHostedService(_ =>
-                new TelemetryExport(collector, settings.Name, settings.Clustering.ClusterId));
+                new TelemetryExport(collector, settings.Name, settings.Own.ClusterId));
         builder.UseOrleans(silo => Configure(silo, settings, endpoints));
         return builder.Build();
     }
 
     private static void Configure(ISiloBuilder silo, SiloSettings settings, SiloEndpoints endpoints)
     {
-        silo.Configure<ClusterOptions>(cluster =>
-        {
-            cluster.ClusterId = settings.Clustering.ClusterId;
-            cluster.ServiceId = settings.Clustering.ClusterId;
-        });
+        // Resolving the host name again could give another address than the one that the silo listens on.
+        settings.Shared.Address = $"{endpoints.Advertised}";
+        silo.Services.AddSingleton(Options.Create(settings.Shared));
+        silo.Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = settings.Own.ClusterId);
         silo.Configure<SiloOptions>(options => options.SiloName = settings.Name.Value);
         silo.Configure<GrainDirectoryOptions>(directory => directory.CacheSize = DirectoryCacheSize);
         silo.Configure<EndpointOptions>(options =>
         {
             options.AdvertisedIPAddress = endpoints.Advertised;
-            options.SiloPort = settings.Network.SiloPort;
-            options.GatewayPort = settings.Network.GatewayPort;
+            options.SiloPort = endpoints.Silo.Port;
+            options.GatewayPort = endpoints.Gateway?.Port ?? 0;
             options.SiloListeningEndpoint = endpoints.Silo;
             options.GatewayListeningEndpoint = endpoints.Gateway;
         });
-        silo.AddBackups(_ => settings.Backups);
-        silo.UseOrleansRaftSecurity().AddClustering(settings);
+        silo.AddClustering(settings);
         // Short, so that a frame to a host that is gone is soon dropped; but a busy process's first handshake is slow.
         silo.Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = TimeSpan.FromSeconds(3));
-        silo.AddOrleansRaft(raft => ConfigureStore(raft, settings));
-        if (settings is { Storage.Slots: not null, Clustering.Database: { } database })
+        // No grain depends on the store, so the start does not wait for it. The gateway and the dashboard then also
+        // work in a cluster that cannot serve.
+        silo.AddStore((store, _) => PlaceStore(store, settings));
+        if (settings is { Slots: not null, Own.Database: { } database })
             silo.AddAdoNetGrainStorage(OrleansRaftOptions.SlotStorage, options =>
             {
                 options.Invariant = ClusterDatabase.Invariant;
@@ -73,39 +71,29 @@ internal static class SiloHost
             });
     }
 
-    internal static void ConfigureStore(OrleansRaftOptions raft, SiloSettings settings)
+    private static void PlaceStore(OrleansRaftOptions store, SiloSettings settings)
     {
-        (FormationSettings formation, StorageSettings storage) = (settings.Formation, settings.Storage);
-        raft.Nodes = formation.FormsWithAllSlots || formation.FindsNodes ? [] : formation.Nodes;
-        raft.FindsNodes = formation.FindsNodes;
-        raft.HasDefaultNodes = formation.HasDefaultNodes;
-        raft.StoresData = storage.StoresData;
-        raft.StopWithin = settings.StopWithin;
-        raft.Joins = formation.Joins;
-        raft.KeepFormats = formation.KeepsFormats;
-        raft.Groups = formation.Groups;
-        raft.SplitKeys = formation.SplitKeys;
-        raft.Zone = settings.Zone;
-        raft.Controller = settings.Controller;
-        raft.Engine = storage.Engine;
-        raft.DiskEngine = RocksDbEngine.Instance;
-        raft.LogSegmentBytes = storage.LogSegmentBytes;
-        raft.Replica = raft.Replica with
+        FormationSettings formation = settings.Formation;
+        store.Nodes = formation.FormsWithAllSlots || formation.FindsNodes ? [] : formation.Nodes;
+        store.FindsNodes = formation.FindsNodes;
+        store.HasDefaultNodes = formation.HasDefaultNodes;
+        store.Joins = formation.Joins;
+        if (settings.Slots is not { } slots)
         {
-            SnapshotLogBytes = storage.SnapshotLogBytes,
-            MemoryLimitBytes = storage.MemoryLimitBytes,
-        };
-        raft.Slots = storage.Slots?.Select(slot => new SlotOptions(slot.Name, slot.Zone)).ToArray();
-        raft.OpenStorage = storage.Slots is { } slots
-            ? new SlotDatabases(slots).OpenAsync
-            : (name, context) => OpenFolderAsync(storage, name.Value, context);
+            store.OpenStorage = (_, context) => OpenFolderAsync(settings, context);
+            return;
+        }
+        store.Slots = [.. slots.Select(slot => new SlotOptions(slot.Name, slot.Zone))];
+        store.OpenStorage = new SlotDatabases(slots).OpenAsync;
+        // A slot outlives its silo.
+        store.Controller = store.Controller with { SelfRepair = null };
     }
 
-    private static async Task<INodeStorage> OpenFolderAsync(StorageSettings storage, string name, StorageContext context)
+    private static async Task<INodeStorage> OpenFolderAsync(SiloSettings settings, StorageContext context)
     {
-        string directory = Path.GetFullPath(storage.StoreDirectoryOf(new NodeName(name)));
+        string directory = Path.GetFullPath(settings.StoreDirectory);
         INodeStorage opened = await NodeStorage.OpenOwnedAsync(
-            new LocalDisk(directory, new LocalDiskOptions { FlushToDisk = storage.FlushToDisk }), context);
+            new LocalDisk(directory, new LocalDiskOptions { FlushToDisk = !settings.Own.NoFsync }), context);
         GitIgnore.TryAdd(Path.GetDirectoryName(directory)!, $"/{Path.GetFileName(directory)}/", "/membership.json*");
         return opened;
     }

@@ -37,7 +37,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         using IHost host = SiloHost.Build(settings, endpoints, configuration);
         await using var probes = new HealthServer();
         if (await StartAsync(host, probes, endpoints, signals.First, starting.Token) is { } exitCode) return exitCode;
-        if (!settings.Storage.FlushToDisk)
+        if (settings.Own.NoFsync)
             await Console.Error.WriteLineAsync("Warning: --no-fsync acknowledges writes before they are on the disk; a "
                 + "power failure may lose acknowledged writes.");
         Console.WriteLine($"ready {settings.Name}");
@@ -74,7 +74,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         {
             if (endpoints.Health is { } port)
                 await probes.StartAsync(port, host.Services.GetRequiredService<OrleansRaftHealth>(), cancellationToken);
-            if (settings.Clustering.UsesSeeds) await host.StartAsync(cancellationToken);
+            if (settings.UsesSeeds) await host.StartAsync(cancellationToken);
             else await EnterClusterAsync(host, endpoints, cancellationToken);
             isStarted = true;
             // The dashboard must also show a cluster that cannot serve.
@@ -111,25 +111,25 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         {
             // A host that did not finish starting cannot be stopped. Disposing it stops the services that did start.
             if (isStarted) await host.StopAsync(CancellationToken.None);
-            return Refuse("Start", $"{settings.Name} with data in "
-                + $"{settings.Storage.StoreDirectoryOf(settings.Name)}: {RootOf(failure).Message}");
+            return Refuse("Start", $"{settings.Name} with data in {settings.StoreDirectory}: "
+                + RootOf(failure).Message);
         }
     }
 
     private async Task StartWebAsync(IServiceProvider services, SiloEndpoints endpoints)
     {
         if (endpoints.Http is not { } http) return;
-        _web = await SiloWeb.StartAsync(services, http, settings.Network.Hosts);
+        _web = await SiloWeb.StartAsync(services, http, settings.Own.HostNames);
         await Console.Error.WriteLineAsync($"The dashboard is at {_web.Address}/");
     }
 
     private async Task EnterClusterAsync(IHost host, SiloEndpoints endpoints, CancellationToken cancellationToken)
     {
-        if (settings.Clustering.Database is { } database)
+        if (settings.Own.Database is { } database)
             await new ClusterDatabase(database).CheckAsync(cancellationToken);
         OneNameMembershipTable table = host.Services.GetRequiredService<OneNameMembershipTable>();
         var entrance = new SiloEntrance(table, settings.Name,
-            new IPEndPoint(endpoints.Advertised, settings.Network.SiloPort), TimeProvider.System,
+            new IPEndPoint(endpoints.Advertised, endpoints.Silo.Port), TimeProvider.System,
             warning => Console.Error.WriteLine($"Warning: {warning}"));
         host.Services.GetRequiredService<SiloIdentity>().Offer(await entrance.EnterAsync(cancellationToken));
         // If two silos with the same name enter at the same moment, the table refuses the second one.
@@ -140,24 +140,24 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
     /// cluster.</summary>
     private async Task<int> StopAsync(IHost host)
     {
-        _ = EndInTimeAsync();
         SiloNodes nodes = host.Services.GetRequiredService<SiloNodes>();
+        TimeSpan stopWithin = nodes.Options.StopWithin;
+        _ = EndInTimeAsync(LimitOfStop(stopWithin));
         long start = TimeProvider.System.GetTimestamp();
         await Task.WhenAll(nodes.AgreeToStopAsync(CancellationToken.None), host.Services.GetService<SeedGroup>()
             ?.AgreeToStopAsync(nodes.Options.AgreeWithin, CancellationToken.None) ?? Task.CompletedTask);
-        TimeSpan rest = settings.StopWithin - TimeProvider.System.GetElapsedTime(start);
+        TimeSpan rest = stopWithin - TimeProvider.System.GetElapsedTime(start);
         int left = await nodes.HandOverAsync(rest > TimeSpan.Zero ? rest : TimeSpan.Zero);
         if (left > 0)
             await Console.Error.WriteLineAsync($"Warning: {settings.Name} stops and still leads {left} group(s) that no "
-                + $"other silo took over within {settings.StopWithin.TotalSeconds} s; they elect another leader.");
+                + $"other silo took over within {stopWithin.TotalSeconds} s; they elect another leader.");
         if (_web is not null) await _web.DisposeAsync();
         await host.StopAsync(CancellationToken.None);
         return 0;
     }
 
-    private async Task EndInTimeAsync()
+    private async Task EndInTimeAsync(TimeSpan limit)
     {
-        TimeSpan limit = LimitOfStop(settings.StopWithin);
         await Task.Delay(limit);
         StopSignals.EndAtOnce($"{settings.Name} did not stop within {limit.TotalSeconds} s");
     }

@@ -13,29 +13,13 @@ internal static class SiloClustering
 {
     public static void AddClustering(this ISiloBuilder silo, SiloSettings settings)
     {
-        if (settings.Clustering.UsesSeeds) AddSeeds(silo, settings);
-        else AddSharedTable(silo, settings.Clustering);
+        if (settings.UsesSeeds) silo.Services.AddSeedClustering();
+        else AddSharedTable(silo, settings.Own);
+        if (settings.Formation.FindsNodes && settings.Shared.StoresData)
+            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Planning>();
     }
 
-    private static void AddSeeds(ISiloBuilder silo, SiloSettings settings)
-    {
-        silo.Services.AddSeedClustering();
-        if (settings.Formation.FindsNodes && settings.Storage.StoresData)
-            silo.Services.AddSingleton<StoreFormation>()
-                .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Planning>();
-        silo.Configure<OrleansRaftSiloOptions>(options =>
-        {
-            options.Seeds = settings.Clustering.Seeds;
-            options.SeedPort = settings.Clustering.SeedPort;
-            options.SeedEpoch = settings.Clustering.SeedEpoch;
-            options.FirstSilos = settings.Clustering.FirstSilos;
-            options.Replicas = settings.Controller.Placement.ReplicaCount;
-            options.StoresData = settings.Storage.StoresData;
-            options.DataDirectory = settings.Storage.ClusteringDirectoryOf(settings.Name);
-        });
-    }
-
-    private static void AddSharedTable(ISiloBuilder silo, ClusteringSettings settings)
+    private static void AddSharedTable(ISiloBuilder silo, ProgramOptions settings)
     {
         silo.Configure<ClusterMembershipOptions>(membership =>
         {
@@ -51,7 +35,7 @@ internal static class SiloClustering
                 options.ConnectionString = database;
             });
         silo.Services.AddMembership(services => settings.Database is null
-            ? new FileMembershipTable(settings.Membership)
+            ? new FileMembershipTable(settings.MembershipFile)
             : ActivatorUtilities.CreateInstance<AdoNetClusteringTable>(services), SiloEntrance.UnheardLimit);
     }
 

@@ -1,87 +1,134 @@
-using System.Globalization;
+using System.Net;
 using Microsoft.Extensions.Configuration;
-using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
+using static Orleans.Raft.Silo.ProgramOptions;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Reads values of the section <see cref="SiloSettings.Section"/> and collects what is wrong with
-/// them.</summary>
-internal sealed class SettingsReader(IConfigurationSection section)
+/// <summary>Binds the shared options and the program's own, checks that they fit together, and collects what is wrong.
+/// </summary>
+internal sealed class SettingsReader(IConfiguration configuration)
 {
-    private readonly List<string> _problems = [];
+    private const string Section = OrleansRaftSiloOptions.Section;
 
-    public IReadOnlyList<string> Problems => _problems;
+    private readonly IConfigurationSection _section = configuration.GetSection(Section);
+    private readonly OrleansRaftSiloOptions _shared =
+        new() { Address = "127.0.0.1", SiloPort = 11111, GatewayPort = 30000 };
+    private readonly ProgramOptions _own = new();
+    private readonly List<string?> _problems = [];
 
-    public bool Has(string key) => section.GetSection(key).ReadList() is not null;
+    public IReadOnlyList<string> Problems => [.. _problems.OfType<string>().Select(NameOption)];
 
-    /// <summary>A JSON array counts as its items, separated by commas.</summary>
-    public string Text(string key, string otherwise) => section.GetSection(key).ReadList() ?? otherwise;
-
-    public bool Flag(string key)
+    /// <summary>The result can be used only if there are no <see cref="Problems"/>.</summary>
+    public SiloSettings ReadAll()
     {
-        if (section[key] is not { } text) return false;
-        bool known = bool.TryParse(text, out bool value);
-        Check(key, known, "true or false");
-        return value;
+        SiloOptionsReader.ReadShared(_section, _shared);
+        _problems.AddRange(All.Select(setting => setting.Read(_section, _own)));
+        _problems.AddRange(All.Select(setting => setting.FindProblem(_own)));
+        IReadOnlyList<Slot>? slots = ReadSlots();
+        ReadClustering(slots);
+        CheckPorts();
+        FormationSettings formation = FormationSettings.Of(_shared, _own, slots);
+        CheckFormation(formation, slots);
+        string? directory = TextOf("DataDirectory");
+        _shared.Name ??= formation.FindsNodes || !_shared.StoresData ? ChooseName(directory) : null;
+        // The directory with the silo's name belongs to the store alone.
+        _shared.DataDirectory = directory ?? Path.Combine(_own.Data, $"{_shared.Name}.clustering");
+        string store = directory is null
+            ? Path.Combine(_own.Data, _shared.Name ?? "")
+            : Path.Combine(directory, "store");
+        _problems.AddRange(_shared.Validate());
+        _problems.Add(SecuritySettings.FindProblem(_section));
+        return new SiloSettings(_shared, _own, formation, store, slots);
     }
 
-    public int? Number(string key, int? otherwise, int least, int most)
+    /// <summary>Null if there are no slots, or if there is a problem.</summary>
+    public IReadOnlyList<Slot>? ReadSlots()
     {
-        if (section[key] is not { } text) return otherwise;
-        bool valid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int value)
-            && value >= least && value <= most;
-        Check(key, valid, $"a number from {least} to {most}");
-        return valid ? value : otherwise;
-    }
-
-    public Uri? Endpoint(string key)
-    {
-        if (section[key] is not { } text) return null;
-        bool valid = Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri.Scheme is "http" or "https";
-        Check(key, valid, "a URL that begins with http:// or https://");
-        return uri;
-    }
-
-    public IReadOnlyList<Slot>? Slots()
-    {
-        if (section["Slots"] is not { } path) return null;
+        if (TextOf("Slots") is not { } path) return null;
         IReadOnlyList<Slot>? slots = SlotFile.Read(path, out string problem);
         Check("Slots", slots is not null, $"a file of slots ({problem})");
         return slots;
     }
 
-    public string? Database()
+    /// <summary>The connection string of the clustering database; null if it is missing or wrong.</summary>
+    public string? ReadDatabase()
     {
-        const string Name = "Database (--database, or by the environment OrleansRaft__Database)";
-        if (ConnectionText.ProblemOf(section["Database"]) is not { } problem) return section["Database"];
-        _problems.Add($"{SiloSettings.Section}:{Name} {problem}.");
+        if (ConnectionText.ProblemOf(_section["Database"]) is not { } problem) return _section["Database"];
+        _problems.Add($"{Section}:Database {problem}. The environment can hold it as {Section}__Database.");
         return null;
     }
 
-    /// <summary>Reads those of the <see cref="SharedSettings"/> that go to the store. Bad values are left out.</summary>
-    public OrleansRaftOptions Store()
+    /// <summary>Puts the option behind the key with which a problem begins.</summary>
+    private static string NameOption(string problem)
     {
-        SharedSetting[] given = [.. SharedSettings.All.Where(setting => setting.ToStore is not null && Has(setting.Key))];
-        (OrleansRaftSiloOptions all, OrleansRaftSiloOptions valid) = (new(), new());
-        string?[] broken = [.. given.Select(setting =>
-            setting.Range is not null && !int.TryParse(Text(setting.Key, ""), NumberStyles.None, null, out _)
-                ? setting.RangeRule
-                : setting.Read(Text(setting.Key, ""), all))];
-        foreach ((SharedSetting setting, string? unreadable) in given.Zip(broken))
-        {
-            if ((unreadable ?? setting.FindProblem(all)) is { } rule) Check(setting.Key, valid: false, rule);
-            else setting.Read(Text(setting.Key, ""), valid);
-        }
-        var store = new OrleansRaftOptions();
-        SharedSettings.Apply(valid, store);
-        return store;
+        string path = problem.Split(' ', 2)[0].TrimEnd(':');
+        return SiloSettings.All.FirstOrDefault(setting => path == $"{Section}:{setting.Key}") is { IsSecret: false } own
+            ? problem.Insert(path.Length, $" ({own.Option})")
+            : problem;
     }
 
-    public void Check(string key, bool valid, string rule)
+    private void ReadClustering(IReadOnlyList<Slot>? slots)
     {
-        string option = SiloSettings.All.First(o => o.Key == key).Option;
-        if (!valid) _problems.Add($"{SiloSettings.Section}:{key} ({option}) is '{Text(key, "")}'; it must be {rule}.");
+        if (_shared.Seeds is not null && TextOf("Clustering") is null) _own.Clustering = BySeeds;
+        bool usesSeeds = _own.Clustering == BySeeds;
+        foreach (string key in (string[])["Seeds", "SeedPort", "SeedEpoch", "FirstSilos"])
+            Check(key, usesSeeds || TextOf(key) is null, $"left out unless --clustering is {BySeeds}");
+        // Unlike an application, the program does not run alone if no seed is named.
+        if (usesSeeds) _shared.Seeds ??= "";
+        Check("Slots", slots is null || _own.Clustering == PostgreSql, $"left out unless --clustering is {PostgreSql}");
+        _own.Database = _own.Clustering == PostgreSql ? ReadDatabase() : null;
+    }
+
+    private void CheckPorts()
+    {
+        int?[] taken = [_shared.SiloPort, _shared.GatewayPort];
+        Check("HealthPort", !taken.Contains(_own.HealthPort),
+            "a port other than SiloPort (--silo-port) and GatewayPort (--gateway-port)");
+        Check("Http", _own.Http is null || !taken.Append(_own.HealthPort).Contains(_own.Http),
+            "a port other than those of --silo-port, --gateway-port and --health-port");
+    }
+
+    private void CheckFormation(FormationSettings formation, IReadOnlyList<Slot>? slots)
+    {
+        bool hasName = _shared.Name is { Length: > 0 };
+        if (slots is not null)
+        {
+            Check("Name", hasName, "the silo's name");
+            Check("Nodes", formation.Nodes.All(node => slots.Any(slot => slot.Name == node)),
+                $"names of slots ({string.Join(',', slots.Select(slot => slot.Name))})");
+            Check("Join", !formation.Joins, "left out with Slots (--slots): silos join and leave automatically");
+            Check("StoresData", _shared.StoresData, "left out with Slots (--slots)");
+            return;
+        }
+        if (formation.FindsNodes || !_shared.StoresData) return;
+        string others = string.Join(", ", formation.Nodes);
+        bool isOneOfThem = formation.Nodes.Any(node => node.Value == _shared.Name);
+        if (formation.Joins) Check("Name", hasName && !isOneOfThem,
+            $"a name other than those of --nodes ({others}), as this silo joins them (--join)");
+        else Check("Name", isOneOfThem, $"one of the silos' names ({others}), or this silo joins them (--join)");
+    }
+
+    /// <summary>The name in the silo's own directory, or else one that is made from the host's name.</summary>
+    private string? ChooseName(string? directory)
+    {
+        if ((_shared.StoresData && directory is null) || !IsPath(directory ?? ".")) return Dns.GetHostName();
+        try
+        {
+            return new SiloFolder(directory ?? ".", _shared.StoresData).ChooseName(configured: null);
+        }
+        catch (Exception failure) when (failure is InvalidDataException or IOException or UnauthorizedAccessException)
+        {
+            Check("DataDirectory", isValid: false, $"a directory that can be read ({failure.Message})");
+            return null;
+        }
+    }
+
+    private string? TextOf(string key) => _section.GetSection(key).ReadList();
+
+    private void Check(string key, bool isValid, string rule)
+    {
+        if (!isValid) _problems.Add(OrleansRaftSiloOptions.Describe(key, TextOf(key), rule));
     }
 }

@@ -270,32 +270,33 @@ public sealed class FuzzTests(ITestOutputHelper output)
         protected override void RequireMeant(Said said, string[] rest, object meaning)
         {
             var settings = (SiloSettings)meaning;
+            Grains.OrleansRaftOptions store = settings.ApplyToStore();
             RequireNothing(rest);
             said.Require("--name", settings.Name.Value, null);
-            said.Require("--data", settings.Storage.Data, "./data");
-            said.Require("--groups", settings.Formation.Groups, null);
-            said.Require("--silo-port", settings.Network.SiloPort, 11111);
-            said.Require("--gateway-port", settings.Network.GatewayPort, 30000);
-            said.Require("--cluster-id", settings.Clustering.ClusterId, "orleans-raft");
-            said.Require("--membership", settings.Clustering.Membership,
-                Path.Combine(settings.Storage.Data, "membership.json"));
-            said.Require("--log-segment", settings.Storage.LogSegmentBytes >> 20, 32);
-            said.Require("--snapshot-after", settings.Storage.SnapshotLogBytes >> 20, 32L);
-            var placement = settings.Controller.Placement;
+            said.Require("--data", settings.Own.Data, "./data");
+            said.Require("--groups", store.Groups, null);
+            said.Require("--silo-port", settings.Shared.SiloPort, 11111);
+            said.Require("--gateway-port", settings.Shared.GatewayPort, 30000);
+            said.Require("--cluster-id", settings.Own.ClusterId, "orleans-raft");
+            said.Require("--membership", settings.Own.MembershipFile,
+                Path.Combine(settings.Own.Data, "membership.json"));
+            said.Require("--log-segment", store.LogSegmentBytes >> 20, 32);
+            said.Require("--snapshot-after", store.Replica.SnapshotLogBytes >> 20, 32L);
+            var placement = store.Controller.Placement;
             said.Require("--replicas", placement.ReplicaCount, 3);
             said.Require("--split-size", placement.SplitBytes >> 20, 64L);
             said.Require("--merge-size", placement.MergeBytes >> 20, 0L);
             said.Require("--gone-after", (long)placement.GoneAfter.TotalSeconds, 600L);
             said.Require("--moves", placement.MaxMoves, 4);
-            said.Require("--no-balance", !settings.Controller.IsBalanceOn, false);
-            said.Require("--zone", settings.Zone, "");
+            said.Require("--no-balance", !store.Controller.IsBalanceOn, false);
+            said.Require("--zone", store.Zone, "");
             said.Require("--join", settings.Formation.Joins, false);
-            said.Require("--no-fsync", !settings.Storage.FlushToDisk, false);
-            said.Require("--address", settings.Network.Address, "127.0.0.1");
-            said.Require("--listen-any", settings.Network.ListensOnAny, false);
-            said.Require("--health-port", settings.Network.HealthPort, null);
-            said.Require("--stop-within", (long)settings.StopWithin.TotalSeconds, 15L);
-            if (settings.Clustering.Database is not null) throw new FindingException("a database that nobody gave");
+            said.Require("--no-fsync", settings.Own.NoFsync, false);
+            said.Require("--address", settings.Shared.Address, "127.0.0.1");
+            said.Require("--listen-any", settings.Own.ListenAny, false);
+            said.Require("--health-port", settings.Own.HealthPort, null);
+            said.Require("--stop-within", (long)store.StopWithin.TotalSeconds, 15L);
+            if (settings.Own.Database is not null) throw new FindingException("a database that nobody gave");
         }
     }
 

@@ -9,13 +9,14 @@ namespace Orleans.Raft.Server;
 /// <summary>Registers scheduled and continuous backups, the restore at the start, and the standby.</summary>
 internal static class BackupServices
 {
-    public static void AddBackups(this ISiloBuilder silo, Func<IServiceProvider, BackupSettings> settings)
+    public static void AddBackups(this ISiloBuilder silo)
     {
         IServiceCollection services = silo.Services;
         DeferringLifecycle.AddTo(silo);
         HeldGrainCalls.AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, KeepAllWarning>();
-        services.AddSingleton(settings).AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
+        services.AddSingleton(provider => SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>()));
+        services.AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ServingDriver>(provider,
             provider.GetRequiredService<SiloStore>().CreateRestoreClient(), provider.GetRequiredService<ILogger<ServingDriver>>()));
         services.AddSingleton(provider => GateOf(provider, ServingPhase.Serving));

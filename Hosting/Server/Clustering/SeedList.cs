@@ -76,6 +76,9 @@ internal sealed class SeedList(OrleansRaftSiloOptions options, string hostName, 
         if (!options.StoresData)
             return seeds.Length > 0 ? (seeds, null) : throw OrleansRaftSiloOptions.Refuse("Seeds", "",
                 "set for a silo that stores no data, because such a silo cannot run alone");
+        if (options.Name.AsSpan().ContainsAny(Path.GetInvalidFileNameChars()))
+            throw OrleansRaftSiloOptions.Refuse("Name", options.Name,
+                "a name that a folder can have, because a seed's folder is named after its silo");
         IPAddress advertised = endpoints.AdvertisedIPAddress;
         IPAddress listens = endpoints.SiloListeningEndpoint?.Address ?? advertised;
         bool listensOnAll = listens.Equals(IPAddress.Any) || listens.Equals(IPAddress.IPv6Any);

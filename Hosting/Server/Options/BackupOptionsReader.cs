@@ -13,6 +13,23 @@ internal static class BackupOptionsReader
     /// <summary>The keys directly in the section.</summary>
     public static readonly IReadOnlyList<string> Keys = ["Backup", RestoreFrom, RestoreAt, Follow];
 
+    public static IReadOnlyList<Setting> All { get; } =
+    [
+        new(To, "Where the cluster writes backups: a folder that all silos share, or s3://BUCKET/PREFIX "
+            + "(default: nowhere)."),
+        new(Every, "The time between two backups, such as 5m (default 1h)."),
+        new(Keep, "How long backups stay, or how many (default 7d)."),
+        new(KeyFile, "The file with the key that encrypts backups."),
+        new(Continuous, "true to ship the changes every second, instead of one backup at a time."),
+        new(ShipEvery, "The time between two cuts of a continuous backup (default 1s)."),
+        new(KeepAll, "How long every cut of a continuous backup stays (default 1d)."),
+        new(Follow, "The destination of another cluster's continuous backup, which a new cluster follows as a "
+            + "standby."),
+        new(RestoreFrom, "A destination of backups, or one backup, from which a new cluster is restored before it "
+            + "serves."),
+        new(RestoreAt, "Restore the last backup up to this time, such as 2026-03-01T14:30:00Z (default: the latest)."),
+    ];
+
     public static void Read(IConfigurationSection section, OrleansRaftSiloOptions options)
     {
         OrleansRaftBackupOptions backup = options.Backup;
@@ -27,7 +44,7 @@ internal static class BackupOptionsReader
         if (options.RestoreAt is null && Text(RestoreAt) is { } moment)
             options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(RestoreAt, moment, momentRule));
         // If a key were misspelt and ignored, there would be no backups, or unencrypted ones.
-        string[] known = [To, Every, Keep, KeyFile, Continuous, ShipEvery, KeepAll];
+        string[] known = [.. All.Select(setting => setting.Key).Except(Keys)];
         options.ReadProblems.AddRange(section.GetSection("Backup").AsEnumerable()
             .Where(setting => !string.IsNullOrEmpty(setting.Value)
                 && !known.Contains(setting.Key[(section.Path.Length + 1)..], StringComparer.OrdinalIgnoreCase))

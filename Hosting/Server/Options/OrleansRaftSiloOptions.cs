@@ -13,14 +13,8 @@ public sealed class OrleansRaftSiloOptions
 {
     internal const string Section = "OrleansRaft";
 
-    internal const string SeedsRule =
-        "different hosts separated by commas, each with or without a port, such as host-a,host-b:11110";
-
     internal const int MaxSeedEpoch = 100;
-    internal const int MaxFirstSilos = 99;
     internal const string EngineRule = "Disk or Memory";
-
-    internal const string NameRule = "1 to 100 letters, digits, '.', '-' or '_'";
 
     /// <summary>The hosts whose silos keep the membership table, separated by commas: <c>host-a,host-b,host-c</c>. A
     /// host may have a port, which is 11110 otherwise. One DNS name may stand for all of them; see
@@ -110,8 +104,8 @@ public sealed class OrleansRaftSiloOptions
     /// 600. Default: 15.</summary>
     public int? StopWithin { get; set; }
 
-    /// <summary>Whether the cluster keeps the previous version's formats for as long as this is set on any silo.
-    /// Default: false, so <see cref="KeepFormatsFor"/> decides.</summary>
+    /// <summary>While this is set on any silo, the cluster switches to no formats newer than those of 0.7.0, so that it
+    /// can go back to that version. Default: false, so <see cref="KeepFormatsFor"/> decides.</summary>
     public bool KeepFormats { get; set; }
 
     /// <summary>For how many seconds an upgraded cluster keeps the previous version's formats, so that it can go back.
@@ -163,8 +157,7 @@ public sealed class OrleansRaftSiloOptions
     public IReadOnlyList<string> Validate()
     {
         List<string> problems = [.. ReadProblems, .. BackupOptionsReader.FindProblems(this)];
-        foreach (SharedSetting setting in SharedSettings.All)
-            if (setting.FindProblem(this) is { } rule) problems.Add(Describe(setting.Key, setting.ValueIn(this), rule));
+        problems.AddRange(SharedSettings.All.Select(setting => setting.FindProblem(this)).OfType<string>());
         if (string.IsNullOrWhiteSpace(DataDirectory) || DataDirectory.Contains('\0') || File.Exists(DataDirectory))
             problems.Add(Describe(nameof(DataDirectory), DataDirectory, "the path of a directory"));
         if (Instance is < 0 or > Instances.Max)
@@ -190,21 +183,4 @@ public sealed class OrleansRaftSiloOptions
 
     internal static OrleansConfigurationException Refuse(string key, object? value, string rule) =>
         new(Describe(key, value, rule));
-
-    internal static bool AreSeeds(string list)
-    {
-        HostAddress?[] seeds =
-            [.. list.Split(',', StringSplitOptions.TrimEntries).Select(seed => HostAddress.Parse(seed))];
-        return seeds.All(seed => seed is not null && IsHost(seed.Host)) && AreDistinct(seeds);
-    }
-
-    internal static bool AreDistinct<T>(T[] items) => items.Distinct().Count() == items.Length;
-
-    internal static bool IsName(string name) =>
-        name.Length is > 0 and <= 100
-            && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_');
-
-    internal static bool IsHost(string host) => IPAddress.TryParse(host, out IPAddress? address)
-        ? !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
-        : Uri.CheckHostName(host) == UriHostNameType.Dns;
 }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
@@ -9,23 +8,26 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCollection? services = null)
     : IConfigureOptions<OrleansRaftSiloOptions>, IValidateOptions<OrleansRaftSiloOptions>
 {
-    /// <summary>The <c>Silo</c> program needs none of the last three.</summary>
-    private static readonly SharedSetting[] s_settings =
-        [.. SharedSettings.All, new("Instance"), new("Recovering"), new("BeginEmpty")];
+    /// <summary>The settings that the <c>Silo</c> program does not have.</summary>
+    private static readonly Setting<OrleansRaftSiloOptions>[] s_ofApplications =
+        [new("Instance"), new("Recovering"), new("BeginEmpty")];
+
+    /// <summary>Reads what an application and the <c>Silo</c> program share.</summary>
+    public static void ReadShared(IConfigurationSection section, OrleansRaftSiloOptions options)
+    {
+        Read(SharedSettings.All, section, options);
+        BackupOptionsReader.Read(section, options);
+    }
 
     public void Configure(OrleansRaftSiloOptions options)
     {
         IConfigurationSection section = configuration.GetSection(OrleansRaftSiloOptions.Section);
-        foreach (SharedSetting setting in s_settings)
-        {
-            if (section.GetSection(setting.Key).ReadList() is { } text && setting.Read(text, options) is { } rule)
-                options.ReadProblems.Add(OrleansRaftSiloOptions.Describe(setting.Key, text, rule));
-        }
-        BackupOptionsReader.Read(section, options);
+        ReadShared(section, options);
+        Read(s_ofApplications, section, options);
         options.ReadProblems.AddRange(CopySection.DescribeUnread(configuration, services));
         options.ReadProblems.AddRange(DescribeUnknownKeys(section, [.. BackupOptionsReader.Keys,
-            .. OrleansRaftSiloSecurityOptions.Keys, .. s_settings.Select(s => s.Key), CopySection.Key,
-            .. RehearsalSettings.Keys]));
+            .. OrleansRaftSiloSecurityOptions.Keys, .. SharedSettings.All.Concat(s_ofApplications).Select(s => s.Key),
+            CopySection.Key, .. RehearsalSettings.Keys]));
         if (section[RehearsalSettings.SourceKey] is not null && services?.Has<RehearsalSettings>() == false)
             options.ReadProblems.Add(
                 $"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");
@@ -35,6 +37,10 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
         options.Validate() is { Count: > 0 } problems
             ? ValidateOptionsResult.Fail(string.Join(" ", problems))
             : ValidateOptionsResult.Success;
+
+    private static void Read(IEnumerable<Setting<OrleansRaftSiloOptions>> settings, IConfigurationSection section,
+        OrleansRaftSiloOptions options) =>
+        options.ReadProblems.AddRange(settings.Select(setting => setting.Read(section, options)).OfType<string>());
 
     /// <summary>If "Seeds" were misspelt and ignored, the silo would form a cluster of its own.</summary>
     private static IEnumerable<string> DescribeUnknownKeys(IConfigurationSection section, List<string> keys) =>

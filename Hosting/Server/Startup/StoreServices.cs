@@ -9,9 +9,26 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Registers the store for a silo whose application depends on it.</summary>
+/// <summary>Puts a silo's store together, for an application and for the <c>Silo</c> program.</summary>
 internal static class StoreServices
 {
+    /// <summary>Adds what every silo has: the store with its <see cref="OrleansRaftSiloOptions"/>, security, backups
+    /// and health.</summary>
+    /// <param name="place">Says where the store's data is and which nodes form it, after the settings are applied.
+    /// </param>
+    public static void AddStore(this ISiloBuilder builder, Action<OrleansRaftOptions, IServiceProvider> place)
+    {
+        builder.AddSecurity();
+        builder.AddStoreServices().AddBackups();
+        builder.Services.AddSingleton<StoreFormation>().AddSiloHealth();
+        builder.Services.Complete<OrleansRaftOptions>((store, provider) =>
+        {
+            store.DiskEngine ??= RocksDbEngine.Instance;
+            SharedSettings.Apply(provider.GetOptions<OrleansRaftSiloOptions>(), store, IsOwn(store));
+            place(store, provider);
+        });
+    }
+
     /// <summary>Adds a store in the silo's data directory, unless the application sets one up with
     /// <c>AddOrleansRaft</c>, before or after this call. A second call does nothing.</summary>
     public static void AddApplicationStore(this ISiloBuilder builder)
@@ -19,10 +36,8 @@ internal static class StoreServices
         IServiceCollection services = builder.Services;
         if (services.Has<StoreFormation>()) return;
         builder.ReadSiloOptions();
-        builder.AddStoreServices();
+        builder.AddStore(PlaceInDataDirectory);
         services.KeepSiloName(provider => provider.GetService<ExplicitStore>() is null);
-        services.Complete<OrleansRaftOptions>(Complete);
-        services.AddSingleton<StoreFormation>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
@@ -35,10 +50,8 @@ internal static class StoreServices
             .AddSingleton(_ => new SubscriptionStorages(services))
             .AddSingleton<ISiloVerdict>(provider => provider.GetRequiredService<OtherProviderGuard>())
             .AddSingleton<Job>(provider => provider.GetRequiredService<OtherProviderGuard>());
-        builder.AddBackups(provider => BackupServices.SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddOptions<GrainTypeOptions>()
             .PostConfigure<IServiceProviderIsService>(SubscriptionStorages.RemoveUnusableGrain);
-        services.AddSiloHealth();
         // A platform stops the next silo as soon as this one is ready, so this one must have caught up by then.
         services.AddHealthChecks().Add(new HealthCheckRegistration("orleans-raft-caught-up", provider => new StoreHealthCheck(
             provider, async health => health.AwaitsStore ? null : await health.WhyNotCaughtUpAsync()), null, ["ready"]))
@@ -51,13 +64,13 @@ internal static class StoreServices
             .Add(Check("redundancy", HealthStatus.Degraded, (health, _) => health.WhyNotRedundant));
     }
 
-    private static void Complete(OrleansRaftOptions store, IServiceProvider services)
+    /// <summary>False if the application has set the store up with <c>AddOrleansRaft</c>.</summary>
+    private static bool IsOwn(OrleansRaftOptions store) => !store.HasStorage && store.Slots is null;
+
+    private static void PlaceInDataDirectory(OrleansRaftOptions store, IServiceProvider services)
     {
         store.OutlivesGrains = store.Slots is null;
-        store.DiskEngine ??= RocksDbEngine.Instance;
-        bool isOwn = !store.HasStorage && store.Slots is null;
-        SharedSettings.Apply(services.GetOptions<OrleansRaftSiloOptions>(), store, isOwn);
-        if (!isOwn) return;
+        if (!IsOwn(store)) return;
         string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
         store.FindsNodes = true;
         store.OpenStorage = (_, context) => NodeStorage.OpenOwnedAsync(new LocalDisk(directory), context);

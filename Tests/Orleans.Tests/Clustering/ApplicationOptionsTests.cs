@@ -17,7 +17,7 @@ public sealed class ApplicationOptionsTests
     [InlineData("Seeds", "a,a:11110", "different hosts")]
     [InlineData("Seeds", "a:70000", "different hosts")]
     [InlineData("DataDirectory", " ", "the path of a directory")]
-    [InlineData("Name", "a/b", "1 to 100 letters")]
+    [InlineData("Name", "", "the silo's name")]
     [InlineData("Address", "0.0.0.0", "one IP address")]
     [InlineData("SiloPort", "many", "a whole number")]
     [InlineData("GatewayPort", "-1", "a number from 0 to 65535")]
@@ -75,10 +75,16 @@ public sealed class ApplicationOptionsTests
     public void An_ambiguous_seed_list_is_refused(string seeds, string rule) =>
         Assert.Contains(rule, Assert.Throws<OrleansConfigurationException>(() => Place(seeds, null)).Message);
 
-    private static SeedSettings? Place(string seeds, int? seedPort, int instance = 0)
+    [Fact]
+    public void A_name_that_no_folder_can_have_is_refused_with_seeds() =>
+        Assert.StartsWith("OrleansRaft:Name is 'a/b'; it must be a name that a folder can have",
+            Assert.Throws<OrleansConfigurationException>(() => Place("alias", null, name: "a/b")).Message);
+
+    private static SeedSettings? Place(string seeds, int? seedPort, int instance = 0, string? name = null)
     {
         IPAddress own = IPAddress.Parse("203.0.113.201"), other = IPAddress.Parse("203.0.113.202");
-        var options = new OrleansRaftSiloOptions { Seeds = seeds, SeedPort = seedPort, Instance = instance };
+        var options = new OrleansRaftSiloOptions
+            { Seeds = seeds, SeedPort = seedPort, Instance = instance, Name = name };
         return new SeedList(options, "own", host => host switch
         {
             "alias" => [own],

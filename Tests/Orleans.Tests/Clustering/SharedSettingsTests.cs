@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -19,8 +20,35 @@ public sealed class SharedSettingsTests
     ];
 
     [Fact]
-    public void Every_shared_key_is_an_option_of_the_program() =>
-        Assert.Empty(SharedSettings.All.Select(shared => shared.Key).Except(SiloSettings.All.Select(own => own.Key)));
+    public void Every_option_of_the_program_has_a_help_unless_it_is_a_secret() =>
+        Assert.All(SiloSettings.All, setting => Assert.Equal(setting.IsSecret, setting.Help is null));
+
+    [Theory]
+    [InlineData("GatewayPort=0", true)]
+    [InlineData("GatewayPort=11111", false)]
+    [InlineData("Nodes=silo 1,Zürich/2", true)]
+    [InlineData("Nodes=silo 1,", false)]
+    [InlineData("Address=0.0.0.0", false)]
+    [InlineData("Replicas=+3", true)]
+    public void Both_hosts_accept_the_same_values(string setting, bool isValid)
+    {
+        IConfiguration configuration = Configure("Name=silo 1", "Nodes=silo 1", "SiloPort=11111", setting);
+        var application = new OrleansRaftSiloOptions();
+        new SiloOptionsReader(configuration).Configure(application);
+        Assert.Equal(isValid, application.Validate().Count == 0);
+        Assert.Equal(isValid, SiloSettings.Read(configuration, out _) is not null);
+    }
+
+    [Fact]
+    public void No_problem_shows_the_value_of_a_secret()
+    {
+        var options = new OrleansRaftSiloOptions { Zone = "hunter2" };
+        Setting<OrleansRaftSiloOptions> text = new("Zone") { IsSecret = true, Check = _ => "longer" };
+        Setting<OrleansRaftSiloOptions> number = new("Replicas") { IsSecret = true };
+        Assert.Equal("OrleansRaft:Zone must be longer.", text.FindProblem(options));
+        Assert.Equal("OrleansRaft:Replicas must be a whole number.",
+            number.Read(Configure("Replicas=hunter2").GetSection("OrleansRaft"), options));
+    }
 
     [Fact]
     public void Every_key_of_the_store_has_an_effect_and_the_same_in_both_hosts()
@@ -45,7 +73,7 @@ public sealed class SharedSettingsTests
 
     [Fact]
     public void The_program_reads_seeds_from_a_JSON_array() =>
-        Assert.Equal("a,b", SiloSettings.Read(Configure("Name=a", "Seeds:0=a", "Seeds:1=b"), out _)!.Clustering.Seeds);
+        Assert.Equal("a,b", SiloSettings.Read(Configure("Name=a", "Seeds:0=a", "Seeds:1=b"), out _)!.Shared.Seeds);
 
     [Fact]
     public void A_new_silo_whose_host_does_not_read_the_seeds_of_its_environment_is_refused()
@@ -75,9 +103,10 @@ public sealed class SharedSettingsTests
 
     private static OrleansRaftOptions OfProgram(string setting)
     {
-        var store = new OrleansRaftOptions();
-        SiloHost.ConfigureStore(store, SiloSettings.Read(Configure("Name=silo-1", setting), out _)!);
-        return store;
+        IConfiguration configuration = Configure("Name=silo-1", setting);
+        var endpoints = new SiloEndpoints(IPAddress.Loopback, new(IPAddress.Loopback, 11111), null, null, null);
+        using IHost host = SiloHost.Build(SiloSettings.Read(configuration, out _)!, endpoints, configuration);
+        return host.Services.GetOptions<OrleansRaftOptions>();
     }
 
     private static IConfiguration Configure(params string[] settings) =>

@@ -122,7 +122,9 @@ public sealed class ChartSettingsTests : IDisposable
         }
         var options = new OrleansRaftSiloOptions();
         new SiloOptionsReader(configuration).Configure(options);
-        return [.. options.Validate(), .. SecuritySettings.Check(configuration.GetSection(SiloSettings.Section))];
+        return SecuritySettings.FindProblem(configuration.GetSection(SiloSettings.Section)) is { } problem
+            ? [.. options.Validate(), problem]
+            : options.Validate();
     }
 
     private void MountSecrets(V1PodSpec pod, object[] chart)

@@ -77,8 +77,8 @@ public sealed class ChartTests
         IConfiguration configuration = ConfigurationOf((await RenderAsync(Values)).OfType<V1StatefulSet>().Single().Spec.Template);
         SiloSettings settings = SiloSettings.Read(configuration, out IReadOnlyList<string> problems)
             ?? throw new InvalidOperationException(string.Join(' ', problems));
-        Assert.Equal((5, 8443), (settings.Formation.Nodes.Count, settings.Network.HttpPort));
-        Assert.True(BackupArguments.Read(configuration.GetSection(SiloSettings.Section), out _) is
+        Assert.Equal((5, 8443), (settings.Formation.Nodes.Count, settings.Own.Http));
+        Assert.True(BackupServices.SettingsOf(settings.Shared) is
             { To: "s3://bucket/shop", Follow: "/backups/shop", Continuous: not null });
     }
 
@@ -150,7 +150,7 @@ public sealed class ChartTests
     /// <summary>The pod's settings, without those that name the files of its secrets.</summary>
     private static IConfiguration ConfigurationOf(V1PodTemplateSpec pod) => new ConfigurationBuilder().AddInMemoryCollection(
         from variable in pod.Spec.Containers[0].Env
-        where !SecuritySettings.All.Any(setting => variable.Name == $"OrleansRaft__{setting.Key}")
+        where !SecuritySettings.All.Any(setting => !setting.IsSecret && variable.Name == $"OrleansRaft__{setting.Key}")
         let value = variable.Value ?? (variable.Name.EndsWith("Address", StringComparison.Ordinal) ? "127.0.0.1" : "orleans-raft-0")
         select KeyValuePair.Create(variable.Name.Replace("__", ":"), (string?)value.Replace("$(DOMAIN)", "example"))).Build();
 }

@@ -45,14 +45,14 @@ public sealed partial class DockerTests : IDisposable
             SiloSettings settings = Settings(service, out IReadOnlyList<string> problems)
                 ?? throw new InvalidOperationException(string.Join(" ", problems));
             Assert.Equal(($"silo-{i}", $"silo-{i}", $"silo-{i}"),
-                (settings.Name.Value, settings.Network.Address, service.Hostname));
-            Assert.Equal((nodes, "/data", true, 8080), (string.Join(',', settings.Formation.Nodes), settings.Storage.Data,
-                settings.Network.ListensOnAny, settings.Network.HealthPort));
-            Assert.Equal("membership", Host(settings.Clustering.Database!));
+                (settings.Name.Value, settings.Shared.Address, service.Hostname));
+            Assert.Equal((nodes, "/data", true, 8080), (string.Join(',', settings.Formation.Nodes), settings.Own.Data,
+                settings.Own.ListenAny, settings.Own.HealthPort));
+            Assert.Equal("membership", Host(settings.Own.Database!));
             Assert.Contains("membership", composition.Services.Keys);
             var grace = TimeSpan.FromSeconds(
                 int.Parse(service.StopGracePeriod!.TrimEnd('s'), CultureInfo.InvariantCulture));
-            TimeSpan limit = SiloRun.LimitOfStop(settings.StopWithin);
+            TimeSpan limit = SiloRun.LimitOfStop(settings.ApplyToStore().StopWithin);
             Assert.True(grace > limit, $"{grace} is not longer than {limit}");
         }
         Assert.Equal(["init-database"], composition.Services["schema"].Command);
@@ -77,9 +77,10 @@ public sealed partial class DockerTests : IDisposable
             Assert.Equal(services["kv"].Environment["OrleansRaft__Token"], token);
             SiloSettings settings = Settings(service, out IReadOnlyList<string> problems)
                 ?? throw new InvalidOperationException(string.Join(" ", problems));
-            int gateway = settings.Network.GatewayPort;
-            Assert.True(settings.Clustering.UsesSeeds);
-            Assert.Equal([$"127.0.0.1:{gateway}:{gateway}", $"127.0.0.1:{8080 + i}:{settings.Network.HttpPort}"], service.Ports);
+            int? gateway = settings.Shared.GatewayPort;
+            Assert.True(settings.UsesSeeds);
+            Assert.Equal([$"127.0.0.1:{gateway}:{gateway}", $"127.0.0.1:{8080 + i}:{settings.Own.Http}"],
+                service.Ports);
             Assert.Contains($"silo-{i}:{gateway}", services["kv"].Entrypoint![^1]);
         }
     }

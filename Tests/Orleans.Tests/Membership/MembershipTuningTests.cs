@@ -77,12 +77,14 @@ public sealed class MembershipTuningTests
             }).Build();
         SiloSettings settings = SiloSettings.Read(configuration, out _)!;
         if (slots is not null)
+        {
+            settings.Own.Database = "Host=db";
             settings = settings with
             {
-                Storage = settings.Storage with { Slots = slots },
-                Clustering = settings.Clustering with { Database = "Host=db" },
+                Slots = slots,
                 Formation = settings.Formation with { Nodes = [.. slots.Select(slot => slot.Name)] },
             };
+        }
         SiloEndpoints endpoints = await SiloEndpoints.ResolveAsync(settings, CancellationToken.None);
         return SiloHost.Build(settings, endpoints, configuration);
     }

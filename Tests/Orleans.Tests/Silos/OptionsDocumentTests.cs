@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -21,10 +23,9 @@ public sealed partial class OptionsDocumentTests
     public void The_table_has_every_option_with_the_programs_own_description()
     {
         Option[] table = [.. Table()];
-        (string Key, string Option, string Description)[] own = [.. SiloSettings.All.Except(SecuritySettings.All)
-            .Except(BackupArguments.All)];
+        Setting[] own = [.. SharedSettings.All, .. ProgramOptions.All];
         Assert.Equal(own.Select(option => (option.Option, option.Key)), table.Select(row => (row.Name, row.Key)));
-        foreach ((Option row, string description) in table.Zip(own.Select(option => option.Description)))
+        foreach ((Option row, string description) in table.Zip(own.Select(option => option.Help!)))
             Assert.Equal(row.What, DefaultText().Replace(description, ""));
         Assert.All(table, row => Assert.Contains(row.Unit, s_units));
     }
@@ -33,9 +34,9 @@ public sealed partial class OptionsDocumentTests
     public void The_options_for_TLS_access_and_backups_stand_beside_their_keys_in_the_settings()
     {
         string settings = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"));
-        Assert.All(BackupArguments.All, option =>
+        Assert.All(BackupOptionsReader.All, option =>
             Assert.Matches($@"`{option.Key.Split(':')[^1]}` .*`{option.Option}`", settings));
-        Assert.All(SecuritySettings.All,
+        Assert.All(SecuritySettings.All.Where(option => !option.IsSecret),
             option => Assert.Contains($"| `{option.Key}` | `{option.Option}` |", settings, StringComparison.Ordinal));
     }
 
@@ -93,7 +94,11 @@ public sealed partial class OptionsDocumentTests
         foreach ((string key, string value) in given) values[$"{SiloSettings.Section}:{key}"] = value;
         SiloSettings settings = SiloSettings.Read(new ConfigurationBuilder().AddInMemoryCollection(values).Build(),
             out IReadOnlyList<string> problems) ?? throw new InvalidOperationException(string.Join(" ", problems));
-        return $"{settings} {string.Join(',', settings.Formation.Nodes)}";
+        OrleansRaftOptions store = settings.ApplyToStore();
+        return string.Join(' ', [settings, .. settings.Formation.Nodes, store.StoresData, store.StopWithin,
+            store.KeepFormats, store.Groups, store.LogSegmentBytes, store.Replica, store.Controller,
+            settings.Shared.Address, settings.Shared.SiloPort, settings.Shared.GatewayPort,
+            .. ProgramOptions.All.Select(option => option.ValueIn(settings.Own))]);
     }
 
     private static IEnumerable<Option> Table()

@@ -87,6 +87,15 @@ public sealed class SiloProcessTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task A_silo_without_a_gateway_serves_and_stops()
+    {
+        using ProgramProcess silo = ProgramProcess.Start("Silo", [.. Arguments("silo-1")[..^1], "0"]);
+        Assert.Equal("ready silo-1", await silo.ReadLineAsync());
+        silo.Terminate();
+        Assert.Equal(0, (await silo.EndAsync()).ExitCode);
+    }
+
     /// <summary>Orleans distinguishes the runs of a silo by their start times, in whole seconds.</summary>
     [Fact]
     public async Task A_silo_starts_again_after_its_machines_clock_was_set_back()

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Silo;
 
@@ -25,19 +26,20 @@ public sealed class SiloSettingsTests
         SiloSettings settings = Read(out _, ("Name", "silo-2"))!;
         Assert.Equal("silo-2", settings.Name.Value);
         Assert.Equal(["silo-1", "silo-2", "silo-3"], settings.Formation.Nodes.Select(n => n.Value));
-        Assert.Equal((11111, 30000), (settings.Network.SiloPort, settings.Network.GatewayPort));
-        Assert.Equal((32 << 20, 32L << 20), (settings.Storage.LogSegmentBytes, settings.Storage.SnapshotLogBytes));
-        Assert.True(settings.Storage.FlushToDisk);
-        Assert.Equal((false, ""), (settings.Formation.Joins, settings.Zone));
-        Assert.Equal(new ControllerOptions { SelfRepair = new() }, settings.Controller);
-        Assert.Equal(Path.Combine("./data", "membership.json"), settings.Clustering.Membership);
+        Assert.Equal((11111, 30000), (settings.Shared.SiloPort, settings.Shared.GatewayPort));
+        OrleansRaftOptions store = settings.ApplyToStore();
+        Assert.Equal((32 << 20, 32L << 20), (store.LogSegmentBytes, store.Replica.SnapshotLogBytes));
+        Assert.False(settings.Own.NoFsync);
+        Assert.Equal((false, ""), (settings.Formation.Joins, store.Zone));
+        Assert.Equal(new ControllerOptions { SelfRepair = new() }, store.Controller);
+        Assert.Equal(Path.Combine("./data", "membership.json"), settings.Own.MembershipFile);
     }
 
     [Fact]
     public void A_silo_that_joins_has_a_name_of_its_own()
     {
         SiloSettings settings = Read(out _, ("Name", "silo-4"), ("Join", "true"), ("Zone", "rack 2"))!;
-        Assert.Equal((true, "rack 2"), (settings.Formation.Joins, settings.Zone));
+        Assert.Equal((true, "rack 2"), (settings.Formation.Joins, settings.ApplyToStore().Zone));
         Assert.DoesNotContain(settings.Name, settings.Formation.Nodes);
         Assert.Null(Read(out IReadOnlyList<string> problems, ("Name", "silo-3"), ("Join", "true")));
         Assert.StartsWith("OrleansRaft:Name (--name) is 'silo-3'; it must be a name other than", problems[0]);
@@ -50,11 +52,12 @@ public sealed class SiloSettingsTests
     {
         SiloSettings settings = Read(out _, ("Name", "silo-1"), ("Replicas", "5"), ("SplitSize", "8"), ("MergeSize", "4"),
             ("GoneAfter", "60"), ("Moves", "2"), ("NoBalance", "true"))!;
-        PlacementOptions placement = settings.Controller.Placement;
+        ControllerOptions controller = settings.ApplyToStore().Controller;
+        PlacementOptions placement = controller.Placement;
         Assert.Equal((5, 8L << 20, 4L << 20, TimeSpan.FromMinutes(1), 2), (placement.ReplicaCount, placement.SplitBytes,
             placement.MergeBytes, placement.GoneAfter, placement.MaxMoves));
-        Assert.False(settings.Controller.IsBalanceOn);
-        Assert.Empty(settings.Controller.Validate());
+        Assert.False(controller.IsBalanceOn);
+        Assert.Empty(controller.Validate());
         Assert.Null(Read(out IReadOnlyList<string> problems, ("Name", "silo-1"), ("MergeSize", "33")));
         Assert.Equal("OrleansRaft:MergeSize (--merge-size) is '33'; it must be at most half of SplitSize (--split-size).",
             Assert.Single(problems));
@@ -64,7 +67,7 @@ public sealed class SiloSettingsTests
     public void Split_keys_may_hold_any_byte()
     {
         SiloSettings settings = Read(out _, ("Name", "silo-1"), ("SplitAt", @"\\,b,ä,\xff\x00"))!;
-        Assert.Equal([[0x5c], [0x62], [0xc3, 0xa4], [0xff, 0x00]], settings.Formation.SplitKeys!);
+        Assert.Equal([[0x5c], [0x62], [0xc3, 0xa4], [0xff, 0x00]], settings.ApplyToStore().SplitKeys!);
     }
 
     [Theory]
@@ -120,9 +123,33 @@ public sealed class SiloSettingsTests
         Assert.Null(Read(out IReadOnlyList<string> problems, ("Name", "silo-1"), ("Clustering", "postgresql")));
         Assert.Contains("--database", Assert.Single(problems), StringComparison.Ordinal);
         SiloSettings settings = Read(out _, ("Name", "silo-1"), ("Clustering", "postgresql"), ("Database", "Host=db"))!;
-        Assert.Equal("Host=db", settings.Clustering.Database);
+        Assert.Equal("Host=db", settings.Own.Database);
         // Unless PostgreSQL clustering is selected, the Database setting is ignored.
-        Assert.Null(Read(out _, ("Name", "silo-1"), ("Database", "Host=db"))!.Clustering.Database);
+        Assert.Null(Read(out _, ("Name", "silo-1"), ("Database", "Host=db"))!.Own.Database);
+    }
+
+    [Theory]
+    [InlineData("Data", "d/silo-1", "d/silo-1.clustering")]
+    [InlineData("DataDirectory", "d/store", "d")]
+    public void The_store_and_the_seed_have_fixed_places_in_the_directory(string key, string store, string seed)
+    {
+        SiloSettings settings = Read(out _, ("Name", "silo-1"), (key, "d"))!;
+        Assert.Equal((Path.GetFullPath(store), Path.GetFullPath(seed)),
+            (Path.GetFullPath(settings.StoreDirectory), Path.GetFullPath(settings.Shared.DataDirectory)));
+    }
+
+    [Fact]
+    public void A_problem_names_the_option_of_its_whole_key()
+    {
+        Read(out IReadOnlyList<string> problems, ("Name", "silo-1"), ("Backup:KeepAll", "x"));
+        Assert.StartsWith("OrleansRaft:Backup:KeepAll (--backup-keep-all) is 'x'", Assert.Single(problems));
+    }
+
+    [Fact]
+    public void Clustering_by_seeds_needs_seeds()
+    {
+        Read(out IReadOnlyList<string> problems, ("Name", "silo-1"), ("Clustering", "seeds"));
+        Assert.StartsWith("OrleansRaft:Seeds (--seeds) is ''", Assert.Single(problems));
     }
 
     [Fact]
