@@ -48,7 +48,7 @@ internal sealed class PostgresProviders(PostgresServer server) : IOtherProviders
     private Task CreateTablesAsync()
     {
         using var script = new StreamReader(
-            typeof(PostgresProviders).Assembly.GetManifestResourceStream("adonet.sql")!);
+            typeof(PostgresProviders).Assembly.GetManifestResourceStream("PostgreSQL.sql")!);
         return server.ExecuteAsync(script.ReadToEnd());
     }
 }
