@@ -12,18 +12,14 @@ namespace Orleans.Raft.Bench;
 internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposable
 {
     private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "application");
-    private readonly List<Process> _silos = [];
+    private ApplicationProcesses? _silos;
     private PostgresServer? _server;
     private IHost? _client;
 
     public IGrainFactory Grains => _client!.Services.GetRequiredService<IGrainFactory>();
 
     /// <summary>The processor time that the silos have used.</summary>
-    public TimeSpan SiloTime => TimeSpan.FromTicks(_silos.Sum(silo =>
-    {
-        silo.Refresh();
-        return silo.TotalProcessorTime.Ticks;
-    }));
+    public TimeSpan SiloTime => _silos!.ProcessorTime;
 
     /// <summary>Orleans' script for streams on PostgreSQL; null if the silos need no streams.</summary>
     public string? StreamSchema { get; init; }
@@ -41,26 +37,9 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     {
         if (HasDatabase) _server = await StartDatabaseAsync(_data.Path);
         if (StreamSchema is not null) await _server!.ExecuteAsync(StreamSchema);
-        string database = _server?.ConnectionString() ?? "";
-        int primary = Ports.FreePort();
-        int[] gateways = new int[ApplicationSilo.Count];
-        for (int i = 0; i < gateways.Length; i++)
-        {
-            gateways[i] = Ports.FreePort();
-            int port = i == 0 ? primary : Ports.FreePort();
-            StartSilo(
-                new ApplicationSilo(i, port, gateways[i], primary, _data.Path, database, StreamSchema is not null)
-                {
-                    HasIndex = HasIndex,
-                    HasFeed = HasFeed,
-                });
-        }
-        foreach (Process silo in _silos)
-        {
-            if (await silo.StandardOutput.ReadLineAsync(cancellationToken) != ApplicationSilo.Ready)
-                throw new BenchException("A silo did not start; its error is above.");
-        }
-        _client = new HostBuilder().UseOrleansClient(client => client.UseLocalhostClustering(gateways)
+        _silos = new(_data.Path, Timeout.InfiniteTimeSpan, CommandOf);
+        await _silos.StartMissingAsync(cancellationToken);
+        _client = new HostBuilder().UseOrleansClient(client => client.UseLocalhostClustering([.. _silos.GatewayPorts])
             .Configure<ClientMessagingOptions>(options => options.ResponseTimeout += longestRun)).Build();
         await _client.StartAsync(cancellationToken);
     }
@@ -68,7 +47,7 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
     public async ValueTask DisposeAsync()
     {
         _client?.Dispose();
-        await ChildProcess.KillAllAsync(_silos);
+        _silos?.Dispose();
         if (_server is not null) await _server.DisposeAsync();
         _data.Dispose();
     }
@@ -106,12 +85,17 @@ internal sealed class ApplicationCluster(string parentDirectory) : IAsyncDisposa
         }
     }
 
-    private void StartSilo(ApplicationSilo silo)
+    private ProcessStartInfo CommandOf(int number)
     {
+        var silo = new ApplicationSilo(number, _silos!.SiloPorts[number], _silos.GatewayPorts[number],
+            _silos.SiloPorts[0], _data.Path, _server?.ConnectionString() ?? "", StreamSchema is not null)
+        {
+            HasIndex = HasIndex,
+            HasFeed = HasFeed,
+        };
         ProcessStartInfo info = ChildProcess.Self(ApplicationSilo.StepName, JsonSerializer.Serialize(silo));
-        info.RedirectStandardInput = info.RedirectStandardOutput = true;
         // As in the Silo program: idle threads sleep instead of spinning, because the processes share the cores.
         info.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-        _silos.Add(Process.Start(info)!);
+        return info;
     }
 }

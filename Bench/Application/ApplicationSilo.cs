@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Processes;
 using Orleans.Raft.Storage;
 using Orleans.Storage;
 
@@ -20,8 +21,7 @@ internal sealed record ApplicationSilo(
 
     /// <summary>Fills the table that <see cref="MovingStorage"/> moves in from.</summary>
     public const string AdoNetStorage = "ado.net";
-    public const string Ready = "ready";
-    public const int Count = 3;
+    public const int Count = ApplicationProcesses.Count;
 
     /// <summary>The ADO.NET stream providers by name. The fastest one is measured.</summary>
     public static IReadOnlyDictionary<string, (int Connections, int Queues)> AdoNetStreams { get; } =
@@ -37,7 +37,7 @@ internal sealed record ApplicationSilo(
     {
         IHost host = new HostBuilder().UseOrleans(Configure).Build();
         await host.StartAsync(cancellationToken);
-        Console.WriteLine(Ready);
+        Console.WriteLine(ApplicationProcesses.Ready);
         await Task.Factory.StartNew(Console.In.ReadToEnd, cancellationToken, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
     }

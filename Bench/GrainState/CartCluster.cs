@@ -20,14 +20,17 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     private static readonly TimeSpan SilenceTime = TimeSpan.FromSeconds(1.2);
 
     private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
-    private readonly List<Process> _processes = [];
-    private Process[] _silos = [];
-    private CartSilo? _lastSilo;
+    private readonly List<Process> _redis = [];
+    private ApplicationProcesses? _silos;
     private PostgresServer? _database;
 
-    private TimeSpan ProcessorTime => TimeSpan.FromTicks(_processes.Sum(process => process.TotalProcessorTime.Ticks));
+    private TimeSpan ProcessorTime =>
+        _silos!.ProcessorTime + TimeSpan.FromTicks(_redis.Sum(process => process.TotalProcessorTime.Ticks));
 
-    private long DiskBytes => OperatingSystem.IsLinux() ? _processes.Sum(process => ProcessUse.Of(process.Id).WrittenBytes) : 0;
+    private IEnumerable<int> ProcessIds =>
+        [.. _silos!.Running.Select(silo => silo.Id), .. _redis.Select(one => one.Id)];
+
+    private long DiskBytes => OperatingSystem.IsLinux() ? ProcessIds.Sum(id => ProcessUse.Of(id).WrittenBytes) : 0;
 
     private static long NetworkBytes => NetworkInterface.GetAllNetworkInterfaces()
         .Where(one => one.NetworkInterfaceType == NetworkInterfaceType.Loopback).Sum(one => one.GetIPStatistics().BytesSent);
@@ -41,10 +44,9 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
                 : null,
             storages.Contains(CartStorage.RedisReplicated) ? await StartReplicatedRedisAsync(token) : null,
             _database is null ? null : ApplicationSilo.Tune(_database.ConnectionString(), $"Maximum Pool Size={connections}"));
-        int[] ports = [.. Enumerable.Range(0, 2 * CartSilo.Count).Select(_ => Ports.FreePort())];
-        _silos = [.. Enumerable.Range(0, CartSilo.Count).Select(number =>
-            StartSilo(_lastSilo = new(number, ports, _data.Path, servers) { SharesJson = sharesJson }))];
-        foreach (Process silo in _silos) await AwaitStartAsync(silo, token);
+        _silos = new(_data.Path, Timeout.InfiniteTimeSpan, number => CommandOf(
+            new(number, [.. _silos!.SiloPorts, .. _silos.SeedPorts], _data.Path, servers) { SharesJson = sharesJson }));
+        await _silos.StartMissingAsync(token);
         // Grains can be placed on a silo only once its manifest has arrived.
         await Task.Delay(TimeSpan.FromSeconds(2), token);
     }
@@ -52,9 +54,8 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     /// <summary>Kills a silo, and starts it again with its data.</summary>
     public async Task RestartLastSiloAsync(CancellationToken token)
     {
-        _processes.Remove(_silos[^1]);
-        await ChildProcess.KillAllAsync([_silos[^1]]);
-        await AwaitStartAsync(_silos[^1] = StartSilo(_lastSilo!), token);
+        await _silos!.EndAsync(CartSilo.Count - 1, kills: true);
+        await _silos.StartMissingAsync(token);
     }
 
     /// <exception cref="BenchException">A call has failed.</exception>
@@ -67,7 +68,7 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     public async Task<CartRun> TryRunAsync(CartLoad load, CancellationToken token)
     {
         (long network, long disk, TimeSpan before) = (NetworkBytes, DiskBytes, ProcessorTime);
-        CartRun run = await AskAsync(_silos[0], load, token);
+        CartRun run = await AskAsync(0, load, token);
         await Task.Delay(Aftermath, token);
         if (load is { Lines: > 0, Settles: true }) await WaitForQuietDisksAsync(QuietTime, token);
         run = run with { ProcessorTime = ProcessorTime - before, DiskBytes = DiskBytes - disk, NetworkBytes = NetworkBytes - network };
@@ -78,7 +79,8 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
 
     /// <summary>The counters of each silo.</summary>
     public Task<Dictionary<string, double>[]> CountAsync(CancellationToken token) => Task.WhenAll(
-        _silos.Select(async silo => (await AskAsync(silo, new CartLoad(default, Callers: 0, Activates: false, Seconds: 0), token)).Counts));
+        Enumerable.Range(0, CartSilo.Count).Select(async silo =>
+            (await AskAsync(silo, new CartLoad(default, Callers: 0, Activates: false, Seconds: 0), token)).Counts));
 
     /// <summary>Large states leave checkpoints, compactions and rewrites of Redis' log behind.</summary>
     public async Task WaitForQuietDisksAsync(TimeSpan time, CancellationToken token)
@@ -94,39 +96,29 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
 
     public async ValueTask DisposeAsync()
     {
-        await ChildProcess.KillAllAsync(_processes);
+        _silos?.Dispose();
+        await ChildProcess.KillAllAsync(_redis);
         if (_database is not null) await _database.DisposeAsync();
         _data.Dispose();
     }
 
-    private static async Task AwaitStartAsync(Process silo, CancellationToken token)
-    {
-        if (await silo.StandardOutput.ReadLineAsync(token) != ApplicationSilo.Ready)
-            throw new BenchException("A silo did not start; its error is above.");
-    }
+    private async Task<CartRun> AskAsync(int silo, CartLoad load, CancellationToken token) =>
+        JsonSerializer.Deserialize<CartRun>(await _silos!.AskAsync(silo, JsonSerializer.Serialize(load), token))!;
 
-    private static async Task<CartRun> AskAsync(Process silo, CartLoad load, CancellationToken token)
-    {
-        if (!silo.HasExited) await silo.StandardInput.WriteLineAsync(JsonSerializer.Serialize(load));
-        return await silo.StandardOutput.ReadLineAsync(token) is ['{', ..] answer
-            ? JsonSerializer.Deserialize<CartRun>(answer)!
-            : throw new BenchException("A silo has ended; its error is above.");
-    }
-
-    private Process StartSilo(CartSilo silo)
+    private static ProcessStartInfo CommandOf(CartSilo silo)
     {
         ProcessStartInfo info = ChildProcess.Self(CartSilo.StepName, JsonSerializer.Serialize(silo));
         // This program has settings of its own. These are the defaults of an ASP.NET Core application, in hexadecimal.
         info.Environment.TryAdd("DOTNET_GCDynamicAdaptationMode", "1");
         info.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "46");
-        return Start(info);
+        return info;
     }
 
     private Process Start(ProcessStartInfo info)
     {
         info.RedirectStandardInput = info.RedirectStandardOutput = true;
-        _processes.Add(Process.Start(info)!);
-        return _processes[^1];
+        _redis.Add(Process.Start(info)!);
+        return _redis[^1];
     }
 
     private async Task<string> StartReplicatedRedisAsync(CancellationToken token)

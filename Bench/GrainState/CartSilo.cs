@@ -2,6 +2,7 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Persistence;
+using Orleans.Raft.Processes;
 using Orleans.Runtime.Hosting;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -17,7 +18,7 @@ internal sealed record CartServers(string? Redis, string? ReplicatedRedis, strin
 internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartServers Servers)
 {
     public const string StepName = "cart-silo";
-    public const int Count = 3;
+    public const int Count = ApplicationProcesses.Count;
 
     private const string Primary = "primary";
 
@@ -30,7 +31,7 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
         using var counts = new SiloCounts();
         IHost host = new HostBuilder().UseOrleans(Configure).Build();
         await host.StartAsync(cancellationToken);
-        Console.WriteLine(ApplicationSilo.Ready);
+        Console.WriteLine(ApplicationProcesses.Ready);
         var callers = new CartCallers(host.Services);
         while (await Task.Factory.StartNew(Console.ReadLine, cancellationToken, TaskCreationOptions.LongRunning,
             TaskScheduler.Default) is { } line)

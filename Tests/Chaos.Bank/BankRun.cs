@@ -6,14 +6,17 @@ namespace Orleans.Raft.Bank;
 /// <summary>Starts three silos, and stalls one of them in each round.</summary>
 internal sealed class BankRun : IDisposable
 {
-    private const int SiloCount = 3;
-
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan ShortestBlock = TimeSpan.FromSeconds(20);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("chaos-bank-").FullName;
-    private readonly int[] _seedPorts = [.. Enumerable.Range(0, SiloCount).Select(_ => Ports.FreePort())];
-    private readonly ShellProcess?[] _silos = new ShellProcess?[SiloCount];
+    private readonly ApplicationProcesses _silos;
+
+    public BankRun() => _silos = new(_directory, Deadline,
+        _ => ProgramFiles.Command(typeof(BankRun).Assembly.Location, ["silo", _directory]))
+    {
+        GatewayPorts = [0, 0, 0],
+    };
 
     /// <summary>Returns whether all rounds have passed.</summary>
     public async Task<bool> RunAsync(int rounds)
@@ -21,7 +24,7 @@ internal sealed class BankRun : IDisposable
         Console.WriteLine($"data and logs: {_directory}");
         for (int round = 0; round < rounds; round++)
         {
-            await Task.WhenAll(Enumerable.Range(0, SiloCount).Where(silo => _silos[silo] is null).Select(StartAsync));
+            await _silos.StartMissingAsync();
             if (await RunRoundAsync(round) is not { Length: > 0 } findings) continue;
             Console.WriteLine($"verdict: FAILED: {findings}");
             return false;
@@ -32,55 +35,29 @@ internal sealed class BankRun : IDisposable
         return true;
     }
 
-    public void Dispose()
-    {
-        foreach (ShellProcess? silo in _silos) silo?.Dispose();
-    }
-
-    private static async Task<string> AskAsync(ShellProcess silo, string command)
-    {
-        await silo.SendAsync(command);
-        return await silo.ReadLineAsync(Deadline)
-            ?? throw new InvalidOperationException($"The silo ended during '{command}': {silo.Errors}");
-    }
+    public void Dispose() => _silos.Dispose();
 
     private async Task<string> RunRoundAsync(int round)
     {
-        (ShellProcess victim, ShellProcess survivor) = (_silos[round % SiloCount]!, _silos[(round + 1) % SiloCount]!);
+        (int victim, int survivor) = (round % ApplicationProcesses.Count, (round + 1) % ApplicationProcesses.Count);
         bool blocks = round % 2 == 1 || PausedProcess.Obstacle is not null;
-        await AskAsync(victim, $"work {round}");
+        await _silos.AskAsync(victim, $"work {round}");
         var stall = Stopwatch.StartNew();
-        using (blocks ? null : PausedProcess.Stop(victim.Id))
+        using (blocks ? null : PausedProcess.Stop(_silos[victim].Id))
         {
-            if (blocks) await AskAsync(victim, $"block {round}");
+            if (blocks) await _silos.AskAsync(victim, $"block {round}");
             Task shortest = Task.Delay(blocks ? ShortestBlock : TimeSpan.Zero);
-            await AskAsync(survivor, $"take-over {round}");
+            await _silos.AskAsync(survivor, $"take-over {round}");
             await shortest;
             // A stopped silo reads this first when it continues.
-            await victim.SendAsync($"go-on {round}");
+            await _silos[victim].SendAsync($"go-on {round}");
         }
         stall.Stop();
         // Orleans ends a silo that learns of its death.
-        while (await victim.ReadLineAsync(Deadline) is not null) continue;
-        victim.Dispose();
-        _silos[round % SiloCount] = null;
-        string[] audit = (await AskAsync(survivor, $"audit {round}")).Split('|');
+        await _silos.EndAsync(victim, kills: false);
+        string[] audit = (await _silos.AskAsync(survivor, $"audit {round}")).Split('|');
         string fault = blocks ? "blocked pool" : "SIGSTOP";
         Console.WriteLine($"round {round}: {fault} for {stall.Elapsed.TotalSeconds:F0} s; {audit[0]}");
         return audit[1];
-    }
-
-    private async Task StartAsync(int silo)
-    {
-        ProcessStartInfo start = ProgramFiles.Command(typeof(BankRun).Assembly.Location, ["silo", _directory]);
-        start.WorkingDirectory = _directory;
-        start.Environment["OrleansRaft__Name"] = $"silo-{silo}";
-        start.Environment["OrleansRaft__DataDirectory"] = Path.Combine(_directory, $"silo-{silo}");
-        start.Environment["OrleansRaft__Seeds"] = string.Join(',', _seedPorts.Select(port => $"127.0.0.1:{port}"));
-        start.Environment["OrleansRaft__SeedPort"] = $"{_seedPorts[silo]}";
-        start.Environment["OrleansRaft__SiloPort"] = $"{Ports.FreePort()}";
-        start.Environment["OrleansRaft__GatewayPort"] = "0";
-        ShellProcess process = _silos[silo] = ShellProcess.Start(start, Path.Combine(_directory, $"silo-{silo}.log"));
-        await AskAsync(process, "start 0");
     }
 }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Bank;
 
@@ -14,6 +15,8 @@ internal static class BankSilo
         // Each held transfer occupies a thread.
         ThreadPool.SetMinThreads(Environment.ProcessorCount + Round.HeldPairs, 1);
         IHost host = Build();
+        StartAsync(host).GetAwaiter().GetResult();
+        Console.WriteLine(ApplicationProcesses.Ready);
         StalledWork? work = null;
         while (Console.ReadLine()?.Split(' ') is [string command, string number])
         {
@@ -21,7 +24,6 @@ internal static class BankSilo
             string answer = "done";
             switch (command)
             {
-                case "start": StartAsync(host).GetAwaiter().GetResult(); break;
                 case "work": (work = new StalledWork(round)).BeginAsync().GetAwaiter().GetResult(); break;
                 case "block": work!.BlockThreadPool(); break;
                 case "go-on": work!.GoOn(); break;

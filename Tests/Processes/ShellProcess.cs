@@ -29,6 +29,8 @@ public sealed class ShellProcess : IDisposable
 
     public int Id => _process.Id;
 
+    public TimeSpan ProcessorTime => _process.TotalProcessorTime;
+
     /// <summary>The last lines the child wrote to standard error.</summary>
     public string Errors
     {
