@@ -28,6 +28,9 @@ internal sealed record AuditedAction(string Name, byte[] Target)
     public static AuditedAction OfErasure(StateFilter grain) =>
         OfGrain("state erase-history", grain.Service, grain.Provider, state: null, grain.Type!, grain.Key!);
 
+    public static AuditedAction OfIndex(string name, string service, IndexShape index) =>
+        new(name, $"service={TextOf(service)} class={index.Class} index={index.Name}");
+
     public static AuditedAction OfLetter(string verb, string provider, string id) =>
         new($"streams {verb}", $"provider={provider} id={id}");
 

@@ -64,7 +64,7 @@ internal sealed class CommandRunner(ShellContext context)
         }
         catch (Exception failure) when (context.Audited is { } action)
         {
-            string code = ErrorText.Describe(failure).Code;
+            string code = Describe(failure).Code;
             action.Outcome = failure is OutcomeUnknownException || code is "Canceled" or ErrorText.Internal
                 ? AuditedAction.Unknown
                 : code;
@@ -78,10 +78,13 @@ internal sealed class CommandRunner(ShellContext context)
         }
     }
 
+    private static (string Code, string Message) Describe(Exception failure) =>
+        ErrorText.Describe(failure is ObstacleException met ? ObstacleText.Of(met.Obstacle) : failure);
+
     private static void Report(
         ShellOutput output, TextWriter log, Exception exception, string? where, ShellCommand? command)
     {
-        (string code, string message) = ErrorText.Describe(exception);
+        (string code, string message) = Describe(exception);
         string? column = exception is ShellException { Column: > 0 } located ? $"column {located.Column}" : null;
         string place = string.Join(", ", new[] { where, column, command?.Name }.Where(part => part is not null));
         output.Error(code, place.Length > 0 ? $"{place}: {message}" : message);

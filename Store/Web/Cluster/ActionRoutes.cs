@@ -25,7 +25,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             new Parameter(ThisHistory, "Whether to promote it although the destination holds another timeline.", "boolean")),
         OfSwitch("demote", "Makes the cluster stop serving for good, and ships its last writes for its standby.",
             (control, token) => control.PlanDemotionAsync(token), (control, token) => control.DemoteAsync(token)),
-        Of<StorageBody>("finish-move", "Ends a migration from another provider.", (body, _) => FinishMove(body)),
+        OfAsked<StorageBody>("finish-move", "Ends a migration from another provider.",
+            (body, call) => Task.FromResult(FinishMove(body, call))),
         Of<LetterBody>("resend-letter", "Sends a dead letter to its subscriber again.", (body, _) => Resend(body)),
         Of<LetterBody>("discard-letter", "Deletes a dead letter.", (body, _) => Discard(body)),
         .. backend.Faults is { } faults ? OfFaults(faults) : [],
@@ -188,19 +189,11 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         })
         { Audited = new("backup", AuditedAction.AllKeys) };
 
-    private Plan FinishMove(StorageBody body)
-    {
-        var keys = new MoveKeys(ProviderKeys.PartOrSelf(body.Service), ProviderKeys.PartOrSelf(body.Storage));
-        Plan plan = Simple(
-            $"No silo reads a state of the storage '{body.Storage}' from its former provider any more. "
-            + "This cannot be undone.",
-            async token =>
-            {
-                if (!await new MoveRows(backend.Store, new RecordStore(backend.Store), keys).TryFinishAsync(token))
-                    throw new Refusal(409, "Refused", "This storage has no migration whose last copy is complete.");
-            });
-        return plan with { Audited = AuditedAction.OfMove("finish", keys) };
-    }
+    private static Plan FinishMove(StorageBody body, Call call) => Simple(
+        $"No silo reads a state of the storage '{body.Storage}' from its former provider any more. "
+        + "This cannot be undone.",
+        token => new ClusterOperations(call, token).FinishMoveAsync(
+            new MoveKeys(ProviderKeys.PartOrSelf(body.Service), ProviderKeys.PartOrSelf(body.Storage))));
 
     private Plan Resend(LetterBody body) => new("The event goes to its subscriber again, after the stream's later events. "
         + "It stays a dead letter until the subscriber has taken it.", async (_, token) =>
@@ -224,10 +217,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         try
         {
             AdministrationAnswer answer =
-                await backend.Administration.AdministerAsync(request with { IsRepeat = repeats }, token);
-            return answer.Status == AdministrationStatus.Refused
-                ? throw new AdministrationRefusedException(answer.Text)
-                : new Outcome(answer.Status == AdministrationStatus.Done ? "done" : "under-way", answer.Text);
+                await ClusterOperations.AskAsync(backend.Administration, request with { IsRepeat = repeats }, token);
+            return new Outcome(answer.Status == AdministrationStatus.Done ? "done" : "under-way", answer.Text);
         }
         catch (UnavailableException failure)
         {
@@ -238,7 +229,7 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
 
     private sealed record Plan(string Text, Func<bool, CancellationToken, Task<Outcome>> RunAsync)
     {
-        /// <summary>Null for a request to the controller, which the silo logs by itself.</summary>
+        /// <summary>Null if an operation makes the record, or if the silo logs the request by itself.</summary>
         public AuditedAction? Audited { get; init; }
     }
 

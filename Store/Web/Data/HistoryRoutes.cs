@@ -1,19 +1,15 @@
 using System.Globalization;
-using Microsoft.AspNetCore.Http;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
 
 /// <summary>Lists, reads, restores and erases the versions of grain states.</summary>
-internal sealed class HistoryRoutes(Backend backend)
+internal static class HistoryRoutes
 {
     private const string Path = "/v1/state-history";
 
-    private readonly StateLookup _lookup = new(backend);
-
-    public Route[] All =>
+    public static Route[] All =>
     [
         Route.Get(Path, "Lists the versions of a state, the newest first.", ListAsync,
         [
@@ -41,33 +37,31 @@ internal sealed class HistoryRoutes(Backend backend)
         },
     ];
 
-    private static async Task<KeptVersion> RequireAsync(Call call, StateHistory history, long number) =>
-        await history.FindAsync(number, call.Token) ?? throw Refusal.NotFound($"The history has no version {number}. {Path} lists them.");
-
     private static async Task<ReadOnlyMemory<byte>?> ReadAsync(Call call, StateHistory history, KeptVersion version)
     {
         await call.ReserveAsync(version.Bytes ?? 0);
         return await history.ReadValueAsync(version, call.Token);
     }
 
-    private async Task<Paged<VersionRow>> ListAsync(Call call)
+    private static async Task<Paged<VersionRow>> ListAsync(Call call)
     {
         (long before, int limit) = (call.Number("after", 1, long.MaxValue) ?? long.MaxValue, call.Limit);
-        List<VersionRow> rows = await StateHistory.Of(backend.Store, await _lookup.FindAsync(call)).ListAsync(before, limit + 1, call.Token)
+        StateHistory history = StateHistory.Of(call.Store, await StateLookup.FindAsync(call));
+        List<VersionRow> rows = await history.ListAsync(before, limit + 1, call.Token)
             .Select(one => new VersionRow(one.Version, Cleared: one.Bytes is null, one.WrittenAt, one.Bytes)).ToListAsync(call.Token);
         return rows.Count > limit ? new(rows[..limit], rows[limit - 1].Version.ToString(CultureInfo.InvariantCulture)) : new(rows);
     }
 
-    private async Task GetAsync(Call call)
+    private static async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
         long? number = call.Number("version", 1, long.MaxValue);
         DateTimeOffset? moment = call.Text("at") is not { } at ? null : MomentText.Parse(at, DateTimeOffset.UtcNow, out string rule)
             ?? throw Refusal.BadArgument($"at must be {rule}. Write %2B for a plus sign.");
         if (number.HasValue == moment.HasValue) throw Refusal.BadArgument("Give either version or at.");
-        StateHistory history = StateHistory.Of(backend.Store, await _lookup.FindAsync(call));
+        StateHistory history = StateHistory.Of(call.Store, await StateLookup.FindAsync(call));
         KeptVersion version = number is { } wanted
-            ? await RequireAsync(call, history, wanted)
+            ? await new HistoryOperations(call, call.Token).FindAsync(history, wanted)
             : await history.FindAsOfAsync(moment!.Value, call.Token) ?? throw Refusal.NotFound("The state did not exist at that moment.");
         if (await ReadAsync(call, history, version) is not { } value)
             throw Refusal.NotFound($"The state was cleared in version {version.Version}.");
@@ -75,39 +69,24 @@ internal sealed class HistoryRoutes(Backend backend)
         await call.AnswerStoredAsync(value, JsonText.IsJson(value.Span) ? "application/json" : "application/octet-stream");
     }
 
-    private async Task RestoreAsync(Call call)
+    private static async Task RestoreAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
         RestoreBody body = await call.ReadJsonAsync<RestoreBody>();
-        StateAddress address = await _lookup.FindAsync(call);
-        StateHistory history = StateHistory.Of(backend.Store, address);
-        ReadOnlyMemory<byte>? value = await ReadAsync(call, history, await RequireAsync(call, history, body.Version));
-        call.Audited = AuditedAction.OfState("state restore", address);
+        StateAddress address = await StateLookup.FindAsync(call);
+        StateHistory history = StateHistory.Of(call.Store, address);
+        KeptVersion kept = await new HistoryOperations(call, call.Token).FindAsync(history, body.Version);
+        ReadOnlyMemory<byte>? value = await ReadAsync(call, history, kept);
         // The history lists a clear with its version, so a caller may require that one.
-        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(address, value,
-            (version, isCleared) => conditions.Allow(isCleared ? 0 : version) || conditions.OnlyVersion == version, call.Token);
-        if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
-        if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
-        call.Response.StatusCode = StatusCodes.Status204NoContent;
+        RecordWrite write = await new StateOperations(call, call.Token).RestoreAsync(address, value,
+            (version, isCleared) => conditions.Allow(isCleared ? 0 : version) || conditions.OnlyVersion == version);
+        StateRoutes.AnswerWrite(call, hasCleared: value is null, write);
     }
 
-    private async Task EraseAsync(Call call)
+    private static async Task EraseAsync(Call call)
     {
-        StateFilter grain = StateLookup.FilterOf(call, await _lookup.KeyOfAsync(call));
-        if (!await new StateBrowser(backend.Store).KindsAsync(grain, call.Token).AnyAsync(call.Token))
-            throw Refusal.NotFound("No grain of this type has a state with a history. /v1/state-types lists the types.");
-        call.Audited = AuditedAction.OfErasure(grain);
-        try
-        {
-            long count = await StateHistory.EraseAllAsync(backend.Store, grain, service => HandEdits.RowsOf(backend.Store, service), call.Token);
-            if (count == 0 && !await new StateBrowser(backend.Store).ListAsync(grain, keysOnly: true, token: call.Token).AnyAsync(call.Token))
-                throw Refusal.NotFound("No grain with this key has a state or a version. An integer key is hexadecimal; see appKey.");
-            await call.AnswerAsync(new Erasure(count));
-        }
-        catch (UnavailableException failure)
-        {
-            throw new OutcomeUnknownException($"Some versions may be erased. Repeat the request. {failure.Message}");
-        }
+        StateFilter grain = StateLookup.FilterOf(call, await StateLookup.KeyOfAsync(call));
+        await call.AnswerAsync(new Erasure(await new HistoryOperations(call, call.Token).EraseAsync(grain)));
     }
 
     /// <param name="Time">Missing if the version was written before the history's span.</param>

@@ -4,7 +4,7 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Web;
 
 /// <summary>Lists the indexes of states, and has a silo query them.</summary>
-internal sealed class IndexRoutes(Backend backend, StateNames names)
+internal sealed class IndexRoutes(StateNames names)
 {
     private const string Values = "JSON: a string, number or boolean, an array for a tuple, or an object with one "
         + "member `date`, `time` or `guid`. A string also stands for a date, a time, a GUID or an enum's name.";
@@ -38,22 +38,18 @@ internal sealed class IndexRoutes(Backend backend, StateNames names)
         }
     }
 
-    private static Refusal NoSilo() => new(409, "Refused", "This needs a running silo that has the index.");
+    private static IndexFilter IndexOf(Call call) => new(call.Text("index"), call.Text("class"),
+        call.Text("service") is { } service ? ProviderKeys.PartOrSelf(service) : null);
 
-    private static IndexSearch SearchOf(Call call)
-    {
-        var search = new IndexSearch(Parse("equals", call.Bytes("equals")), Parse("from", call.Bytes("from")),
+    private static IndexSearch SearchOf(Call call) =>
+        new(Parse("equals", call.Bytes("equals")), Parse("from", call.Bytes("from")),
             Parse("before", call.Bytes("before")), call.Text("after"), call.Limit)
         {
             IsReversed = call.Flag("reverse"),
         };
-        return search is { Value: not null } and ({ First: not null } or { Before: not null })
-            ? throw Refusal.BadArgument("Give equals, or from and before, not both.")
-            : search;
-    }
 
-    private async Task<Paged<IndexRow>> ListAsync(Call call) =>
-        new(await IndexCatalogRow.ListAsync(backend.Store, call.Token).Select(one => new IndexRow(
+    private static async Task<Paged<IndexRow>> ListAsync(Call call) =>
+        new(await new IndexOperations(call, call.Token).ListAsync().Select(one => new IndexRow(
             one.Index.Shape.Name, one.Index.Shape.Class, StateRow.NameOf(one.Service), one.Index.Shape.IsUnique,
             one.Index.Stage.ToString().ToLowerInvariant(), one.Index.Visited, one.Index.Problems,
             [.. one.Index.Kinds.Select(kind => StateRow.Of(StateKind.Parse(kind)))]))
@@ -61,35 +57,15 @@ internal sealed class IndexRoutes(Backend backend, StateNames names)
 
     private async Task<Paged<StateRow>> QueryAsync(Call call)
     {
-        IndexSearch search = SearchOf(call);
-        (string service, IndexShape index) = await FindAsync(call);
-        IndexHits hits = await (backend.States ?? throw NoSilo()).QueryAsync(service, index, search, call.Token) ?? throw NoSilo();
+        IndexHits hits = await new IndexOperations(call, call.Token).QueryAsync(IndexOf(call), SearchOf(call));
         List<StateRow> rows = [];
         foreach ((byte[] key, _) in hits.States)
             rows.Add(await names.OfAsync(StateAddress.Parse(key)!, call.Token));
         return new Paged<StateRow>(rows, hits.Next);
     }
 
-    private async Task<MatchCount> CountAsync(Call call)
-    {
-        IndexSearch search = SearchOf(call);
-        (string service, IndexShape index) = await FindAsync(call);
-        return new MatchCount(await (backend.States ?? throw NoSilo()).CountAsync(service, index, search, call.Token));
-    }
-
-    private async Task<(string Service, IndexShape Shape)> FindAsync(Call call)
-    {
-        (string Service, IndexShape Shape)[] named = await IndexCatalogRow.ListAsync(backend.Store, call.Token)
-            .Select(one => (one.Service, one.Index.Shape))
-            .Where(one => one.Shape.Name == call.Text("index")
-                && (call.Text("class") ?? one.Shape.Class) == one.Shape.Class
-                && (call.Text("service") is not { } service || ProviderKeys.PartOrSelf(service) == one.Service))
-            .DistinctBy(one => (one.Service, one.Shape.Class)).ToArrayAsync(call.Token);
-        if (named.Length == 0) throw Refusal.NotFound("There is no such index. /v1/indexes lists them.");
-        if (named.Length > 1)
-            throw Refusal.BadArgument("Several indexes have this name. Give the class or service too.");
-        return named[0];
-    }
+    private static async Task<MatchCount> CountAsync(Call call) =>
+        new(await new IndexOperations(call, call.Token).CountAsync(IndexOf(call), SearchOf(call)));
 
     private sealed record MatchCount(long Count);
 

@@ -44,19 +44,12 @@ internal sealed class ProviderRoutes(Backend backend, StateNames names)
     private async Task<Paged<DeadLetter>> DeadLettersAsync(Call call) => new(await new StreamInspector(backend.Store)
         .GetDeadLettersAsync(call.Text("provider"), call.Token).Take(call.Limit).ToListAsync(call.Token));
 
-    private async Task<Paged<StorageMove>> MovesAsync(Call call)
-    {
-        List<StorageMove> moves = [];
-        await foreach (MoveRows move in MoveRows.ListAsync(backend.Store, new RecordStore(backend.Store), call.Token))
-        {
-            MoveAccount? account = await move.ReadAccountAsync(call.Token);
-            moves.Add(new StorageMove(StateRow.NameOf(move.Keys.Provider), StateRow.NameOf(move.Keys.Service),
-                await move.DescribeStageAsync(call.Token), account?.Phase ?? "none",
-                [.. (account?.Counts ?? []).Select(count => new MoveCount(count.Name, count.Count))], account?.Problems ?? [],
-                account?.At));
-        }
-        return new(moves);
-    }
+    private static async Task<Paged<StorageMove>> MovesAsync(Call call) =>
+        new(await new ClusterOperations(call, call.Token).ListMovesAsync().Select(move => new StorageMove(
+            StateRow.NameOf(move.Keys.Provider), StateRow.NameOf(move.Keys.Service), move.Stage,
+            move.Account?.Phase ?? "none",
+            [.. (move.Account?.Counts ?? []).Select(count => new MoveCount(count.Name, count.Count))],
+            move.Account?.Problems ?? [], move.Account?.At)).ToListAsync(call.Token));
 
     private Task<Paged<Held>> HeldAsync(Call call, string folder) =>
         call.PageAsync(ScanAsync(call, folder).Select(row =>

@@ -5,9 +5,9 @@ namespace Orleans.Raft.Web;
 /// <summary>Lists the histories and feeds of all classes of states.</summary>
 internal static class RecordersRoute
 {
-    public static Route Of(Backend backend) => Route.Get("/v1/recorders", "Lists the histories and feeds of states.", async call =>
-        new Paged<RecorderRow>(await IndexCatalogRow.ReadAllAsync(backend.Store, call.Token)
-            .SelectMany(one => one.Catalog.Recorders.Select(recorder => RowOf(one.Service, recorder))).ToListAsync(call.Token)));
+    public static Route Route => Route.Get("/v1/recorders", "Lists the histories and feeds of states.", async call =>
+        new Paged<RecorderRow>(await new HistoryOperations(call, call.Token).ListRecordersAsync()
+            .Select(one => RowOf(one.Service, one.Recorder)).ToListAsync(call.Token)));
 
     private static RecorderRow RowOf(string service, Recorder recorder) =>
         new(recorder.Feed is null ? "history" : "feed", recorder.Class, StateRow.NameOf(service),

@@ -4,7 +4,7 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Web;
 
 /// <summary>Finds the states that the parameters of a request name.</summary>
-internal sealed class StateLookup(Backend backend)
+internal static class StateLookup
 {
     public static readonly Parameter[] OfKind =
     [
@@ -29,31 +29,20 @@ internal sealed class StateLookup(Backend backend)
         static string IdOf(byte[] id) => ProviderKeys.PartOrSelf(Encoding.Latin1.GetString(id));
     }
 
-    public static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
-    {
-        [] => null,
-        [var only] => only,
-        _ => throw Refusal.BadArgument("This fits several states. Give the name, provider or service too."),
-    };
-
-    public async Task<byte[]> KeyOfAsync(Call call)
+    public static async Task<byte[]> KeyOfAsync(Call call)
     {
         byte[] type = call.RequireBytes("type");
         if (call.Text("appKey") is not { } written) return call.RequireBytes("key");
         if (call.Bytes("key") is not null) throw Refusal.BadArgument("Give key or appKey, not both.");
-        return AppKeys.ToStored(await AppKeys.RequireKindAsync(backend.States, type, call.Token), Encoding.UTF8.GetBytes(written));
+        GrainKeyKind kind = await AppKeys.RequireKindAsync(call.States, type, call.Token);
+        return AppKeys.ToStored(kind, Encoding.UTF8.GetBytes(written));
     }
 
     /// <summary>Finds one state. It need not have a row.</summary>
-    public async Task<StateAddress> FindAsync(Call call)
+    public static async Task<StateAddress> FindAsync(Call call)
     {
         byte[] key = await KeyOfAsync(call);
-        StateFilter filter = FilterOf(call, key);
-        var states = new StateBrowser(backend.Store);
-        StateKind kind = Only(await states.ListAsync(filter, keysOnly: true, token: call.Token)
-                .Select(row => row.Address.Kind).ToListAsync(call.Token))
-            ?? Only(await states.KindsAsync(filter, call.Token).ToListAsync(call.Token))
-            ?? throw Refusal.NotFound("No grain has such a state. /v1/state-types lists them.");
-        return new StateAddress(kind, filter.Key!).WithId(call.Bytes("type"), key);
+        var states = new StateOperations(call, call.Token);
+        return await states.FindAsync(FilterOf(call, key), call.RequireBytes("type"), key);
     }
 }

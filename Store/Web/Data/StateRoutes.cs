@@ -12,8 +12,6 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
 
     private static readonly Parameter[] Conditions = [Parameter.IfMatch, Parameter.IfNoneMatch];
 
-    private readonly StateLookup _lookup = new(backend);
-
     public Route[] All =>
     [
         Route.Get("/v1/state-types", "Lists each grain type and state name.", TypesAsync),
@@ -41,6 +39,13 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
 
     private StateBrowser States => new(backend.Store);
 
+    public static void AnswerWrite(Call call, bool hasCleared, RecordWrite write)
+    {
+        if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
+        if (!hasCleared) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
+        call.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
     private async Task<Spelling> AppKeyAsync(Call call) =>
         new(await names.FindAppKeyAsync(call.RequireBytes("type"), call.RequireBytes("key"), call.Token));
 
@@ -67,40 +72,35 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     private Task<Paged<StateRow>> ListAsync(Call call)
     {
         bool addsJson = call.Flag("json");
-        return call.PageAsync(States.ListAsync(StateLookup.FilterOf(call, key: null), keysOnly: false, call.After, call.Token)
-            .Select(found => (found.Address, found.Row.Key, Head: RecordHead.Decode(found.Row.Key, found.Row.Value)))
-            .Where(found => found.Head is not (null, null))
+        return call.PageAsync(new StateOperations(call, call.Token)
+            .ListAsync(StateLookup.FilterOf(call, key: null), call.After)
             .Select(async (found, token) =>
             {
                 string? json = addsJson && found.Head.Value is { Length: <= ListedJsonBytes } value && JsonText.IsJson(value.Span)
                     ? Wire.Text(value)
                     : null;
-                return (found.Key, sizeof(char) * (json?.Length ?? 0), await names.OfAsync(found.Address, token) with
+                return (found.RowKey, sizeof(char) * (json?.Length ?? 0), await names.OfAsync(found.Address, token) with
                 {
-                    Bytes = found.Head.Value?.Length ?? found.Head.Chunks!.ValueBytes,
+                    Bytes = found.Bytes,
                     Json = json,
                 });
             }));
     }
 
-    private async Task GetAsync(Call call)
+    private static async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
-        (StateAddress Address, RecordHead Head)[] found = await States
-            .ListAsync(StateLookup.FilterOf(call, await _lookup.KeyOfAsync(call)), keysOnly: false, token: call.Token)
-            .Select(one => (one.Address, RecordHead.Decode(one.Row.Key, one.Row.Value))).ToArrayAsync(call.Token);
+        var states = new StateOperations(call, call.Token);
+        StateFilter filter = StateLookup.FilterOf(call, await StateLookup.KeyOfAsync(call));
         // A state in chunks may be too large to read first and count afterwards.
-        await call.ReserveAsync(found.Sum(one => (long?)one.Head.Chunks?.ValueBytes ?? 0));
-        if (StateLookup.Only(found.Select(one => one.Address.Kind)) is not { } kind
-            || await HandEdits.RowsOf(backend.Store, kind.Service).ReadAsync(found[0].Address, call.Token)
-                is not { Value: { } value } state)
+        if (await states.ReadAsync(filter, bytes => call.ReserveAsync(bytes)) is not { Value: { } value } state)
             throw Refusal.NotFound("There is no such state.");
         if (conditions.IsNotModified(call.Response, state.Version.Number)) return;
         await call.AnswerStoredAsync(
             value, JsonText.IsJson(value.Span) ? "application/json" : "application/octet-stream");
     }
 
-    private async Task PutAsync(Call call)
+    private static async Task PutAsync(Call call)
     {
         ReadOnlyMemory<byte> value = JsonText.AsUtf8(await call.ReadBodyAsync(Limits.StateBytes));
         if (!JsonText.IsJson(value.Span, Limits.StateDepth) || JsonText.IsNull(value.Span))
@@ -108,16 +108,13 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
         await ChangeAsync(call, value);
     }
 
-    private async Task ChangeAsync(Call call, ReadOnlyMemory<byte>? value)
+    private static async Task ChangeAsync(Call call, ReadOnlyMemory<byte>? value)
     {
         var conditions = new Preconditions(call.Request);
-        StateAddress address = await _lookup.FindAsync(call);
-        call.Audited = AuditedAction.OfState(value is null ? "state del" : "state put", address);
-        RecordWrite write = await new HandEdits(backend.Store, backend.States).ChangeAsync(address, value,
-            (version, isCleared) => conditions.Allow(isCleared ? 0 : version), call.Token);
-        if (!write.Applied) throw Refusal.Mismatch(write.Version.Number);
-        if (value is not null) call.Response.Headers.ETag = Preconditions.TagOf(write.Version.Number);
-        call.Response.StatusCode = StatusCodes.Status204NoContent;
+        StateAddress address = await StateLookup.FindAsync(call);
+        RecordWrite write = await new StateOperations(call, call.Token)
+            .WriteAsync(address, value, (version, isCleared) => conditions.Allow(isCleared ? 0 : version));
+        AnswerWrite(call, hasCleared: value is null, write);
     }
 
     /// <param name="AppKey">Missing unless a silo knows the grain's class.</param>

@@ -78,8 +78,8 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
         [
             .. new KeyRoutes(backend).All, TransactionRoute.Of(backend),
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
-            .. new StateRoutes(backend, names).All, .. new IndexRoutes(backend, names).All,
-            .. new HistoryRoutes(backend).All, RecordersRoute.Of(backend), .. new ProviderRoutes(backend, names).All,
+            .. new StateRoutes(backend, names).All, .. new IndexRoutes(names).All,
+            .. HistoryRoutes.All, RecordersRoute.Route, .. new ProviderRoutes(backend, names).All,
             .. new ClusterRoutes(backend, watch).All, new ActivityRoute(backend, watch).Route,
             .. new ActionRoutes(backend, watch).All, new BackupRoute(backend).Route,
             MetricsRoute.Of(endpoints, lifetime),
@@ -93,7 +93,7 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
         try
         {
             gate.Admit(context, route);
-            using var call = new Call(context, route, memory, () => gate.Admit(context, route));
+            using var call = new Call(context, route, backend, memory, () => gate.Admit(context, route));
             await (route.IsAudited && backend.AuditLog is { } audit
                 ? ServeAuditedAsync(call, route, audit, logger)
                 : route.ServeAsync(call));

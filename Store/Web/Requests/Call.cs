@@ -6,24 +6,26 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.WebUtilities;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
 
 /// <summary>One request, with checked access to its parts.</summary>
-internal sealed class Call : IDisposable
+internal sealed class Call : IOperationCaller, IDisposable
 {
     /// <summary>The server copies all that it is given before it waits for the caller.</summary>
     private const int WriteBytes = 64 << 10;
 
     private readonly Dictionary<string, byte[]> _query = [];
+    private readonly Backend _backend;
     private readonly RequestMemory _memory;
     private RequestMemory.Share? _share;
     private long _reservedBytes = RequestMemory.FreeBytes;
 
     /// <param name="admit">Throws if the caller has lost its right.</param>
-    public Call(HttpContext context, Route route, RequestMemory memory, Action admit)
+    public Call(HttpContext context, Route route, Backend backend, RequestMemory memory, Action admit)
     {
-        (Context, _memory, Admit) = (context, memory, admit);
+        (Context, _backend, _memory, Admit) = (context, backend, memory, admit);
         foreach (
             QueryStringEnumerable.EncodedNameValuePair pair in new QueryStringEnumerable(Request.QueryString.Value))
         {
@@ -42,7 +44,10 @@ internal sealed class Call : IDisposable
 
     public Action Admit { get; }
 
-    /// <summary>A route sets this before it begins a change. The change is reported when the request ends.</summary>
+    public IKeyValueStore Store => _backend.Store;
+
+    public IStateEditor? States => _backend.States;
+
     public AuditedAction? Audited { get; set; }
 
     public HttpRequest Request => Context.Request;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -12,6 +13,25 @@ internal sealed class Refusal(int status, string code, string message) : Excepti
     public static Refusal BadArgument(string message) => new(400, "BadArgument", message);
 
     public static Refusal NotFound(string message) => new(404, "NotFound", message);
+
+    /// <summary>Says what has stopped an operation, and which route or parameter helps.</summary>
+    public static Refusal Of(Obstacle obstacle) => obstacle switch
+    {
+        Obstacle.NoSuchKind => NotFound("No grain has such a state. /v1/state-types lists them."),
+        Obstacle.SeveralKinds => BadArgument("This fits several states. Give the name, provider or service too."),
+        Obstacle.NoSuchType =>
+            NotFound("No grain of this type has a state with a history. /v1/state-types lists the types."),
+        Obstacle.NoSuchGrain =>
+            NotFound("No grain with this key has a state or a version. An integer key is hexadecimal; see appKey."),
+        Obstacle.NoSuchVersion missing =>
+            NotFound($"The history has no version {missing.Version}. /v1/state-history lists them."),
+        Obstacle.NoSuchIndex => NotFound("There is no such index. /v1/indexes lists them."),
+        Obstacle.SeveralIndexes => BadArgument("Several indexes have this name. Give the class or service too."),
+        Obstacle.ValueAndRange => BadArgument("Give equals, or from and before, not both."),
+        Obstacle.NoSilo => new(409, "Refused", "This needs a running silo that has the index."),
+        Obstacle.IncompleteMove => new(409, "Refused", "This storage has no migration whose last copy is complete."),
+        _ => throw new UnreachableException($"{obstacle} has no text."),
+    };
 
     /// <param name="condition">The position of a transaction's condition.</param>
     public static Refusal Mismatch(long version, int? condition = null)
@@ -41,6 +61,7 @@ internal sealed record Problem(int Status, string Code, string Detail, string Ou
     public static Problem? Of(Exception failure) => failure switch
     {
         Refusal refusal => refusal.Problem,
+        ObstacleException met => Refusal.Of(met.Obstacle).Problem,
         Microsoft.AspNetCore.Http.BadHttpRequestException bad =>
             new(bad.StatusCode, bad.StatusCode == 413 ? "BodyTooLarge" : "BadArgument", bad.Message, NotWritten),
         OutcomeUnknownException unknown => new(504, unknown.Code, unknown.Message, Unknown),

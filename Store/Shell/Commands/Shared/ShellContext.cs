@@ -7,7 +7,7 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>Everything that commands need: the store, the cluster, the options and the output.</summary>
 internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration administration, IFaultControl? faults,
-    INodeControl? nodes, ShellOptions options, ShellOutput output)
+    INodeControl? nodes, ShellOptions options, ShellOutput output) : IOperationCaller
 {
     public IKeyValueStore Store { get; } = store;
 
@@ -17,13 +17,11 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
 
     public ShellOutput Output { get; } = output;
 
-    /// <summary>Null if there are no silos to ask.</summary>
     public IStateEditor? States { get; init; }
 
     /// <summary>Null if there are no silos to report to.</summary>
     public IAuditLog? AuditLog { get; init; }
 
-    /// <summary>A command sets this before it begins a change. The change is reported when the command ends.</summary>
     public AuditedAction? Audited { get; set; }
 
     /// <summary>Who runs this shell, as the operating system says.</summary>
@@ -74,18 +72,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
         foreach (long value in Output.Json is null ? result.Counters : []) Output.Line(FormattableString.Invariant($"{value}"));
     }
 
-    /// <summary>Sends a request to the cluster's controller.</summary>
-    /// <exception cref="AdministrationRefusedException">The controller refuses the request.</exception>
-    public async Task<AdministrationAnswer> AskAsync(
-        AdministrationRequest request, CancellationToken cancellationToken)
-    {
-        // WaitAsync returns on Ctrl-C immediately, even if the request runs on until its deadline.
-        AdministrationAnswer answer =
-            await Administration.AdministerAsync(request, cancellationToken).WaitAsync(cancellationToken);
-        return answer.Status != AdministrationStatus.Refused
-            ? answer
-            : throw new AdministrationRefusedException(answer.Text);
-    }
+    /// <inheritdoc cref="ClusterOperations.AskAsync"/>
+    public Task<AdministrationAnswer> AskAsync(AdministrationRequest request, CancellationToken cancellationToken) =>
+        ClusterOperations.AskAsync(Administration, request, cancellationToken);
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) => WithinAsync(
         "the status", Options.StatusTimeout, Administration.GetStatusAsync, cancellationToken);

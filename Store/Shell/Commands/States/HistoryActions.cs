@@ -6,11 +6,11 @@ namespace Orleans.Raft.Shell;
 internal sealed class HistoryActions(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
     private const int PageVersions = 1024;
-    private const string NoSuchGrain = "no grain with this key has a state or a version; an integer key is hexadecimal without --app-keys";
 
     private static readonly string[] s_selections = ["limit", "version", "at"];
 
     private readonly StateEdits _edits = new(context, arguments, token);
+    private readonly HistoryOperations _histories = new(context, token);
 
     private long? Version => arguments.Has("version") ? arguments.Integer("version", 1, long.MaxValue, absent: 0) : null;
 
@@ -21,7 +21,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
         (long? number, DateTimeOffset? moment) = (Version, arguments.At(context.Options.TimeProvider));
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue);
         StateHistory history = StateHistory.Of(context.Store, await _edits.FindAsync(arguments.Count, changes: false));
-        if (number is not null) await PrintAsync(history, await RequireAsync(history, number.Value));
+        if (number is not null) await PrintAsync(history, await _histories.FindAsync(history, number.Value));
         else if (moment is not null) await PrintAsync(history, await history.FindAsOfAsync(moment.Value, token));
         else await ListAsync(history, limit);
     }
@@ -33,27 +33,18 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
         long number = Version!.Value;
         StateAddress address = await _edits.FindAsync(arguments.Count);
         StateHistory history = StateHistory.Of(context.Store, address);
-        KeptVersion version = await RequireAsync(history, number);
+        KeptVersion version = await _histories.FindAsync(history, number);
         if (version.WrittenAt is { } time) await context.Options.Log.WriteLineAsync($"Note: this uses the version of {time.UtcDateTime:o}.");
-        await _edits.ChangeAsync("restore", address, await history.ReadValueAsync(version, token));
+        await _edits.RestoreAsync(address, await history.ReadValueAsync(version, token));
     }
 
     public async Task EraseAsync()
     {
         byte[] key = await new KeySpelling(context, arguments, token).ReadKeyAsync(changes: true);
-        StateFilter grain = StateWords.FilterOf(arguments, key, arguments.Count);
-        if (!await new StateBrowser(context.Store).KindsAsync(grain, token).AnyAsync(token))
-            throw new ShellException("BadArgument", "no grain of this type has a state with a history; state types lists the types");
-        context.Audited = AuditedAction.OfErasure(grain);
-        long count = await StateHistory.EraseAllAsync(context.Store, grain, service => HandEdits.RowsOf(context.Store, service), token);
-        if (count == 0 && !await new StateBrowser(context.Store).ListAsync(grain, keysOnly: true, token: token).AnyAsync(token))
-            throw new ShellException("BadArgument", $"{NoSuchGrain}; nothing was erased");
+        long count = await _histories.EraseAsync(StateWords.FilterOf(arguments, key, arguments.Count));
         if (context.Output.Json is { } json) json.Flag("ok", true).Number("erased", count);
         else context.Output.Line($"OK ({count} versions erased)");
     }
-
-    private async Task<KeptVersion> RequireAsync(StateHistory history, long number) => await history.FindAsync(number, token)
-        ?? throw new ShellException("BadArgument", $"the history has no version {number}; state history lists the versions");
 
     private async Task PrintAsync(StateHistory history, KeptVersion? version)
     {
@@ -65,7 +56,7 @@ internal sealed class HistoryActions(ShellContext context, CommandArguments argu
     {
         // A state without a history must give its error alone, and no empty list before it.
         bool hasMore = await history.ListAsync(long.MaxValue, limit: 1, token).AnyAsync(token);
-        if (!hasMore) await context.Options.Log.WriteLineAsync($"Note: {NoSuchGrain}.");
+        if (!hasMore) await context.Options.Log.WriteLineAsync($"Note: {ObstacleText.NoSuchGrain}.");
         (long count, long before) = (0, long.MaxValue);
         context.Output.Json?.BeginList("versions");
         while (hasMore && count < limit)

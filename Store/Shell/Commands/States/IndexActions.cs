@@ -5,9 +5,12 @@ namespace Orleans.Raft.Shell;
 /// <summary>The verbs of <see cref="StateCommand"/> for indexes.</summary>
 internal sealed class IndexActions(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
+    private readonly IndexOperations _indexes = new(context, token);
+
     public async Task ListAsync()
     {
-        List<(string Service, StoredIndex Index)> all = await ReadAllAsync();
+        List<(string Service, StoredIndex Index)> all =
+            await _indexes.ListAsync(StateWords.NameOf(arguments.Option("service"))).ToListAsync(token);
         if (context.Output.Json is { } json)
         {
             json.List("indexes", all, one => json.Text("index", one.Index.Shape.Name)
@@ -32,25 +35,15 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
     {
         (long rows, long problems) = (0, 0);
         JsonResult? json = context.Output.Json?.BeginList("problems");
-        foreach ((string service, StoredIndex index) in await FindAsync())
+        await foreach (IndexCheck part in _indexes.CheckAsync(StateWords.IndexOf(arguments)))
         {
-            if (index.Stage != IndexStage.Ready)
-                throw new ShellException("Refused", "the index is not built; see state indexes");
-            byte[]? after = null;
-            do
+            foreach (string problem in part.Problems)
             {
-                IndexCheck part =
-                    (context.States is { } silos ? await silos.CheckAsync(service, index.Id, after, token) : null)
-                    ?? throw new ShellException("Refused", "this needs a running silo that has the index");
-                foreach (string problem in part.Problems)
-                {
-                    if (json is not null) json.Item(problem);
-                    else context.Output.Text(problem);
-                }
-                await context.Output.FlushIfFullAsync();
-                (rows, problems, after) = (rows + part.Rows, problems + part.Problems.Length, part.Next);
+                if (json is not null) json.Item(problem);
+                else context.Output.Text(problem);
             }
-            while (after is not null);
+            await context.Output.FlushIfFullAsync();
+            (rows, problems) = (rows + part.Rows, problems + part.Problems.Length);
         }
         json?.End().Number("rows", rows);
         if (problems > 0)
@@ -59,41 +52,15 @@ internal sealed class IndexActions(ShellContext context, CommandArguments argume
         else context.Output.Line($"OK ({rows} states and entries)");
     }
 
-    public Task RebuildAsync() => ChangeAsync((catalog, shape) => catalog.Rebuild(shape));
-
-    public Task DropAsync() => ChangeAsync((catalog, shape) =>
-        catalog.Indexes.Where(index => index.Shape == shape).Aggregate(catalog, (rest, index) => rest.Drop(index)));
-
-    /// <summary>A name has two indexes if silos disagree on whether it is unique.</summary>
-    public async Task<List<(string Service, StoredIndex Index)>> FindAsync()
+    public async Task RebuildAsync()
     {
-        string name = arguments[1].ToText("the index");
-        string? type = arguments.Count > 2 ? arguments[2].ToText("the class") : null;
-        List<(string Service, StoredIndex Index)> found = (await ReadAllAsync())
-            .FindAll(one => one.Index.Shape.Name == name && (type ?? one.Index.Shape.Class) == one.Index.Shape.Class);
-        return found.DistinctBy(one => (one.Service, one.Index.Shape.Class)).Count() == 1
-            ? [.. found.GroupBy(one => one.Index.Shape).Select(same => same.Last())]
-            : throw new ShellException("BadArgument", found.Count == 0
-                ? $"there is no such index{(type is null ? "" : $" of the class '{type}'")}; state indexes lists them"
-                : "several indexes have this name; name the CLASS or --service");
-    }
-
-    private async Task ChangeAsync(Func<IndexCatalog, IndexShape, IndexCatalog> change)
-    {
-        foreach ((string service, StoredIndex found) in await FindAsync())
-        {
-            context.Audited = new($"state {arguments[0].ToText("the verb")}",
-                $"service={StateWords.Name(service)} class={Fields.Of(found.Shape.Class)} "
-                + $"index={Fields.Of(found.Shape.Name)}");
-            var row = new IndexCatalogRow(context.Store, service);
-            await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
-            await row.KeepUpAsync(token);
-        }
+        await _indexes.RebuildAsync(StateWords.IndexOf(arguments));
         context.Output.Ok();
     }
 
-    private ValueTask<List<(string Service, StoredIndex Index)>> ReadAllAsync() =>
-        IndexCatalogRow.ListAsync(context.Store, token)
-            .Where(one => (StateWords.NameOf(arguments.Option("service")) ?? one.Service) == one.Service)
-            .ToListAsync(token);
+    public async Task DropAsync()
+    {
+        await _indexes.DropAsync(StateWords.IndexOf(arguments));
+        context.Output.Ok();
+    }
 }

@@ -4,26 +4,23 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Shell;
 
 /// <summary>The verbs of <see cref="StateCommand"/> that have a silo query an index.</summary>
-internal sealed class IndexQueryActions(
-    ShellContext context, CommandArguments arguments, IndexActions indexes, CancellationToken token)
+internal sealed class IndexQueryActions(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
     private const int PageStates = 1024;
 
     private readonly KeySpelling _keys = new(context, arguments, token);
-
-    private IStateEditor Silos => context.States ?? throw new ShellException("Refused", "this needs a running silo that has the index");
+    private readonly IndexOperations _indexes = new(context, token);
 
     public async Task ListAsync()
     {
         long limit = arguments.Integer("limit", 1, long.MaxValue, absent: long.MaxValue), count = 0;
         // A query in reverse order needs its whole limit, to look for states that have moved into it.
         IndexSearch search = ReadSearch((int)Math.Min(limit, arguments.Has("reverse") ? int.MaxValue : PageStates));
-        (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
-        IAsyncEnumerable<byte[]> rows = Silos.QueryAllAsync(service, index.Shape, search, token);
+        IAsyncEnumerable<StateAddress> states = await _indexes.BeginQueryAsync(StateWords.IndexOf(arguments), search);
         context.Output.Json?.BeginList("states");
-        await foreach (byte[] row in rows)
+        await foreach (StateAddress state in states)
         {
-            await ShowAsync(StateAddress.Parse(row)!);
+            await ShowAsync(state);
             if (++count == limit) break;
         }
         context.Output.EndList($"({count} rows)");
@@ -31,23 +28,16 @@ internal sealed class IndexQueryActions(
 
     public async Task CountAsync()
     {
-        IndexSearch search = ReadSearch(PageStates);
-        (string service, StoredIndex index) = (await indexes.FindAsync())[^1];
-        long count = await Silos.CountAsync(service, index.Shape, search, token);
+        long count = await _indexes.CountAsync(StateWords.IndexOf(arguments), ReadSearch(PageStates));
         if (context.Output.Json is { } json) json.Number("count", count);
         else context.Output.Line($"{count}");
     }
 
-    private IndexSearch ReadSearch(int limit)
-    {
-        var search = new IndexSearch(ValueOf("equals"), ValueOf("from"), ValueOf("before"), After: null, limit)
+    private IndexSearch ReadSearch(int limit) =>
+        new(ValueOf("equals"), ValueOf("from"), ValueOf("before"), After: null, limit)
         {
             IsReversed = arguments.Has("reverse"),
         };
-        return search is { Value: not null } and ({ First: not null } or { Before: not null })
-            ? throw new ShellException("BadOption", "give --equals, or --from and --before, not both")
-            : search;
-    }
 
     private async Task ShowAsync(StateAddress state)
     {

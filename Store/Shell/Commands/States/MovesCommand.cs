@@ -38,16 +38,17 @@ internal sealed class MovesCommand : ShellCommand
         if (arguments.Count > 0 && !Verbs.Any(verb => Means(arguments[0], verb)))
             throw new ShellException(
                 "BadArgument", $"{arguments[0].Quoted} is not finish, kept or discard; usage: {Usage}");
-        MoveRows[] moves = await MoveRows.ListAsync(context.Store, new RecordStore(context.Store), cancellationToken)
-            .Where(move => IsOfService(move.Keys.Service) && (arguments.Count == 0 || Means(arguments[1], move.Keys.Provider)))
-            .ToArrayAsync(cancellationToken);
         if (arguments.Count == 0)
         {
-            ElsewhereRow[] unmoved = await ElsewhereRow.ListUnmovedAsync(context.Store, cancellationToken)
-                .Where(row => IsOfService(row.Service)).ToArrayAsync(cancellationToken);
-            await ShowAsync(context, moves, unmoved, cancellationToken);
+            Show(context, await new ClusterOperations(context, cancellationToken).ListMovesAsync()
+                .Concat(ElsewhereRow.ListUnmovedAsync(context.Store, cancellationToken)
+                    .Select(row => new MoveReport(new MoveKeys(row.Service, row.Name), "no-move", Account: null)))
+                .Where(move => IsOfService(move.Keys.Service)).ToListAsync(cancellationToken));
             return;
         }
+        MoveRows[] moves = await MoveRows.ListAsync(context.Store, new RecordStore(context.Store), cancellationToken)
+            .Where(move => IsOfService(move.Keys.Service) && Means(arguments[1], move.Keys.Provider))
+            .ToArrayAsync(cancellationToken);
         MoveRows one = moves is [var only] ? only : throw new ShellException("BadArgument", moves is []
             ? $"the storage {arguments[1].Quoted} has no migration; type moves to list them, and add MoveIntoOrleansRaft to begin one"
             : $"several services migrate a storage {arguments[1].Quoted}; name one with --service");
@@ -61,12 +62,8 @@ internal sealed class MovesCommand : ShellCommand
     private static bool Means(Word word, string part) =>
         ProviderKeys.PartOrSelf(System.Text.Encoding.UTF8.GetString(word.Bytes.Span)) == part;
 
-    private static async Task ShowAsync(ShellContext context, MoveRows[] moves, ElsewhereRow[] unmoved, CancellationToken token)
+    private static void Show(ShellContext context, List<MoveReport> found)
     {
-        List<(MoveKeys Keys, string Stage, MoveAccount? Account)> found = [];
-        foreach (MoveRows move in moves)
-            found.Add((move.Keys, await move.DescribeStageAsync(token), await move.ReadAccountAsync(token)));
-        foreach (ElsewhereRow row in unmoved) found.Add((new MoveKeys(row.Service, row.Name), "no-move", null));
         if (context.Output.Json is { } json)
         {
             json.List("moves", found, move =>
@@ -92,10 +89,7 @@ internal sealed class MovesCommand : ShellCommand
 
     private static async Task FinishAsync(ShellContext context, MoveRows move, CancellationToken token)
     {
-        context.Audited = AuditedAction.OfMove("finish", move.Keys);
-        if (!await move.TryFinishAsync(token))
-            throw new AdministrationRefusedException(await move.ExplainRefusalAsync(token)
-                ?? "The migration needs a complete copy first; type moves to see its problems.");
+        await new ClusterOperations(context, token).FinishMoveAsync(move.Keys);
         if (context.Output.Json is null) context.Output.Line("OK");
     }
 

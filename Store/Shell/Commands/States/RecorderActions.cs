@@ -59,8 +59,8 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
 
     private bool Fits(string option, string? value) => arguments.Option(option) is not { } word || word.ToText($"--{option}") == value;
 
-    private ValueTask<List<(string Service, Recorder Recorder)>> ReadAllAsync() => IndexCatalogRow.ReadAllAsync(context.Store, token)
-        .Where(one => (StateWords.NameOf(arguments.Option("service")) ?? one.Service) == one.Service)
-        .SelectMany(one => one.Catalog.Recorders.Select(recorder => (one.Service, recorder)))
-        .ToListAsync(token);
+    private ValueTask<List<(string Service, Recorder Recorder)>> ReadAllAsync() =>
+        new HistoryOperations(context, token).ListRecordersAsync()
+            .Where(one => (StateWords.NameOf(arguments.Option("service")) ?? one.Service) == one.Service)
+            .ToListAsync(token);
 }

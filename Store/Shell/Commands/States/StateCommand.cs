@@ -92,7 +92,7 @@ internal sealed class StateCommand : ShellCommand
         var edits = new StateEdits(context, arguments, cancellationToken);
         var indexes = new IndexActions(context, arguments, cancellationToken);
         var history = new HistoryActions(context, arguments, cancellationToken);
-        var queries = new IndexQueryActions(context, arguments, indexes, cancellationToken);
+        var queries = new IndexQueryActions(context, arguments, cancellationToken);
         var recorders = new RecorderActions(context, arguments, cancellationToken);
         string? verb = VerbOf(arguments);
         Func<Task> run = verb switch

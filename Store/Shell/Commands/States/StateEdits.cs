@@ -10,6 +10,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
     private const int MostStateBytes = 64 << 20;
 
     private readonly KeySpelling _keys = new(context, arguments, token);
+    private readonly StateOperations _states = new(context, token);
 
     public async Task PutAsync()
     {
@@ -23,10 +24,12 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
             throw new ShellException("BadArgument", "a state cannot be null; state del clears it");
         if (!arguments.Has(KeySpelling.Option))
             await new StoredKeyCheck(context, arguments, typeAt: 1, token).RequirePossibleAsync(KeySpelling.Option);
-        await ChangeAsync("put", await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1)), value);
+        StateAddress address = await FindAsync(arguments.Count - (arguments.Has("file") ? 0 : 1));
+        Print(await _states.WriteAsync(address, value, Allows));
     }
 
-    public async Task DeleteAsync() => await ChangeAsync("del", await FindAsync(arguments.Count), value: null);
+    public async Task DeleteAsync() =>
+        Print(await _states.WriteAsync(await FindAsync(arguments.Count), value: null, Allows));
 
     public async Task RestoreAsync()
     {
@@ -37,8 +40,12 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
         StateFilter filter = StateWords.FilterOf(arguments, key, arguments.Count);
         (StateAddress address, ReadOnlyMemory<byte> value) =
             await NamedBackup.ReadAsync(async () => await FindInAsync(await backups.OpenAsync(), filter));
-        await ChangeAsync("restore", WithId(address with { OldHash = null }, key), value);
+        await RestoreAsync((address with { OldHash = null }).WithId(arguments[1].Bytes.Span, key), value);
     }
+
+    /// <param name="value">Null clears the state.</param>
+    public async Task RestoreAsync(StateAddress address, ReadOnlyMemory<byte>? value) =>
+        Print(await _states.RestoreAsync(address, value, Allows));
 
     private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(BackupFile backup, StateFilter filter)
     {
@@ -50,7 +57,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
                 && RecordHead.Decode(row.Key, row.Value.ToArray()) is not (null, null) and var head)
                 found.Add((address, head));
         }
-        if (StateWords.Only(found.Select(state => state.Address.Kind)) is null)
+        if (StateOperations.Only(found.Select(state => state.Address.Kind)) is null)
             throw new ShellException("BadArgument", "the backup has no such state; nothing was written");
         if (found[0].Head.Chunks is not { } chunks) return (found[0].Address, found[0].Head.Value!.Value);
 
@@ -71,25 +78,13 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
     public async Task<StateAddress> FindAsync(int words, bool changes = true)
     {
         byte[] key = await _keys.ReadKeyAsync(changes);
-        StateFilter filter = StateWords.FilterOf(arguments, key, words);
-        var states = new StateBrowser(context.Store);
-        StateKind? kind = StateWords.Only(await states.ListAsync(filter, keysOnly: true, token: token)
-                .Select(row => row.Address.Kind).ToListAsync(token))
-            ?? StateWords.Only(await states.KindsAsync(filter, token).ToListAsync(token));
-        return WithId(new StateAddress(
-            kind ?? throw new ShellException("BadArgument", "no grain has such a state; state types lists them"),
-            filter.Key!), key);
+        return await _states.FindAsync(StateWords.FilterOf(arguments, key, words), arguments[1].Bytes, key);
     }
 
-    private StateAddress WithId(StateAddress address, byte[] key) => address.WithId(arguments[1].Bytes.Span, key);
+    private bool Allows(long version, bool _) => (arguments.IfVersion ?? version) == version;
 
-    /// <param name="value">Null clears the state.</param>
-    public async Task ChangeAsync(string verb, StateAddress address, ReadOnlyMemory<byte>? value)
+    private void Print(RecordWrite write)
     {
-        context.Audited = AuditedAction.OfState($"state {verb}", address);
-        RecordWrite write = await new HandEdits(context.Store, context.States)
-            .ChangeAsync(address, value, (version, _) => (arguments.IfVersion ?? version) == version, token);
-        if (!write.Applied) context.Audited.Outcome = AuditedAction.Mismatch;
         if (write.Applied) context.Output.Ok();
         else if (context.Output.Json is { } json) json.Flag("ok", false).Number("version", write.Version.Number);
         else context.Output.Mismatch($"version={write.Version.Number}");

@@ -1,6 +1,5 @@
 using System.Text;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
@@ -10,18 +9,16 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     private const int MostNamed = 20;
 
     private readonly StateBrowser _states = new(context.Store);
+    private readonly StateOperations _operations = new(context, token);
     private readonly KeySpelling _keys = new(context, arguments, token);
 
     public async Task TypesAsync()
     {
         SortedDictionary<string, (long Count, long Bytes)> kinds = new(StringComparer.Ordinal);
-        await foreach ((StateAddress address, KeyValueEntry row) in _states.ListAsync(
-            StateWords.FilterOf(arguments, key: null, words: 1), keysOnly: false, token: token))
+        await foreach (PresentState state in _operations.ListAsync(StateWords.FilterOf(arguments, key: null, words: 1)))
         {
-            var head = RecordHead.Decode(row.Key, row.Value);
-            if ((head.Value?.Length ?? head.Chunks?.ValueBytes) is not { } bytes) continue;
-            (long count, long sum) = kinds.GetValueOrDefault(address.Kind.Prefix);
-            kinds[address.Kind.Prefix] = (count + 1, sum + bytes);
+            (long count, long sum) = kinds.GetValueOrDefault(state.Address.Kind.Prefix);
+            kinds[state.Address.Kind.Prefix] = (count + 1, sum + state.Bytes);
         }
         if (context.Output.Json is { } json)
         {
@@ -41,11 +38,10 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
         // A grain may have several states, and a state that moves is found twice.
         HashSet<string>? seen = await _states.KindsAsync(filter, token).Skip(1).AnyAsync(token) ? [] : null;
         JsonResult? json = context.Output.Json?.BeginList("grains");
-        await foreach ((StateAddress address, KeyValueEntry row) in
-            _states.ListAsync(filter, keysOnly: false, token: token))
+        await foreach ((StateAddress address, _, _) in _operations.ListAsync(filter))
         {
             if (address.OldHash is not null) seen ??= [];
-            if (RecordHead.Decode(row.Key, row.Value) is (null, null) || seen?.Add(address.Key) == false) continue;
+            if (seen?.Add(address.Key) == false) continue;
             byte[]? key = await _keys.FindKeyAsync(address);
             if (json is not null)
                 json.BeginItem().Bytes("key", key ?? ProviderKeys.Encode(address.Key)).Flag("shortened", key is null)
@@ -62,12 +58,10 @@ internal sealed class StateViews(ShellContext context, CommandArguments argument
     public async Task GetAsync()
     {
         StateFilter filter = StateWords.FilterOf(arguments, await _keys.ReadKeyAsync(changes: false), arguments.Count);
-        StateAddress[] found = await _states.ListAsync(filter, keysOnly: true, token: token).Select(row => row.Address).ToArrayAsync(token);
+        StoredRecord? record = await _operations.ReadAsync(filter);
+        bool hasNote = record is null && await NoteOtherKindsAsync(filter with { Key = null });
         // Scripts rely on (nil), so only a terminal gets the note alone.
-        if (found is [] && await NoteOtherKindsAsync(filter with { Key = null }) && context.Output is TerminalOutput { Json: null }) return;
-        StoredRecord? record = StateWords.Only(found.Select(address => address.Kind)) is { } kind
-            ? await HandEdits.RowsOf(context.Store, kind.Service).ReadAsync(found[0], token)
-            : null;
+        if (hasNote && context.Output is TerminalOutput { Json: null }) return;
         if (context.Output.Json is null && arguments.Has("version")) context.Output.Line($"version={record?.Version.Number ?? 0}");
         Print(context.Output, record?.Version.Number ?? 0, record?.Value);
     }

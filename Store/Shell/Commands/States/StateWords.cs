@@ -17,6 +17,10 @@ internal static class StateWords
             key is null ? null : ProviderKeys.PartOrSelf(Encoding.Latin1.GetString(key)));
     }
 
+    /// <summary>Reads <c>VERB INDEX [CLASS]</c>.</summary>
+    public static IndexFilter IndexOf(CommandArguments arguments) => new(arguments[1].ToText("the index"),
+        arguments.Count > 2 ? arguments[2].ToText("the class") : null, NameOf(arguments.Option("service")));
+
     public static string? NameOf(Word? word) =>
         word is { } name ? PartOf(name, ProviderKeys.Part(name.ToText("a name"))) : null;
 
@@ -35,16 +39,6 @@ internal static class StateWords
 
     public static JsonResult Describe(JsonResult json, StateKind kind) => json.Bytes("type", IdBytes(kind.Type))
         .Text("state", TextOf(kind.Name)).Text("provider", TextOf(kind.Provider)).Text("service", TextOf(kind.Service));
-
-    /// <summary>Returns the only one of some kinds; null if there is none.</summary>
-    public static StateKind? Only(IEnumerable<StateKind> kinds) => kinds.Distinct().ToArray() switch
-    {
-        [] => null,
-        [var only] => only,
-        var several =>
-            throw new ShellException("BadArgument", "this fits several states; name the STATE, --provider or "
-            + $"--service: {string.Join(", ", several.Select(Describe))}"),
-    };
 
     /// <summary>A shortened part is printed as it is stored, so it is also accepted so.</summary>
     private static string PartOf(Word word, string escaped) =>
