@@ -27,6 +27,8 @@ public sealed class ImportFileTests : ShellTests
         { "utf-32", "rows.tsv", Tsv },
         { "utf-16", "rows.csv", "key,value\r\nAD,Andorra\r\nAT,Österreich\r\nES,España\r\n" },
         { "utf-8", "rows.tsv", Tsv.Replace('\n', '\r') },
+        { "utf-8", "rows.tsv", "AD\tAndorra\rAT\tÖsterreich\r\nES\tEspaña\n" },
+        { "utf-8", "rows.csv", "Countries\r\rkey;value\r" + Tsv.Replace('\t', ';').Replace('\n', '\r') },
         { "utf-8", "rows.tsv", Tsv + "\n\n \n\t\n" },
         { "utf-8", "rows.tsv", "\r\n" + Tsv.Replace("\n", "\r\n\r\n") },
         { "utf-8", "rows.csv", "key,value\r\n\"AD\",\"Andorra\"\r\n\"AT\",Österreich\r\n\r\n,\r\nES,España" },
@@ -81,12 +83,16 @@ public sealed class ImportFileTests : ShellTests
 
     public static TheoryData<string, byte[], string, string> NotUnderstood => new()
     {
-        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xD6, .. "sterreich\n"u8], "", @"line 2: byte 4, \xd6, is not UTF-8; " },
-        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xC3], "", @"line 2: byte 4, \xc3, is not UTF-8; " },
-        { "rows.tsv", [0xFF, 0xFE, (byte)'a', 0, (byte)'\t', 0, 0, 0xD8, (byte)'b', 0], "", "no text in UTF-16" },
-        { "rows.tsv", [.. "a\t"u8, 0x82, (byte)'\n'], "--encoding shift_jis", "no text in shift_jis" },
-        { "rows.xlsx", [.. "PK\x03\x04"u8, 0, 0, 0xFF], "", "line 1: the file is not text: it is a zip archive" },
-        { "rows.gz", [0x1F, 0x8B, 8, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9], "", "line 1: " },
+        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xD6, .. "sterreich\n"u8], "", @"line 2: character 4, \xd6, is not UTF-8; " },
+        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xC3], "", @"line 2: character 4, \xc3, is not UTF-8; " },
+        { "rows.tsv", [0xFF, 0xFE, (byte)'a', 0, (byte)'\t', 0, 0, 0xD8, (byte)'b', 0], "", "line 1: character 3 is no text in utf-16" },
+        { "rows.tsv", [.. "a\t"u8, 0x82, (byte)'\n'], "--encoding shift_jis", "line 1: character 3 is no text in shift_jis" },
+        { "rows.xlsx", [.. "PK\x03\x04"u8, 0, 0, 0xFF], "", "save a workbook as CSV, and unpack an archive" },
+        { "rows.tsv", [0xEF, 0xBB, 0xBF, .. "a\tb\rc\t"u8, 0xD6], "", @"line 2: character 3, \xd6, is not UTF-8; " },
+        { "rows.csv", [.. "key,value\r\na,"u8, 0xD6], "", @"line 2: character 3, \xd6, is not UTF-8; " },
+        { "rows.json", [.. "[\n{\"key\":\""u8, 0xD6, .. "\"}]"u8], "", @"line 2: character 9, \xd6, is not UTF-8; " },
+        { "rows.tsv", [.. "a\tb\nc\td\0\n"u8], "", "line 2: a zero byte is not text" },
+        { "rows.gz", [0x1F, 0x8B, 8, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9], "", "line 1: the compressed file is damaged" },
         { "rows.csv", [.. "Countries\nname,code\na,b\n"u8], "", "line 1: the first line must name the columns" },
         { "rows.csv", [.. "Countries\n\nkey,value\na,b,c\n"u8], "", "line 4: more columns" },
         { "rows.csv", [.. "key,value,note\na,b,c\n"u8], "", "line 1: unknown column 'note'" },
@@ -116,20 +122,35 @@ public sealed class ImportFileTests : ShellTests
     [Fact]
     public async Task A_truncated_compressed_file_changes_nothing()
     {
-        using (var packed = new GZipStream(File.Create(PathOf("whole")), CompressionLevel.NoCompression))
-            packed.Write(Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(Tsv, 10_000))));
-        byte[] whole = File.ReadAllBytes(PathOf("whole"));
-        File.WriteAllBytes(PathOf("cut.gz"), whole[..(whole.Length / 2)]);
-        await ExpectErrorAsync("BadLine", $"import {PathOf("cut.gz")}");
+        byte[] whole = Pack(string.Concat(Enumerable.Repeat(Tsv, 10_000)));
+        foreach (int length in new[] { 2, 20, whole.Length / 2, whole.Length - 8, whole.Length - 1 })
+        {
+            File.WriteAllBytes(PathOf("cut.gz"), whole[..length]);
+            Assert.Contains("cut short", await ExpectErrorAsync("BadLine", $"import {PathOf("cut.gz")}"));
+        }
         Assert.Equal(0, _cluster.Puts);
+    }
+
+    [Fact]
+    public async Task A_compressed_file_may_have_several_streams()
+    {
+        File.WriteAllBytes(PathOf("rows.gz"), [.. Pack(Tsv[..5]), .. Pack(Tsv[5..])]);
+        await ExpectRowsAsync($"import {PathOf("rows.gz")}");
+    }
+
+    [Fact]
+    public async Task A_line_that_is_too_long_is_refused()
+    {
+        File.WriteAllText(PathOf("rows.tsv"), "a\tb\nc\t" + new string('d', TransferFormats.LineMaxBytes));
+        Assert.Contains("line 2: the line is longer", await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}"));
     }
 
     [Fact]
     public async Task With_the_bytes_encoding_a_file_may_hold_any_bytes()
     {
-        File.WriteAllBytes(PathOf("rows.tsv"), [.. "a\t"u8, 0xFF, 0, 0xD6, (byte)'\n']);
+        File.WriteAllBytes(PathOf("rows.tsv"), [.. "\uFEFFa\t"u8, 0xFF, 0, 0xD6, .. "\rb\r\n"u8]);
         await RunAsync($"import {PathOf("rows.tsv")} --encoding bytes");
-        await ExpectAsync(["get a"], @"\xff\x00\xd6");
+        await ExpectAsync(["get a"], @"\xff\x00\xd6\x0db");
     }
 
     [Fact]
@@ -137,7 +158,7 @@ public sealed class ImportFileTests : ShellTests
     {
         File.WriteAllBytes(PathOf("rows.tsv"), [.. "caf"u8, 0xE9, .. "\t1\n"u8]);
         string refused = await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}");
-        Assert.Contains(@"line 1: byte 4, \xe9, is not UTF-8; to store the text in UTF-8, ", refused);
+        Assert.Contains(@"line 1: character 4, \xe9, is not UTF-8; to store the text in UTF-8, ", refused);
         Assert.Contains("as in --encoding windows-1252; to store the bytes of a tsv file as they are, add --encoding bytes",
             refused);
         await RunAsync($"import {PathOf("rows.tsv")} --encoding windows-1252");
@@ -217,36 +238,41 @@ public sealed class ImportFileTests : ShellTests
         await ExpectAsync(["scan '' ''"], "a\t", "key\tvalue", "z\t1", "(3 rows)");
     }
 
-    [Fact]
-    public async Task Text_is_checked_however_the_stream_divides_it()
+    /// <summary>The files are longer than the readers' buffers, which then end inside characters and lines.</summary>
+    [Theory]
+    [InlineData("rows.tsv", "", "k\t", "")]
+    [InlineData("rows.csv", "key,value\r\n", "k,", "")]
+    [InlineData("rows.json", "", "{\"key\":\"k\",\"value\":\"", "\"}")]
+    public async Task Long_text_is_read_whole_and_a_byte_that_is_no_text_is_refused_with_its_line(
+        string name, string header, string before, string after)
     {
-        const int Seed = 11;
-        var random = new Random(Seed);
-        for (int round = 0; round < 300; round++)
+        const int Rows = 6;
+        var random = new Random(11);
+        string value = string.Concat(random.GetItems(["é", "象", "🐘", "\uFEFF", "\uFFFD", "a"], 40_000));
+        string rows = header + string.Concat(Enumerable.Repeat($"{before}{value}{after}\r\n", Rows));
+        foreach (byte bad in new byte[] { 0xFF, 0 })
         {
-            byte[] text = Encoding.UTF8.GetBytes(string.Concat(Enumerable.Range(0, random.Next(40)).Select(_ =>
-                random.Next(6) switch { 0 => "\n", 1 => "é", 2 => "象", 3 => "🐘", 4 => "\uFEFFx", _ => "a" })));
-            if (text.AsSpan().StartsWith("\uFEFF"u8)) text = text[3..];
-            using var read = new MemoryStream();
-            await Open(text).CopyToAsync(read);
-            Assert.True(text.AsSpan().SequenceEqual(read.ToArray()), $"seed {Seed}, round {round}");
-
-            int at = random.Next(text.Length + 1);
-            while (at < text.Length && (text[at] & 0xC0) == 0x80) at++;
-            byte[] bad = [.. text[..at], random.Next(2) == 0 ? (byte)0xFF : (byte)0, .. text[at..]];
-            int line = text[..at].Count(value => value == '\n');
-            int place = at - (Array.LastIndexOf(text[..at], (byte)'\n') + 1);
-            BadLineException refused = await Assert.ThrowsAsync<BadLineException>(() => Open(bad).CopyToAsync(Stream.Null));
-            Assert.True(refused.Line == line + 1 && refused.Message == $"{place + 1}", $"seed {Seed}, round {round}");
+            File.WriteAllBytes(PathOf(name), [.. Encoding.UTF8.GetBytes(rows + before), bad]);
+            Assert.Contains($", line {Rows + (header == "" ? 1 : 2)}: ",
+                await ExpectErrorAsync("BadLine", $"import {PathOf(name)}"));
         }
-
-        TextStream Open(byte[] bytes) => new(new ChoppedStream(bytes, random), false, (_, place) => $"{place}");
+        File.WriteAllText(PathOf(name), rows);
+        await LinesAsync($"import {PathOf(name)}");
+        await ExpectAsync(["get k"], value);
     }
 
     protected override Task<ShellHost> StartHostAsync() =>
         Task.FromResult(new ShellHost(_cluster, _cluster, Faults: null, Nodes: null));
 
     protected override Task StopHostAsync() => Task.CompletedTask;
+
+    private static byte[] Pack(string text)
+    {
+        using var file = new MemoryStream();
+        using (var packed = new GZipStream(file, CompressionLevel.NoCompression))
+            packed.Write(Encoding.UTF8.GetBytes(text));
+        return file.ToArray();
+    }
 
     private async Task ExpectRowsAsync(string import)
     {

@@ -16,14 +16,13 @@ internal sealed record CsvHeader(char Delimiter, int LinesAbove, int Titles, boo
     private const string SeparatorLine = "sep=";
 
     /// <summary>Looks for the header at the beginning of a text; null if there is none.</summary>
-    public static CsvHeader? Find(ReadOnlySpan<byte> head)
+    public static CsvHeader? Find(string head)
     {
         string delimiters = Delimiters;
         int above = 0, titles = 0;
         bool hasTabRow = false;
-        foreach (Range range in head.Split((byte)'\n'))
+        foreach (string line in head.Split(["\r\n", "\r", "\n"], StringSplitOptions.None))
         {
-            string line = Encoding.UTF8.GetString(head[range]).TrimEnd('\r');
             foreach (char delimiter in delimiters)
             {
                 if (!NamesKeyAndValue(line.Split(delimiter))) continue;

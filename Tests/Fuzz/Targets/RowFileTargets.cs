@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using Orleans.Raft.Shell;
 
@@ -39,16 +38,16 @@ internal abstract class RowFileTarget : FuzzTarget
     // Allows for the readers' buffers, and a string for each column and message.
     public override long AllocationBound(int inputLength) => 600_000 + (400L * inputLength);
 
-    protected abstract IRowReader Open(Stream text, byte[] head);
+    protected abstract IRowReader Open(TextReader text, string head);
 
     protected abstract byte[] Write(List<TransferRow> rows);
 
     private List<TransferRow> RowsOf(byte[] input)
     {
-        using IRowReader reader = Open(new TextStream(new MemoryStream(input), endsLinesWithCr: false,
-            (value, place) => string.Create(CultureInfo.InvariantCulture, $"{value} at {place}")), input);
+        string text = Encoding.UTF8.GetString(input);
+        using IRowReader reader = Open(new StringReader(text), text);
         var rows = new List<TransferRow>();
-        // The stream is in memory, so this never blocks.
+        // The text is in memory, so this never blocks.
         while (reader.ReadAsync(default).AsTask().GetAwaiter().GetResult() is { } row) rows.Add(row);
         return rows;
     }
@@ -71,7 +70,7 @@ internal sealed class CsvFileTarget : RowFileTarget
         return Encoding.UTF8.GetBytes(file.ToString());
     }
 
-    protected override IRowReader Open(Stream text, byte[] head) => new CsvRowReader(text, CsvHeader.Find(head));
+    protected override IRowReader Open(TextReader text, string head) => new CsvRowReader(text, CsvHeader.Find(head));
 
     protected override byte[] Write(List<TransferRow> rows) => Encoding.UTF8.GetBytes("key,value,cf\n"
         + string.Concat(rows.Select(row => $"{Quoted(row.Key)},{Quoted(row.Value)},{Families.Name(row.Family)}\n")));
@@ -97,7 +96,7 @@ internal sealed class JsonFileTarget : RowFileTarget
         return Encoding.UTF8.GetBytes(file.Append(random.Of("]", "]\n", "]\r\n ", "")).ToString());
     }
 
-    protected override IRowReader Open(Stream text, byte[] head) => new JsonRowReader(text);
+    protected override IRowReader Open(TextReader text, string head) => new JsonRowReader(text);
 
     protected override byte[] Write(List<TransferRow> rows)
     {

@@ -10,14 +10,14 @@ namespace Orleans.Raft.Shell;
 /// needed.</summary>
 internal sealed class CsvRowReader : IRowReader
 {
-    private readonly StreamReader _text;
+    private readonly TextReader _text;
     private readonly CsvParser _parser;
     private readonly int _linesAbove;
     private string[]? _columns;
     private long _firstLine = 1; // The first line of the row that is being read.
 
     /// <param name="header">Null if none was found. The first read then fails.</param>
-    public CsvRowReader(Stream text, CsvHeader? header)
+    public CsvRowReader(TextReader text, CsvHeader? header)
     {
         _linesAbove = header?.LinesAbove ?? 0;
         var configuration = new CsvConfiguration(CultureInfo.InvariantCulture)
@@ -28,7 +28,7 @@ internal sealed class CsvRowReader : IRowReader
             BadDataFound = _ => throw new BadLineException(
                 "a quote is not closed, or text is outside quotes; write \"a \"\"b\"\" c\" for: a \"b\" c", _firstLine),
         };
-        _text = new StreamReader(text, Encoding.UTF8);
+        _text = text;
         _parser = new CsvParser(_text, configuration);
     }
 
@@ -65,15 +65,14 @@ internal sealed class CsvRowReader : IRowReader
     private async ValueTask<string[]?> ReadFieldsAsync()
     {
         _firstLine = LineNumber + 1;
-        return await _parser.ReadAsync() ? _parser.Record : null;
+        if (!await _parser.ReadAsync()) return null;
+        return _parser.RawRecord.Contains('\0') ? throw new BadLineException(TextEncoding.ZeroProblem) : _parser.Record;
     }
 
     private async Task<string[]> ReadHeaderAsync()
     {
         // A title need not follow the rules for quotes, so the parser must not see it.
-        char[] letter = new char[1];
-        for (int skipped = 0; skipped < _linesAbove && await _text.ReadAsync(letter) > 0;)
-            if (letter[0] == '\n') skipped++;
+        for (int skipped = 0; skipped < _linesAbove; skipped++) await _text.ReadLineAsync();
         string[] fields = await ReadFieldsAsync() ?? [];
         int count = Array.FindLastIndex(fields, field => field.Length > 0) + 1;
         string[] names = [.. fields.Take(count).Select(CsvHeader.NameOf)];

@@ -46,34 +46,28 @@ internal static class ImportFormats
     public static ImportFormat Recognize(string path, ImportSource source)
     {
         if (source.IsCompressed && path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)) path = path[..^3];
-        ReadOnlySpan<byte> text = source.Head.Span.TrimStart(" \r\n"u8);
-        if (TransferFormats.IsNamedNdjson(path)) return text.StartsWith("["u8) ? ImportFormat.Json : ImportFormat.Ndjson;
-        ReadOnlySpan<byte> line = FirstLine(text);
+        ReadOnlySpan<char> text = source.Head.AsSpan().TrimStart(" \r\n");
+        if (TransferFormats.IsNamedNdjson(path)) return text.StartsWith('[') ? ImportFormat.Json : ImportFormat.Ndjson;
+        ReadOnlySpan<char> line = text.IndexOfAny('\r', '\n') is >= 0 and var end ? text[..end] : text;
         string extension = Path.GetExtension(path).ToUpperInvariant();
-        CsvHeader? header = CsvHeader.Find(source.Head.Span);
-        bool hasTab = line.Contains((byte)'\t');
+        CsvHeader? header = CsvHeader.Find(source.Head);
+        bool hasTab = line.Contains('\t');
         if (extension == ".CSV" && header is not null && (!hasTab || header.Delimiter == '\t')) return ImportFormat.Csv;
         if (line.IsEmpty || hasTab) return ImportFormat.Tsv;
-        if (line.StartsWith("["u8) || line.StartsWith("{"u8) || extension == ".JSON") return ImportFormat.Json;
+        if (line.StartsWith('[') || line.StartsWith('{') || extension == ".JSON") return ImportFormat.Json;
         return header is not null || extension == ".CSV" ? ImportFormat.Csv : ImportFormat.Tsv;
     }
 
     public static IRowReader Open(ImportFormat format, ImportSource source)
     {
-        Stream text = source.OpenText();
+        TextReader text = source.OpenText();
         return format switch
         {
-            ImportFormat.Tsv => new LineRowReader(text, new TsvFormat()),
+            ImportFormat.Tsv => new LineRowReader(text, new TsvFormat(), source.IsBytes),
             ImportFormat.Ndjson => new LineRowReader(text, new NdjsonFormat()),
             ImportFormat.Json => new JsonRowReader(text),
-            ImportFormat.Csv => new CsvRowReader(text, CsvHeader.Find(source.Head.Span)),
+            ImportFormat.Csv => new CsvRowReader(text, CsvHeader.Find(source.Head)),
             _ => throw new ArgumentOutOfRangeException(nameof(format), format, "no such format"),
         };
-    }
-
-    private static ReadOnlySpan<byte> FirstLine(ReadOnlySpan<byte> text)
-    {
-        int end = text.IndexOf((byte)'\n');
-        return end < 0 ? text : text[..end];
     }
 }

@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text;
 
 namespace Orleans.Raft.Shell;
@@ -5,43 +6,47 @@ namespace Orleans.Raft.Shell;
 /// <summary>A file to import. Its text can be read more than once, even if it comes from a pipe.</summary>
 internal sealed class ImportSource : IAsyncDisposable
 {
-    /// <summary>How much of the file is read to recognize its format.</summary>
-    private const int HeadBytes = 64 * 1024;
+    /// <summary>How much of the text is read to recognize its format.</summary>
+    private const int HeadLength = 64 * 1024;
+
+    private const int BufferBytes = 64 * 1024;
+
+    /// <summary>Without this switch, .NET takes a gzip file that is cut short for a shorter text.</summary>
+    private const string StrictGzip = "System.IO.Compression.UseStrictValidation";
+
+    /// <summary>The ASCII SUB character. It stands for bytes that are not text while their line is searched.</summary>
+    private const char Substitute = '\x1a';
 
     private readonly FileStream _file;
-    private readonly TextEncoding? _asked;
-    private bool _isCompressed;
-    private string? _container;
-    private TextEncoding? _encoding;
-    private bool _endsLinesWithCr;
+    private Encoding _encoding;
 
-    private ImportSource(FileStream file, TextEncoding? asked)
-    {
-        _file = file;
-        _asked = asked;
-    }
+    private ImportSource(FileStream file, TextEncoding? asked) =>
+        (_file, _encoding, IsBytes) = (file, asked?.Encoding ?? Encoding.UTF8, asked is { IsBytes: true });
 
     /// <summary>The beginning of the text.</summary>
-    public ReadOnlyMemory<byte> Head { get; private set; }
+    public string Head { get; private set; } = "";
 
-    public bool IsCompressed => _isCompressed;
+    public bool IsCompressed { get; private set; }
+
+    /// <summary>Whether each character of the text stands for one byte of the file.</summary>
+    public bool IsBytes { get; }
 
     /// <summary>The fraction of the file read since its text was last opened, from 0 to 1; null if the file's length
     /// is not known.</summary>
     public double? PartRead => _file.Length > 0 ? (double)_file.Position / _file.Length : null;
 
-    /// <param name="asked">The encoding that the user names; null to recognize it. A byte-order mark in the file
-    /// overrides it.</param>
+    /// <param name="asked">The encoding that the user names; null for UTF-8. A byte-order mark in the file overrides
+    /// it.</param>
     /// <exception cref="ShellException">The file cannot be opened.</exception>
     /// <exception cref="BadLineException">The file does not begin with text.</exception>
+    /// <exception cref="InvalidDataException">The file cannot be unpacked.</exception>
     public static async Task<ImportSource> OpenAsync(
         string path, TextEncoding? asked, CancellationToken cancellationToken)
     {
-        FileStream file = await TransferFile.OpenSeekableAsync(path, cancellationToken);
-        var source = new ImportSource(file, asked);
+        var source = new ImportSource(await TransferFile.OpenSeekableAsync(path, cancellationToken), asked);
         try
         {
-            await source.RecognizeAsync(cancellationToken);
+            await source.ReadHeadAsync(cancellationToken);
             return source;
         }
         catch
@@ -51,72 +56,57 @@ internal sealed class ImportSource : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the text from its start, in UTF-8. Only the stream that was opened last may be read.</summary>
-    public Stream OpenText()
+    /// <summary>
+    /// Opens the text from its start. Only the reader that was opened last may be read. It throws
+    /// <see cref="DecoderFallbackException"/> at bytes that are not text.
+    /// </summary>
+    public StreamReader OpenText() => Open(DecoderFallback.ExceptionFallback);
+
+    /// <summary>Finds the bytes that a reader has refused, because a decoder knows no lines.</summary>
+    public BadLineException Explain(DecoderFallbackException refusal)
     {
-        Stream bytes = OpenBytes();
-        if (_encoding is { Encoding: null }) return bytes;
-        if (_encoding is null or { IsUtf8: true }) return new TextStream(bytes, _endsLinesWithCr, Describe);
-        Stream text = Encoding.CreateTranscodingStream(bytes, _encoding.Encoding!, new UTF8Encoding(false));
-        return new TextStream(text, _endsLinesWithCr, Describe, TextEncoding.Substitute);
+        (long line, long column) = Find(Substitute);
+        return new BadLineException(_encoding is UTF8Encoding
+            ? $"character {column}, \\x{refusal.BytesUnknown?[0]:x2}, is not UTF-8; to store the text in UTF-8, name "
+                + $"the file's encoding, as in --encoding windows-1252; {TextEncoding.BytesAdvice}"
+            : $"character {column} is no text in {_encoding.WebName}; the file is damaged, or has another encoding: "
+                + "name it, as in --encoding windows-1252", line);
     }
 
     public ValueTask DisposeAsync() => _file.DisposeAsync();
 
-    private async Task RecognizeAsync(CancellationToken cancellationToken)
-    {
-        byte[] start = await ReadStartAsync(OpenBytes(), 8, cancellationToken);
-        _isCompressed = start is [0x1F, 0x8B, ..];
-        _container = start switch
-        {
-            [(byte)'P', (byte)'K', 3, 4, ..] => "a zip archive, like an Excel workbook; unpack it, or save it as CSV",
-            [(byte)'B', (byte)'Z', (byte)'h', ..] => "compressed by bzip2; unpack it",
-            [0xFD, (byte)'7', (byte)'z', (byte)'X', (byte)'Z', ..] => "compressed by xz; unpack it",
-            [0x28, 0xB5, 0x2F, 0xFD, ..] => "compressed by zstd; unpack it",
-            [0x04, 0x22, 0x4D, 0x18, ..] => "compressed by lz4; unpack it",
-            [(byte)'7', (byte)'z', 0xBC, 0xAF, ..] => "a 7z archive; unpack it",
-            _ => null,
-        };
-        if (_isCompressed) start = await ReadStartAsync(OpenBytes(), 8, cancellationToken);
-        _encoding = _asked is { Encoding: null } ? _asked : TextEncoding.Marked(start) ?? _asked;
-        Head = await ReadStartAsync(OpenText(), HeadBytes, cancellationToken);
-        _endsLinesWithCr = Head.Span.Contains((byte)'\r') && !Head.Span.Contains((byte)'\n');
-        if (_endsLinesWithCr) Head = await ReadStartAsync(OpenText(), HeadBytes, cancellationToken);
-    }
-
-    private Stream OpenBytes()
+    private async Task ReadHeadAsync(CancellationToken cancellationToken)
     {
         _file.Position = 0;
-        return _isCompressed ? new UnpackedStream(_file) : new Borrowed(_file);
+        IsCompressed = _file.ReadByte() == 0x1F && _file.ReadByte() == 0x8B;
+        if (IsCompressed && !(AppContext.TryGetSwitch(StrictGzip, out bool isStrict) && isStrict))
+            throw new InvalidOperationException($"A program that imports gzip files must set {StrictGzip}.");
+        // A reader that detects a mark stops being strict, so this one only finds the encoding for the others.
+        using StreamReader text = Open(DecoderFallback.ReplacementFallback, detectsMark: !IsBytes);
+        char[] head = new char[HeadLength];
+        Head = new string(head, 0, await text.ReadBlockAsync(head, cancellationToken));
+        _encoding = text.CurrentEncoding;
+        if (!IsBytes && Head.Contains('\0')) throw new BadLineException(TextEncoding.ZeroProblem, Find('\0').Line);
     }
 
-    private static async Task<byte[]> ReadStartAsync(Stream stream, int maxBytes, CancellationToken cancellationToken)
+    private StreamReader Open(DecoderFallback fallback, bool detectsMark = false)
     {
-        await using (stream)
+        var encoding = (Encoding)_encoding.Clone();
+        encoding.DecoderFallback = fallback;
+        _file.Position = 0;
+        Stream bytes = IsCompressed ? new GZipStream(_file, CompressionMode.Decompress, leaveOpen: true) : _file;
+        return new StreamReader(bytes, encoding, detectsMark, BufferBytes, leaveOpen: !IsCompressed);
+    }
+
+    private (long Line, long Column) Find(char wanted)
+    {
+        using StreamReader text = Open(new DecoderReplacementFallback($"{Substitute}"));
+        (long line, long column) = (1, 1);
+        for (int last = 0, next; (next = text.Read()) >= 0 && next != wanted; last = next)
         {
-            byte[] start = new byte[maxBytes];
-            int length = await stream.ReadAtLeastAsync(start, maxBytes, throwOnEndOfStream: false, cancellationToken);
-            return start[..length];
+            if (next == '\r' || (next == '\n' && last != '\r')) line++;
+            column = next is '\r' or '\n' ? 1 : column + 1;
         }
-    }
-
-    /// <summary>Says why a byte is not text, and what the user can do.</summary>
-    private string Describe(byte value, long place)
-    {
-        if (_container is not null) return $"the file is not text: it is {_container}, and import the result";
-        if (_encoding is { IsUtf8: false }) return $"these bytes form no text in {_encoding.Name}; the file is "
-            + "damaged, or has another encoding: name it, as in --encoding windows-1252";
-        string problem = value == 0
-            ? $"byte {place} is zero, which is not valid in text; if the file is in UTF-16, use --encoding utf-16le"
-            : $"byte {place}, \\x{value:x2}, is not UTF-8; to store the text in UTF-8, name the file's encoding, as in "
-                + "--encoding windows-1252";
-        return $"{problem}; to store the bytes of a tsv file as they are, add --encoding bytes";
-    }
-
-    /// <summary>Wraps the file's stream. Disposing the wrapper leaves the file open.</summary>
-    private sealed class Borrowed(Stream file) : ReadOnlyStream
-    {
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            file.ReadAsync(buffer, cancellationToken);
+        return (line, column);
     }
 }

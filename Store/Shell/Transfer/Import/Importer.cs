@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
+using System.Text;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -33,11 +34,11 @@ internal sealed class Importer(
         await using (source)
         {
             ImportFormat found = format ?? ImportFormats.Recognize(path, source);
-            if (encoding is { Encoding: null } && found != ImportFormat.Tsv)
-                throw new ShellException("BadOption", $"--encoding {encoding.Name} is for tsv files, and '{path}' is read as "
+            if (source.IsBytes && found != ImportFormat.Tsv)
+                throw new ShellException("BadOption", $"--encoding bytes is for tsv files, and '{path}' is read as "
                     + $"{found.ToString().ToLowerInvariant()}; name the encoding of its text, or the format by --format");
             long rows = await CheckAsync(source, found, progress, cancellationToken);
-            if (found == ImportFormat.Csv && CsvHeader.Find(source.Head.Span) is { Titles: > 0 } header)
+            if (found == ImportFormat.Csv && CsvHeader.Find(source.Head) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
                     + "above it is skipped.");
             long written = await WriteAsync(source, found, rows, progress, cancellationToken);
@@ -85,6 +86,10 @@ internal sealed class Importer(
             }
             foreach (string note in keys.Describe(path)) await log.WriteLineAsync(note);
             return rows;
+        }
+        catch (DecoderFallbackException refusal)
+        {
+            throw Refusal(reader.LineNumber, source.Explain(refusal));
         }
         catch (Exception exception)
             when (exception is BadLineException or KeyValueArgumentException or InvalidDataException)
@@ -139,10 +144,11 @@ internal sealed class Importer(
 
     private ShellException Refusal(long line, Exception exception)
     {
-        long place = (exception as BadLineException)?.Line ?? line;
+        long place = Math.Max(1, (exception as BadLineException)?.Line ?? line);
         string code = exception is KeyValueArgumentException refused ? refused.Code : "BadLine";
-        return new ShellException(code, $"file '{path}', line {place}: {exception.Message.TrimEnd('.')}; nothing was "
-            + "written; correct the file and import again");
+        string cause = exception is InvalidDataException ? "the compressed file is damaged or cut short: " : "";
+        return new ShellException(code, $"file '{path}', line {place}: {cause}{exception.Message.TrimEnd('.')}; "
+            + "nothing was written; correct the file and import again");
     }
 
     private void Fail(long line, Exception exception, long written)
@@ -150,7 +156,7 @@ internal sealed class Importer(
         string where = $"file '{path}', line {line}";
         throw exception switch
         {
-            BadLineException or InvalidDataException => new ShellException("BadLine",
+            BadLineException or InvalidDataException or DecoderFallbackException => new ShellException("BadLine",
                 $"{where}: the file was changed while it was imported: {exception.Message}; {written} rows before it were "
                 + "written; import again"),
             OutcomeUnknownException unknown => new ShellException(unknown.Code,

@@ -1,15 +1,19 @@
+using System.Text;
 using System.Text.Json;
 
 namespace Orleans.Raft.Shell;
 
 /// <summary>Reads rows that are JSON objects, in an array or one after the other. Line breaks do not matter.</summary>
-internal sealed class JsonRowReader(Stream text) : IRowReader
+internal sealed class JsonRowReader(TextReader text) : IRowReader
 {
     private const int FirstBufferBytes = 64 * 1024;
+    private const int MaxBytesPerCharacter = 3;
 
     private static readonly NdjsonFormat s_objects = new();
 
+    private readonly Encoder _encoder = Encoding.UTF8.GetEncoder();
     private byte[] _buffer = new byte[FirstBufferBytes];
+    private char[] _characters = [];
     private int _start;
     private int _end;
     private bool _ended;
@@ -78,14 +82,13 @@ internal sealed class JsonRowReader(Stream text) : IRowReader
         _buffer.AsSpan(_start, _end - _start).CopyTo(_buffer);
         _end -= _start;
         _start = 0;
-        if (_end == _buffer.Length)
-        {
-            if (_end >= TransferFormats.LineMaxBytes)
-                throw new BadLineException($"an object is longer than {TransferFormats.LineMaxBytes} bytes");
-            Array.Resize(ref _buffer, 2 * _buffer.Length);
-        }
-        int count = await text.ReadAsync(_buffer.AsMemory(_end), cancellationToken);
+        if (_end >= TransferFormats.LineMaxBytes)
+            throw new BadLineException($"an object is longer than {TransferFormats.LineMaxBytes} bytes");
+        if (_end > _buffer.Length / 2) Array.Resize(ref _buffer, 2 * _buffer.Length);
+        // The encoder may still hold the first half of a surrogate pair.
+        Array.Resize(ref _characters, (_buffer.Length / 2 / MaxBytesPerCharacter) - 1);
+        int count = await text.ReadBlockAsync(_characters, cancellationToken);
         _ended = count == 0;
-        _end += count;
+        _end += _encoder.GetBytes(_characters.AsSpan(0, count), _buffer.AsSpan(_end), flush: _ended);
     }
 }

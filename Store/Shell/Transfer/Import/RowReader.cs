@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Orleans.Raft.Shell;
 
 /// <summary>Reads the rows of a text one after the other.</summary>
@@ -12,22 +14,24 @@ internal interface IRowReader : IDisposable
 }
 
 /// <summary>Reads one row per line. Blank lines are skipped.</summary>
-internal sealed class LineRowReader(Stream text, ITransferFormat format) : IRowReader
+/// <param name="isBytes">Whether each character stands for one byte. Only LF then ends a line.</param>
+internal sealed class LineRowReader(TextReader text, ITransferFormat format, bool isBytes = false) : IRowReader
 {
-    private readonly LineReader _lines = new(text, TransferFormats.LineMaxBytes);
+    private readonly StringBuilder _line = new();
 
-    public long LineNumber => _lines.LineNumber;
+    public long LineNumber { get; private set; }
 
-    public async ValueTask<TransferRow?> ReadAsync(CancellationToken cancellationToken)
+    public ValueTask<TransferRow?> ReadAsync(CancellationToken cancellationToken)
     {
-        while (true)
+        while (ReadLine() is { } characters)
         {
-            LineRead line = await _lines.ReadAsync(cancellationToken);
-            if (line.Kind == LineKind.End) return null;
-            if (line.Kind == LineKind.TooLong)
-                throw new BadLineException($"the line is longer than {TransferFormats.LineMaxBytes} bytes");
-            if (!IsBlank(line.Bytes.Span)) return format.Parse(line.Bytes.Span);
+            cancellationToken.ThrowIfCancellationRequested();
+            ReadOnlySpan<byte> line = (isBytes ? Encoding.Latin1 : Encoding.UTF8).GetBytes(characters);
+            if (LineNumber == 1 && line.StartsWith("\uFEFF"u8)) line = line[3..];
+            if (!isBytes && line.Contains((byte)0)) throw new BadLineException(TextEncoding.ZeroProblem);
+            if (!IsBlank(line)) return new(format.Parse(line));
         }
+        return default;
     }
 
     public void Dispose() => text.Dispose();
@@ -36,4 +40,21 @@ internal sealed class LineRowReader(Stream text, ITransferFormat format) : IRowR
     /// followed by a tab is a row whose key is that blank.</summary>
     private static bool IsBlank(ReadOnlySpan<byte> line) =>
         !line.ContainsAnyExcept(" \r"u8) || !line.ContainsAnyExcept("\t\r"u8);
+
+    /// <summary>Unlike <see cref="TextReader.ReadLine"/>, it holds no line of unlimited length in memory.</summary>
+    private string? ReadLine()
+    {
+        if (text.Peek() < 0) return null;
+        LineNumber++;
+        _line.Clear();
+        int next;
+        while ((next = text.Read()) is not (-1 or '\n') && (next != '\r' || isBytes))
+        {
+            if (_line.Length == TransferFormats.LineMaxBytes)
+                throw new BadLineException($"the line is longer than {TransferFormats.LineMaxBytes} bytes");
+            _line.Append((char)next);
+        }
+        if (next == '\r' && text.Peek() == '\n') text.Read();
+        return _line.ToString();
+    }
 }
