@@ -127,7 +127,7 @@ public sealed class SessionTests : IDisposable
             "clock_offset_ms=-2000 certificate_end=2040-01-02T03:00:00Z notice=no\\x20TLS\n";
         Assert.Equal($"node a state=up log_bytes=1 snapshots=2 memory_bytes=3\n{Line}",
             await RunAsync("status\nstatus --health\n", 0));
-        Assert.Equal(Line, _log.ToString().ReplaceLineEndings("\n"));
+        Assert.Equal($"{Line}formats 0.4.0: a fake\n", _log.ToString().ReplaceLineEndings("\n"));
     }
 
     [Fact]

@@ -83,7 +83,7 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
         }
     }
 
-    /// <param name="Missing">The nodes that are up and have not answered, such as those of an older version.</param>
+    /// <param name="Missing">The nodes that are up and have not answered.</param>
     private sealed record ActivityRow(
         long Time, long SliceMilliseconds, SliceRow[] Slices, GroupEvent[] Events, string[] Missing);
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
 
@@ -11,7 +10,7 @@ internal sealed partial class StateNames(Backend backend, ILogger logger)
 {
     internal const int MostTypes = 10_000;
 
-    /// <summary>A deployment may bring the class, or end an upgrade.</summary>
+    /// <summary>A deployment may bring the class.</summary>
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>A list must come even if the silo that is asked has died.</summary>
@@ -53,14 +52,14 @@ internal sealed partial class StateNames(Backend backend, ILogger logger)
         }
         catch (Exception failure) when (!token.IsCancellationRequested)
         {
-            LogUnknown(logger, failure is UpgradeNeededException ? LogLevel.Debug : LogLevel.Warning, name, failure.Message);
+            LogUnknown(logger, name, failure.Message);
         }
         if (_kinds.Count >= MostTypes) _kinds.Clear();
         _kinds[name] = (kind, DateTime.UtcNow);
         return kind;
     }
 
-    [LoggerMessage(EventId = 700,
+    [LoggerMessage(EventId = 700, Level = LogLevel.Warning,
         Message = "The keys of the grain type '{Type}' are listed as stored, because no silo has told their kind. {Reason}")]
-    private static partial void LogUnknown(ILogger logger, LogLevel level, string type, string reason);
+    private static partial void LogUnknown(ILogger logger, string type, string reason);
 }

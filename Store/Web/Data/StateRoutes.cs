@@ -120,7 +120,7 @@ internal sealed class StateRoutes(Backend backend, StateNames names)
     /// <param name="AppKey">Missing unless a silo knows the grain's class.</param>
     private sealed record Spelling(string? AppKey = null);
 
-    /// <param name="Missing">The silos that have not answered, such as those of an older version.</param>
+    /// <param name="Missing">The silos that have not answered.</param>
     private sealed record SlowList(IReadOnlyList<SlowRow> Rows, string[] Missing);
 
     private sealed record SlowRow(DateTimeOffset Time, double Milliseconds, string Operation, string Silo, StateRow State);

@@ -17,9 +17,8 @@ import { tree } from "./tree.js";
 const MOST_SHOWN_BYTES = 1 << 20;
 
 const UNADJUSTED =
-  " $defaults may not be adjusted, because a silo is older than 0.4.0 or none has told the grain's class. A silo of " +
-  "0.4.0 or earlier then ignores a zero, false or null that $defaults does not name, and any other value that it does " +
-  "name. Later versions read your values, but may ignore such a null in a class that they leave to Json.NET.";
+  " $defaults may not be adjusted, because no silo has told the grain's class. Silos read your values, but may " +
+  "ignore a null that $defaults does not name in a class that they leave to Json.NET.";
 
 /** @param {Place} place */
 export const queryOf = ({ type, name, provider, service }) => ({
@@ -133,10 +132,9 @@ export async function state(place, cluster) {
     });
     return "Done.";
   };
-  const hasOldSilo = cluster.nodes.some((node) => /^0\.[0-3]\./.test(node.health?.version ?? ""));
   const target = {
     title,
-    consequence: consequence + (hasOldSilo || spelled === undefined ? UNADJUSTED : ""),
+    consequence: consequence + (spelled === undefined ? UNADJUSTED : ""),
     save: (/** @type {string} */ json) => change("PUT", json),
   };
   const clear = () =>

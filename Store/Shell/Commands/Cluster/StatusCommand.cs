@@ -76,7 +76,7 @@ internal sealed class StatusCommand : ShellCommand
             return;
         }
         PrintItems(context, status);
-        // Scripts for version 0.1.0 expect exactly one line of output for each group, replica and node.
+        // Scripts expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
         Action<string> print = context.Output is TerminalOutput ? context.Output.Line : context.Options.Log.WriteLine;
         foreach (string line in health.Concat(JobLines.Of(status))) print(line);
@@ -101,10 +101,9 @@ internal sealed class StatusCommand : ShellCommand
     private static Task<BackupRoles?> FindBackupsAsync(ShellContext context, ClusterStatus status, TimeSpan within, CancellationToken stop) =>
         FindExtraAsync<BackupRoles>(context, status, within, async token => await BackupRoles.ReadAsync(context.Store, token), stop);
 
-    private static async Task<string?> FindUpgradeAsync(ShellContext context, ClusterStatus status, CancellationToken stop) =>
-        status.Nodes.Any(node => Version.TryParse(node.Health?.Version, out Version? version) && version >= new Version(0, 4))
-            ? await FindExtraAsync<string>(context, status, ExtrasWithin, async token => await UpgradeCommand.DescribeAsync(context, token), stop)
-            : null;
+    private static Task<string?> FindUpgradeAsync(ShellContext context, ClusterStatus status, CancellationToken stop) =>
+        FindExtraAsync<string>(
+            context, status, ExtrasWithin, async token => await UpgradeCommand.DescribeAsync(context, token), stop);
 
     /// <summary>The status must also come from a cluster that cannot serve data, or does not serve it to this user.
     /// </summary>

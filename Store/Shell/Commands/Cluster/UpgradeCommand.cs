@@ -38,13 +38,6 @@ internal sealed class UpgradeCommand : ShellCommand
     }
 
     /// <summary>Says which formats the cluster uses, and why.</summary>
-    public static async Task<string> DescribeAsync(ShellContext context, CancellationToken token)
-    {
-        AdministrationAnswer answer =
-            await context.Administration.AdministerAsync(new UpgradeStatusRequest(), token).WaitAsync(token);
-        return answer.Status == AdministrationStatus.Done
-            ? answer.Text
-            : $"formats {await context.RequireClient().GetFormatsAsync(token)}: kept, because a silo runs a version "
-                + "before 0.4.0";
-    }
+    public static async Task<string> DescribeAsync(ShellContext context, CancellationToken token) =>
+        (await context.AskAsync(new UpgradeStatusRequest(), token)).Text;
 }
