@@ -139,6 +139,23 @@ public sealed class OperatorHistoryTests(OperatorHistoryTests.Silo silo) : IClas
     }
 
     [Fact]
+    public async Task A_script_must_say_which_of_two_grains_it_changes()
+    {
+        foreach (int key in new[] { 700, 0x700 }) await WriteAsync(key, $"script-1-{key}", $"script-2-{key}");
+        foreach (string line in new[] { "del memo 700 text", "erase-history memo 700", "put memo 700 text {}" })
+        {
+            Assert.Matches("^ERR BadArgument: .*add --app-keys for memo/700, or --stored-keys for memo/1792$",
+                await RunAsync($"state {line}"));
+        }
+        Assert.StartsWith("ERR BadOption", await RunAsync("state del memo 700 text --stored-keys --app-keys"));
+        Assert.EndsWith("(2 rows)", await RunAsync("state history memo 700 text"));
+
+        Assert.Equal("OK", await RunAsync("state del memo 700 text --stored-keys"));
+        Assert.Equal("(nil)", await RunAsync("state get memo 1792 text --app-keys"));
+        Assert.Contains("script-2-700", await RunAsync("state get memo 700 text --app-keys"));
+    }
+
+    [Fact]
     public async Task A_state_without_a_history_gives_an_error_and_no_empty_list()
     {
         await silo.Cluster.Client.GetGrain<IUserGrain>("plain").Write(new User());

@@ -7,6 +7,7 @@ namespace Orleans.Raft.Shell;
 internal sealed class KeySpelling(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
     public const string Option = "app-keys";
+    public const string StoredOption = "stored-keys";
 
     private readonly Dictionary<string, GrainKeyKind> _kinds = [];
 
@@ -15,8 +16,11 @@ internal sealed class KeySpelling(ShellContext context, CommandArguments argumen
     public async Task<byte[]> ReadKeyAsync(bool changes)
     {
         byte[] key = arguments[2].Bytes.ToArray();
+        if (arguments.Has(Option) && arguments.Has(StoredOption))
+            throw new ShellException("BadOption", $"give only one of --{Option} and --{StoredOption}");
         if (arguments.Has(Option)) return AppKeys.ToStored(await KindOfAsync(arguments[1].Bytes.ToArray()), key);
-        await new StoredKeyCheck(context, arguments, typeAt: 1, token).RunAsync(changes, Option);
+        if (!arguments.Has(StoredOption))
+            await new StoredKeyCheck(context, arguments, typeAt: 1, token).RunAsync(changes, Option);
         return key;
     }
 

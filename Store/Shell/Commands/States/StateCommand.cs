@@ -4,6 +4,9 @@ namespace Orleans.Raft.Shell;
 
 internal sealed class StateCommand : ShellCommand
 {
+    private static readonly string[] s_grainOptions =
+        ["service", "provider", KeySpelling.Option, KeySpelling.StoredOption];
+
     public override string Name => "state";
 
     public override string Usage => "state types|list|get|put|del|history|restore|indexes|query|count|recorders|...";
@@ -29,7 +32,8 @@ internal sealed class StateCommand : ShellCommand
         state stop-feed|resend-feed CLASS [--provider STREAM-PROVIDER] [--namespace NAME]
         TYPE and KEY are the two parts of a grain's id. Orleans writes integer keys in hexadecimal.
         With --app-keys, keys are read and printed as the application writes them: 26, or a GUID with dashes.
-        Without it, a terminal asks before a change if KEY, read that way, would name another grain.
+        If KEY, read that way, would name another grain, a terminal asks before a change, and a script is refused.
+        --stored-keys says that KEY is meant as it is stored.
         VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
         history lists the versions, or prints one. restore --version writes one back, as a new version.
@@ -46,7 +50,7 @@ internal sealed class StateCommand : ShellCommand
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
-        new("reverse", TakesValue: false),
+        new("reverse", TakesValue: false), new(KeySpelling.StoredOption, TakesValue: false),
         .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace" }
             .Select(name => new OptionSpec(name, true, IsPath: name == "file")),
     ];
@@ -126,12 +130,12 @@ internal sealed class StateCommand : ShellCommand
     {
         "types" => ["service", "provider"],
         "list" => ["service", "provider", "limit", KeySpelling.Option],
-        "get" => ["service", "provider", "version", KeySpelling.Option],
-        "put" => ["service", "provider", "if-version", "file", KeySpelling.Option],
-        "del" => ["service", "provider", "if-version", KeySpelling.Option],
-        "history" => ["service", "provider", "limit", "version", "at", KeySpelling.Option],
-        "erase-history" => ["service", "provider", KeySpelling.Option],
-        "restore" => ["service", "provider", "if-version", "version", "from", "at", "key-file", KeySpelling.Option],
+        "get" => [.. s_grainOptions, "version"],
+        "put" => [.. s_grainOptions, "if-version", "file"],
+        "del" => [.. s_grainOptions, "if-version"],
+        "history" => [.. s_grainOptions, "limit", "version", "at"],
+        "erase-history" => s_grainOptions,
+        "restore" => [.. s_grainOptions, "if-version", "version", "from", "at", "key-file"],
         "query" => ["service", "equals", "from", "before", "limit", "reverse", KeySpelling.Option],
         "count" => ["service", "equals", "from", "before"],
         "stop-feed" or "resend-feed" => ["service", "provider", "namespace"],

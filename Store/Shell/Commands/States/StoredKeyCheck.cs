@@ -12,10 +12,12 @@ internal sealed class StoredKeyCheck(ShellContext context, CommandArguments argu
     private readonly byte[] _type = arguments[typeAt].Bytes.ToArray();
     private readonly byte[] _key = arguments[typeAt + 1].Bytes.ToArray();
 
-    /// <summary>Says which grain a key names if it has two readings. Before a change, a terminal asks if either is stored:
-    /// the grain that is meant may be the one that has lost its state.</summary>
+    /// <summary>
+    /// Says which grain a key names if it has two readings. If either is stored, a change needs a person's yes: the
+    /// grain that is meant may be the one that has lost its state.
+    /// </summary>
     /// <param name="option">The command's option for the application's spelling, if it has one.</param>
-    /// <exception cref="ShellException">The person has not agreed.</exception>
+    /// <exception cref="ShellException">The person has not agreed, or there is no terminal.</exception>
     public async Task RunAsync(bool changes, string? option = null)
     {
         string head = Encoding.Latin1.GetString(_key).Split('+')[0];
@@ -31,7 +33,10 @@ internal sealed class StoredKeyCheck(ShellContext context, CommandArguments argu
         await context.Options.Log.WriteLineAsync($"Note: {(known is null ? "unless this type has string keys, " : "")}"
             + (taken is null ? $"{Fields.Of(_key)} is no grain's stored key." : $"{Fields.Of(_key)} is hexadecimal here, and names the grain {taken}.")
             + $" For {NameOf(_key)}, use the key {Fields.Of(other)}{(known is null || option is null ? "" : $" or add --{option}")}.");
-        if (!changes || context.Confirm is not { } confirm || !(await IsStoredAsync(other) || await IsStoredAsync(_key))) return;
+        if (!changes || !(await IsStoredAsync(other) || await IsStoredAsync(_key))) return;
+        Func<string, bool> confirm = context.Confirm ?? throw new ShellException("BadArgument",
+            $"{Fields.Of(_key)} can name two grains, so nothing was changed; add --{KeySpelling.Option} for "
+            + $"{NameOf(_key)}, or --{KeySpelling.StoredOption} for {taken ?? "the key as it is stored"}");
         string question = $"Change {taken ?? "this stored key"}, and not {NameOf(_key)}?";
         if (!await Task.Run(() => confirm(question), token).WaitAsync(token)) throw new ShellException("Canceled", "nothing was changed");
     }
