@@ -115,7 +115,7 @@ public sealed class BackupCommandTests : ShellTests
         foreach (string key in keys) await Host.Store.PutAsync(key, "1");
         await LinesAsync($"export {Quoted("rows.tsv")}\nbackup {Quoted("full")}");
         string exported = await File.ReadAllTextAsync(PathOf("rows.tsv"));
-        Assert.Equal(keys[1..], keys.Where(exported.Contains));
+        Assert.Equal(keys[1..3], keys.Where(exported.Contains));
 
         await Host.Store.DeleteRangeAsync(KeyRange.Prefix("~orleans/"));
         await LinesAsync($"restore {Quoted("full")}");

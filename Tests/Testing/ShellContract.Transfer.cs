@@ -55,6 +55,29 @@ public abstract partial class ShellContract
         Assert.Equal(2, Directory.GetFiles(Folder).Length);
     }
 
+    [Theory]
+    [InlineData("rows.tsv")]
+    [InlineData("rows.ndjson")]
+    public async Task An_expiring_key_keeps_its_time_to_live_and_a_held_lock_is_not_exported(string name)
+    {
+        await RunAsync("put a 1 --ttl 86400", "put b 2", "put c 3 --ttl 7200 --cf lock", "put ~orleans/locks/s/l held");
+        Assert.StartsWith("exported 3 rows", (await RunAsync($"export {PathOf(name)}")).Output);
+        await DeleteAllAsync();
+        Assert.StartsWith("imported 3 rows", (await RunAsync($"import {PathOf(name)}")).Output);
+        Assert.InRange((await Host.Store.ReadAsync("a"u8.ToArray()))!.TimeLeft!.Value.TotalHours, 23, 24);
+        Assert.Null((await Host.Store.ReadAsync("b"u8.ToArray()))!.TimeLeft);
+        VersionedValue? locked = await Host.Store.ReadAsync("c"u8.ToArray(), new ReadOptions(ColumnFamily.Lock));
+        Assert.InRange(locked!.TimeLeft!.Value.TotalHours, 1, 2);
+    }
+
+    [Fact]
+    public async Task An_import_leaves_out_the_rows_that_a_restore_leaves_out()
+    {
+        File.WriteAllText(PathOf("rows.tsv"), "a\t1\n~orleans/locks/s/l\theld\n");
+        Assert.StartsWith("imported 1 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
+        await ExpectAsync(["get a", "get ~orleans/locks/s/l"], "1", "(nil)");
+    }
+
     [Fact]
     public async Task Exports_have_the_documented_form()
     {
@@ -74,6 +97,8 @@ public abstract partial class ShellContract
     [Theory]
     [InlineData("no tab here", "no tab")]
     [InlineData("k\tv\tlock\tmore", "three columns")]
+    [InlineData("k\tv\tdefault\tttl=0", "number of seconds")]
+    [InlineData("k\tv\tdefault\tttl=1000000000000", "number of seconds")]
     [InlineData("k\tv\trows", "'rows'")]
     [InlineData("k\tv\\q", "bad escape")]
     [InlineData("\\x1\tv", "two hexadecimal digits")]

@@ -47,13 +47,13 @@ internal static class ReservedKeyTable
 
     private enum Owner
     {
-        /// <summary>Exported and restored.</summary>
+        /// <summary>Backed up, restored and exported.</summary>
         Application,
 
-        /// <summary>Exported, but not restored: the row means something only while its process runs.</summary>
+        /// <summary>Only backed up: the row means something only while its process runs.</summary>
         Process,
 
-        /// <summary>Neither exported nor restored: the row describes this one store.</summary>
+        /// <summary>Not even backed up: the row describes this one store.</summary>
         Store,
     }
 
@@ -61,11 +61,11 @@ internal static class ReservedKeyTable
 
     public static bool IsReserved(ReadOnlySpan<byte> key) => key.StartsWith(Root);
 
-    /// <summary>Whether exports and backups have a row.</summary>
+    /// <summary>Whether backups have a row.</summary>
     public static bool IsExported(ColumnFamily family, ReadOnlySpan<byte> key) =>
         family != ColumnFamily.Default || OwnerOf(key) != Owner.Store;
 
-    /// <summary>Whether a restore copies a row of the default column family.</summary>
+    /// <summary>Whether a restore, an export or an import copies a row of the default column family.</summary>
     public static bool IsRestored(ReadOnlySpan<byte> key) => OwnerOf(key) == Owner.Application;
 
     /// <summary>Whether this version writes keys that begin as a reserved key does.</summary>

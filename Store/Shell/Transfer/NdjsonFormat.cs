@@ -25,6 +25,11 @@ internal sealed class NdjsonFormat : ITransferFormat
             WriteBytes(writer, "key", "key_b64", row.Key.Span);
             WriteBytes(writer, "value", "value_b64", row.Value.Span);
             writer.WriteString("cf", Families.Name(row.Family));
+            if (row.TimeToLive is { } time)
+            {
+                writer.WritePropertyName("ttl");
+                writer.WriteRawValue(SecondsText.Of(time));
+            }
             writer.WriteEndObject();
         }
         output.Write("\n"u8);
@@ -57,13 +62,16 @@ internal sealed class NdjsonFormat : ITransferFormat
         ReadOnlyMemory<byte>? key = null;
         ReadOnlyMemory<byte>? value = null;
         ColumnFamily? family = null;
+        TimeSpan? timeToLive = null;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             string name = reader.GetString()!;
             reader.Read();
             // An import gives each row a new version.
             if (name == "version" && reader.TokenType == JsonTokenType.Number) continue;
-            if (reader.TokenType != JsonTokenType.String) throw new BadLineException($"'{name}' is not a string");
+            (JsonTokenType type, string noun) =
+                name == "ttl" ? (JsonTokenType.Number, "number") : (JsonTokenType.String, "string");
+            if (reader.TokenType != type) throw new BadLineException($"'{name}' is not a {noun}");
             switch (name)
             {
                 case "key": Set(ref key, name, ReadText(ref reader)); break;
@@ -71,9 +79,10 @@ internal sealed class NdjsonFormat : ITransferFormat
                 case "value": Set(ref value, name, ReadText(ref reader)); break;
                 case "value_b64" or "valueBase64": Set(ref value, name, ReadBase64(ref reader, name)); break;
                 case "cf": Set(ref family, name, ReadFamily(ref reader)); break;
+                case "ttl": Set(ref timeToLive, name, SecondsText.Parse(reader.ValueSpan)); break;
                 default:
                     throw new BadLineException($"unknown name '{name}'; known are key, key_b64, keyBase64, value, "
-                        + "value_b64, valueBase64 and cf");
+                        + "value_b64, valueBase64, cf and ttl");
             }
         }
         while (reader.Read())
@@ -82,7 +91,7 @@ internal sealed class NdjsonFormat : ITransferFormat
         }
         if (key is null) throw new BadLineException("no key; give key or key_b64");
         if (value is null) throw new BadLineException("no value; give value or value_b64");
-        return new TransferRow(family ?? ColumnFamily.Default, key.Value, value.Value);
+        return new TransferRow(family ?? ColumnFamily.Default, key.Value, value.Value, timeToLive);
     }
 
     private static void Set<T>(ref T? target, string name, T value) where T : struct

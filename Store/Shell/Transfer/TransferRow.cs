@@ -4,7 +4,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Shell;
 
 /// <summary>A row of a file; owns its bytes.</summary>
-internal readonly record struct TransferRow(ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value);
+/// <param name="TimeToLive">Null if the row never expires.</param>
+internal readonly record struct TransferRow(
+    ColumnFamily Family, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, TimeSpan? TimeToLive = null);
 
 /// <summary>A line cannot be parsed as a row; the message says why.</summary>
 /// <param name="line">The number of the line, from 1; null for the line that was read last.</param>
@@ -33,6 +35,7 @@ internal static class TransferFormats
         tsv: key<TAB>value, and <TAB>family where it is not default; bytes are escaped as in the shell's output.
         ndjson: one object in each line: {"key":"k","value":"v","cf":"default"}; key_b64 and value_b64 (base64) where
         the bytes are not UTF-8; cf may be left out.
+        A row that expires has the seconds that it has left: in tsv a fourth column ttl=600, in ndjson "ttl":600.
         """;
 
     /// <summary>The format for an export: the one that the user names, or else the one that fits the file's

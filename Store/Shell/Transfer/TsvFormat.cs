@@ -4,12 +4,16 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>A key, a tab and a value in each line, and a third column with the family if it is not the default
-/// one.</summary>
+/// <summary>
+/// A key, a tab and a value in each line. A third column has the family if it is not the default one, or if a fourth
+/// column follows with the time to live.
+/// </summary>
 /// <param name="isNamedCsv">Whether the file's name would make an import take a row for a header.</param>
 internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
 {
     private static ReadOnlySpan<byte> ByteOrderMark => "\uFEFF"u8;
+
+    private static ReadOnlySpan<byte> TimeColumn => "\tttl="u8;
 
     public void Append(IBufferWriter<byte> output, in TransferRow row)
     {
@@ -28,11 +32,12 @@ internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
         ByteText.Append(output, key);
         output.Write("\t"u8);
         ByteText.Append(output, row.Value.Span);
-        if (row.Family != ColumnFamily.Default)
+        if (row.Family != ColumnFamily.Default || row.TimeToLive is not null)
         {
             output.Write("\t"u8);
             output.Write(Encoding.ASCII.GetBytes(Families.Name(row.Family)));
         }
+        if (row.TimeToLive is { } time) output.Write([.. TimeColumn, .. SecondsText.Of(time)]);
         output.Write("\n"u8);
     }
 
@@ -43,13 +48,17 @@ internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
         if (tab < 0) throw new BadLineException(line.IsEmpty ? "the line is empty" : "no tab between key and value");
         ReadOnlySpan<byte> value = line[(tab + 1)..];
         ColumnFamily family = ColumnFamily.Default;
+        TimeSpan? timeToLive = null;
         int secondTab = value.IndexOf((byte)'\t');
         if (secondTab >= 0)
         {
             ReadOnlySpan<byte> name = value[(secondTab + 1)..];
-            if (name.Contains((byte)'\t'))
+            if (name.IndexOf((byte)'\t') is >= 0 and var thirdTab)
             {
-                throw new BadLineException("more than three columns; write a tab in a value as \\t");
+                if (!name[thirdTab..].StartsWith(TimeColumn))
+                    throw new BadLineException("more than three columns, and no ttl=; write a tab in a value as \\t");
+                timeToLive = SecondsText.Parse(name[(thirdTab + TimeColumn.Length)..]);
+                name = name[..thirdTab];
             }
             // A spreadsheet may end each line with a tab.
             if (!name.IsEmpty && !Families.TryParse(name, out family))
@@ -60,7 +69,7 @@ internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
         }
         byte[] bytes = new byte[tab + value.Length]; // Key and value share an array to save an allocation.
         return new TransferRow(family, Unescape(line[..tab], bytes.AsMemory(0, tab), "key"),
-            Unescape(value, bytes.AsMemory(tab), "value"));
+            Unescape(value, bytes.AsMemory(tab), "value"), timeToLive);
     }
 
     private static ReadOnlyMemory<byte> Unescape(ReadOnlySpan<byte> text, Memory<byte> bytes, string what) =>

@@ -13,7 +13,8 @@ internal abstract class TransferTarget(ITransferFormat format) : FuzzTarget
     {
         if (random.OneIn(3)) return Foreign(random);
         var line = new ArrayBufferWriter<byte>();
-        format.Append(line, new TransferRow(FuzzBatches.Family(random), random.Bytes(12), random.Bytes(30)));
+        format.Append(line, new TransferRow(FuzzBatches.Family(random), random.Bytes(12), random.Bytes(30),
+            random.OneIn(3) ? TimeSpan.FromMilliseconds(1 + random.Below(1_000_000)) : null));
         return line.WrittenSpan[..^1].ToArray();
     }
 
@@ -39,6 +40,8 @@ internal abstract class TransferTarget(ITransferFormat format) : FuzzTarget
         RequireSame(row.Key.Span, again.Key.Span);
         RequireSame(row.Value.Span, again.Value.Span);
         if (row.Family != again.Family) throw new FindingException($"{row.Family} became {again.Family}");
+        if (row.TimeToLive != again.TimeToLive)
+            throw new FindingException($"{row.TimeToLive} became {again.TimeToLive}");
     }
 
     // Exception messages quote a part of the line, at two bytes per character.
@@ -68,7 +71,7 @@ internal sealed class NdjsonTarget() : TransferTarget(new NdjsonFormat())
         for (int left = random.Below(5); left > 0; left--)
         {
             line.Append('"')
-                .Append(random.Of("key", "value", "cf", "key_b64", "value_b64", "k\\u0065y", "x", "\\ud800"))
+                .Append(random.Of("key", "value", "cf", "ttl", "key_b64", "value_b64", "k\\u0065y", "x", "\\ud800"))
                 .Append("\":").Append(random.Of("\"a\"", "\"AAAA\"", "\"lock\"", "\"\\ud800\"", "\"\\u0000\\n\"", "1",
                     "null", "{\"a\":1}", "[[[]]]", "\"ä\"", "\"\"")).Append(left > 1 ? "," : "");
         }

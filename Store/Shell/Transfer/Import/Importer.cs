@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using System.Text;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -17,7 +18,7 @@ internal sealed class Importer(
 
     private readonly ImportedStates _states = new(store);
 
-    /// <returns>How many rows were written: all rows of the file, except those of histories.</returns>
+    /// <returns>How many rows were written: all rows of the file, except those that it leaves out.</returns>
     /// <exception cref="ShellException">A line is invalid, in which case nothing was written, or a write failed. The
     /// message names the file, the line, the reason, and how many rows were written.</exception>
     public async Task<long> RunAsync(IProgressSink progress, CancellationToken cancellationToken)
@@ -72,19 +73,23 @@ internal sealed class Importer(
         StoreLimits? limits = await store.GetLimitsAsync(cancellationToken);
         using IRowReader reader = ImportFormats.Open(found, source);
         var keys = new RepeatedKeys();
-        long rows = 0;
+        (long rows, long foreign) = (0, 0);
         try
         {
             while (await reader.ReadAsync(cancellationToken) is { } row)
             {
                 limits?.Check(row.Key, row.Value);
                 _states.Note(row.Key.Span, row.Value.Span);
+                if (IsOfOtherStore(row)) foreign++;
                 keys.Add(row, reader.LineNumber);
                 if (rows <= CsvHeader.MaxTitles && found == ImportFormat.Tsv)
                     await NoteSpreadsheetAsync(row, isFirst: rows == 0, reader.LineNumber);
                 if (++rows % ReportEveryRows == 0) progress.Report(source.PartRead, $"{rows} rows checked");
             }
             foreach (string note in keys.Describe(path)) await log.WriteLineAsync(note);
+            if (foreign > 0)
+                await log.WriteLineAsync($"Note: {foreign} rows of '{path}' are left out, as in a restore. They "
+                    + "belong to the processes or backups of the exported store, as its locks do.");
             return rows;
         }
         catch (DecoderFallbackException refusal)
@@ -126,8 +131,9 @@ internal sealed class Importer(
             {
                 TransferRow next = await reader.ReadAsync(cancellationToken)
                     ?? throw new BadLineException("the file ends here");
-                // History rows are skipped: an import has no times to live or versions, so they would never expire.
-                if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span)) await window.AddAsync(reader.LineNumber, next);
+                // An import gives rows new versions, so those of a history would belong to no state.
+                if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span) && !IsOfOtherStore(next))
+                    await window.AddAsync(reader.LineNumber, next);
             }
             catch (Exception exception)
             {
@@ -141,6 +147,9 @@ internal sealed class Importer(
         if ((window.Failure ?? unread) is { } failure) Fail(failure.Item1, failure.Item2, window.Acknowledged);
         return window.Acknowledged;
     }
+
+    private static bool IsOfOtherStore(TransferRow row) =>
+        row.Family == ColumnFamily.Default && !ReservedKeyTable.IsRestored(row.Key.Span);
 
     private ShellException Refusal(long line, Exception exception)
     {

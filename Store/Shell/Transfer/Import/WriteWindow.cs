@@ -37,7 +37,7 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
         while (IsFullFor(bytes)) await CompleteOldestAsync();
         if (Failure is not null) return;
 
-        Task write = store.PutAsync(row.Key, row.Value, row.Family, cancellationToken);
+        Task write = PutAsync(row);
         _pending.Enqueue(new Pending(number, row, bytes, write));
         _keys.Add(row);
         _pendingBytes += bytes;
@@ -50,6 +50,10 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
     {
         while (_pending.Count > 0) await CompleteOldestAsync();
     }
+
+    private Task PutAsync(TransferRow row) => row.TimeToLive is null
+        ? store.PutAsync(row.Key, row.Value, row.Family, cancellationToken)
+        : store.Transaction().Put(row.Key, row.Value, row.TimeToLive, row.Family).CommitAsync(cancellationToken);
 
     private bool IsFullFor(long bytes) =>
         _pending.Count >= MaxWrites || (_pending.Count > 0 && _pendingBytes + bytes > MaxBytes);
@@ -95,7 +99,7 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
                 if (!_hasWarned) await Log.WriteLineAsync($"Warning: {failure.Message} The import keeps trying.");
                 _hasWarned = true;
             }
-            write = store.PutAsync(row.Key, row.Value, row.Family, cancellationToken);
+            write = PutAsync(row);
         }
     }
 
