@@ -26,7 +26,8 @@ internal sealed class ImportCommand : ShellCommand
         var importer = new Importer(context.Store, path,
             arguments.Option("format") is { } format ? ImportFormats.Parse(format) : null,
             arguments.Option("encoding") is { } encoding ? TextEncoding.Parse(encoding) : null, context.Options.Log);
-        context.Audited = new(Name, path);
+        // What names no file may be a link with a signature or a password.
+        context.Audited = new(Name, Path.Exists(path) ? path : "a missing file");
         await TransferReport.RunAsync(context, "import", "imported", progress =>
             importer.RunAsync(progress, cancellationToken));
     }

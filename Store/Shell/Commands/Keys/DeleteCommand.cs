@@ -1,3 +1,5 @@
+using System.Text;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
@@ -32,6 +34,7 @@ internal sealed class DeleteCommand : ShellCommand
         {
             KeyRange range = RangeOf(arguments);
             context.WarnIfReserved(range.Start);
+            context.Audited = AuditOf(range, arguments);
             long count = await context.Store.DeleteRangeAsync(range, arguments.Family, cancellationToken);
             if (context.Output.Json is { } json) json.Flag("ok", true).Number("deleted", count);
             else context.Output.Line($"({count} rows deleted)");
@@ -48,6 +51,15 @@ internal sealed class DeleteCommand : ShellCommand
         }
         StoreTransaction delete = context.Store.Transaction().RequireVersion(key, version, family).Delete(key, family);
         await context.CommitAsync(delete, conflict => $"version={conflict.Version}", cancellationToken);
+    }
+
+    private static AuditedAction AuditOf(KeyRange range, CommandArguments arguments)
+    {
+        string family = $"cf={Families.Name(arguments.Family)}";
+        // The bounds' blanks are escaped, so that a part of the start cannot pass for the end.
+        return arguments.Has("prefix")
+            ? new("del --prefix", (byte[])[.. Encoding.UTF8.GetBytes($"{family} prefix="), .. range.Start.Span])
+            : new("del --range", $"{family} start={Fields.Of(range.Start.Span)} end={Fields.Of(range.End.Span)}");
     }
 
     private KeyRange RangeOf(CommandArguments arguments)
