@@ -83,10 +83,13 @@ public sealed class ImportFileTests : ShellTests
 
     public static TheoryData<string, byte[], string, string> NotUnderstood => new()
     {
-        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xD6, .. "sterreich\n"u8], "", @"line 2: character 4, \xd6, is not UTF-8; " },
+        { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xD6, .. "sterreich\n"u8], "",
+            @"line 2: character 4, \xd6, is not UTF-8; " },
         { "rows.tsv", [.. "AD\tAndorra\nAT\t"u8, 0xC3], "", @"line 2: character 4, \xc3, is not UTF-8; " },
-        { "rows.tsv", [0xFF, 0xFE, (byte)'a', 0, (byte)'\t', 0, 0, 0xD8, (byte)'b', 0], "", "line 1: character 3 is no text in utf-16" },
-        { "rows.tsv", [.. "a\t"u8, 0x82, (byte)'\n'], "--encoding shift_jis", "line 1: character 3 is no text in shift_jis" },
+        { "rows.tsv", [0xFF, 0xFE, (byte)'a', 0, (byte)'\t', 0, 0, 0xD8, (byte)'b', 0], "",
+            "line 1: character 3 is no text in utf-16" },
+        { "rows.tsv", [.. "a\t"u8, 0x82, (byte)'\n'], "--encoding shift_jis",
+            "line 1: character 3 is no text in shift_jis" },
         { "rows.xlsx", [.. "PK\x03\x04"u8, 0, 0, 0xFF], "", "save a workbook as CSV, and unpack an archive" },
         { "rows.tsv", [0xEF, 0xBB, 0xBF, .. "a\tb\rc\t"u8, 0xD6], "", @"line 2: character 3, \xd6, is not UTF-8; " },
         { "rows.csv", [.. "key,value\r\na,"u8, 0xD6], "", @"line 2: character 3, \xd6, is not UTF-8; " },
@@ -103,6 +106,12 @@ public sealed class ImportFileTests : ShellTests
         { "rows.json", [.. "[{\"key\":\"a\",\"value\":\"b\"},\n{\"key\":\"c\",\"value\":\"d\",\"note\":\"e\"}]"u8], "",
             "line 2: unknown name 'note'" },
         { "rows.json", [.. "[{\"key\":\"a\",\"value\":\"b\"},\n{\"key\":\"c\",\"value\":\"d\"}"u8], "", "line 2: not JSON" },
+        { "rows.tsv", [.. "\nvalue\tkey\nb\ta\n"u8], "", "line 2: this line looks like the names of the columns" },
+        { "rows.json", [.. "{\"rows\":[{\"key\":\"a\",\"value\":\"b\"}],\"error\":{}}"u8], "", "has failed" },
+        { "rows.json", [.. "{\"rows\":[{\"key\":\"a\",\"value\":\"b\"}]"u8], "", "line 1: not JSON" },
+        { "rows.json", [.. "{\"rows\":{}}"u8], "", "'rows' is not an array" },
+        { "rows.json", [.. "{\"rows\":[[]]}"u8], "", "not a JSON object" },
+        { "rows.json", [.. "{\"key\":\"a\",\"found\":false}"u8], "", "no value" },
         { "rows.json", [.. "// rows\n[]"u8], "", "line 1: not JSON" },
         { "rows.json", [.. "[\n[1]]"u8], "", "line 2: not a JSON object" },
     };
@@ -142,7 +151,8 @@ public sealed class ImportFileTests : ShellTests
     public async Task A_line_that_is_too_long_is_refused()
     {
         File.WriteAllText(PathOf("rows.tsv"), "a\tb\nc\t" + new string('d', TransferFormats.LineMaxBytes));
-        Assert.Contains("line 2: the line is longer", await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}"));
+        Assert.Contains("line 2: the line is longer",
+            await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}"));
     }
 
     [Fact]
@@ -178,12 +188,15 @@ public sealed class ImportFileTests : ShellTests
     }
 
     [Fact]
-    public async Task A_header_or_quotes_in_a_tsv_file_are_stored_and_a_note_says_so()
+    public async Task A_tsv_file_with_a_header_needs_its_format()
     {
         File.WriteAllText(PathOf("rows.tsv"), "Key\tValue\nAD\t\"Andorra\"\n");
+        Assert.Contains("line 1: this line looks like the names of the columns; add --format csv",
+            await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}"));
+        Assert.Equal(0, _cluster.Puts);
         using var log = new StringWriter();
         var session = new ShellSession(_cluster, _cluster, null, null, new ShellOptions { Log = log });
-        Assert.Equal(0, await session.ExecuteAsync(["import", PathOf("rows.tsv")], Stream.Null));
+        Assert.Equal(0, await session.ExecuteAsync(["import", PathOf("rows.tsv"), "--format", "tsv"], Stream.Null));
         Assert.Contains("--format csv", log.ToString());
         await ExpectAsync(["get Key", "get AD"], "Value", "\"Andorra\"");
         await RunAsync($"import {PathOf("rows.tsv")} --format csv");
@@ -228,13 +241,28 @@ public sealed class ImportFileTests : ShellTests
         await ExpectAsync(["scan '' ''"], "a\tb", "\\xfd\tc", "\\xff\t\\xfe", "(3 rows)");
     }
 
-    [Fact]
-    public async Task An_export_named_csv_keeps_a_row_that_looks_like_a_header()
+    [Theory]
+    [InlineData("rows.json")]
+    [InlineData("rows.ndjson")]
+    public async Task The_whole_output_of_scan_and_get_is_imported(string name)
+    {
+        await RunAsync(@"put \xff \xfe", "put a b", "put c d");
+        string printed = (await RunAsync("scan b '' --json", "get a --json", "scan x y --json")).Output;
+        File.WriteAllText(PathOf(name), printed + """{"stamp":"s","rows":[{"key":"e","value":"f"}],"next":"ZQ"}""");
+        await RunAsync("del --range '' ''");
+        await LinesAsync($"import {PathOf(name)}");
+        await ExpectAsync(["scan '' ''"], "a\tb", "c\td", "e\tf", "\\xff\t\\xfe", "(4 rows)");
+    }
+
+    [Theory]
+    [InlineData("rows.csv")]
+    [InlineData("rows.tsv")]
+    public async Task An_export_keeps_a_row_that_looks_like_a_header(string name)
     {
         await RunAsync("put a ''\nput key value\nput z 1");
-        await RunAsync($"export {PathOf("rows.csv")}");
+        await RunAsync($"export {PathOf(name)}");
         await RunAsync("del a\ndel key\ndel z");
-        await RunAsync($"import {PathOf("rows.csv")}");
+        await RunAsync($"import {PathOf(name)}");
         await ExpectAsync(["scan '' ''"], "a\t", "key\tvalue", "z\t1", "(3 rows)");
     }
 

@@ -65,7 +65,7 @@ public sealed class FailedErasureTests(Application application) : IClassFixture<
         Assert.Equal("""{"erased":2}""", repeated.Text);
     }
 
-    /// <summary>Takes two transactions: for the row that marks the state's creation, and for its first version.</summary>
+    /// <summary>Takes two transactions: one for the mark of the state's creation, and one for a version.</summary>
     public class FailingStore : DispatchProxy
     {
         private int _commits;

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Shell;
 /// <summary>
 /// One JSON object in each line. A key or value that is not UTF-8 is written in base64, as <c>key_b64</c> or
 /// <c>value_b64</c>. It also reads the rows of <c>--json</c> and of the HTTP API, which have <c>keyBase64</c>,
-/// <c>valueBase64</c> and <c>version</c>.
+/// <c>valueBase64</c>, <c>version</c> and <c>found</c>.
 /// </summary>
 internal sealed class NdjsonFormat : ITransferFormat
 {
@@ -69,6 +69,8 @@ internal sealed class NdjsonFormat : ITransferFormat
             reader.Read();
             // An import gives each row a new version.
             if (name == "version" && reader.TokenType == JsonTokenType.Number) continue;
+            // A key that was not found has no value, and is refused for that.
+            if (name == "found" && reader.TokenType is JsonTokenType.True or JsonTokenType.False) continue;
             (JsonTokenType type, string noun) =
                 name == "ttl" ? (JsonTokenType.Number, "number") : (JsonTokenType.String, "string");
             if (reader.TokenType != type) throw new BadLineException($"'{name}' is not a {noun}");

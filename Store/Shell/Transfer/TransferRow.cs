@@ -42,14 +42,13 @@ internal static class TransferFormats
     /// name.</summary>
     public static ITransferFormat Choose(string path, Word? asked)
     {
-        var tsv = new TsvFormat(Path.GetExtension(path).Equals(".csv", StringComparison.OrdinalIgnoreCase));
         if (asked is { } word)
         {
-            if (word.Equals("tsv"u8)) return tsv;
+            if (word.Equals("tsv"u8)) return new TsvFormat();
             if (word.Equals("ndjson"u8)) return new NdjsonFormat();
             throw new ShellException("BadOption", $"--format is tsv or ndjson, not {word.Quoted}; use one of them");
         }
-        return IsNamedNdjson(path) ? new NdjsonFormat() : tsv;
+        return IsNamedNdjson(path) ? new NdjsonFormat() : new TsvFormat();
     }
 
     public static bool IsNamedNdjson(string path) =>

@@ -8,8 +8,7 @@ namespace Orleans.Raft.Shell;
 /// A key, a tab and a value in each line. A third column has the family if it is not the default one, or if a fourth
 /// column follows with the time to live.
 /// </summary>
-/// <param name="isNamedCsv">Whether the file's name would make an import take a row for a header.</param>
-internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
+internal sealed class TsvFormat : ITransferFormat
 {
     private static ReadOnlySpan<byte> ByteOrderMark => "\uFEFF"u8;
 
@@ -24,8 +23,9 @@ internal sealed class TsvFormat(bool isNamedCsv = false) : ITransferFormat
             output.Write(@"\xef\xbb\xbf"u8);
             key = key[ByteOrderMark.Length..];
         }
-        else if (isNamedCsv && CsvHeader.NamesKeyAndValue(row))
+        else if (CsvHeader.NamesKeyAndValue(row))
         {
+            // An import would take this row for a header.
             output.Write(Encoding.ASCII.GetBytes($@"\x{key[0]:x2}"));
             key = key[1..];
         }

@@ -86,14 +86,14 @@ internal sealed class JsonFileTarget : RowFileTarget
 
     public override byte[] Generate(FuzzRandom random)
     {
-        var file = new StringBuilder(random.Of("[", "[\n", " [ "));
+        var file = new StringBuilder(random.Of("[", "[\n", " [ ", "{\"stamp\":\"s\",\"rows\":["));
         for (int left = random.Below(4); left > 0; left--)
         {
             file.Append(random.Of("{\"key\":\"a\",\"value\":\"b\"}", "{ \"value\" : \"\\u00e4\\n\",\n \"key_b64\":\"/w==\" }",
                 "{\"key\":\"\",\"value\":\"[{\",\"cf\":\"lock\"}", "{\"key\":\"a\",\"x\":[]}", "1"))
                 .Append(left > 1 ? random.Of(",", " ,\n") : "");
         }
-        return Encoding.UTF8.GetBytes(file.Append(random.Of("]", "]\n", "]\r\n ", "")).ToString());
+        return Encoding.UTF8.GetBytes(file.Append(random.Of("]", "]\n", "]\r\n ", "]}", "")).ToString());
     }
 
     protected override IRowReader Open(TextReader text, string head) => new JsonRowReader(text);

@@ -17,10 +17,11 @@ internal static class ImportFormats
         csv: as spreadsheets save it, with a first line that names the columns: key,value or key;value, and cf if
         wanted. Title lines above it are skipped. Text counts as it is, without escapes.
         json: an array of such objects, or objects alone, in lines as you like.
-        The rows of --json and of the HTTP API are read too: keyBase64 and valueBase64 are known, and version is ignored.
+        What scan --json, get --json and a scan over HTTP print is read too. Versions are ignored.
         If a key comes twice, its last row wins, and a note says so.
         Without --format: .ndjson and .jsonl are ndjson; else the first line decides: with a tab it is tsv, with [ or {
         json, with the columns' names csv. A file named .csv that names the columns is csv, with tabs too.
+        Any other file that begins with key<TAB>value needs --format: csv if that is a header, tsv if it is a row.
         Blank lines are skipped; columns and names not listed here are refused.
         Text is UTF-8, or what its byte-order mark says; --encoding names another encoding, such as windows-1252 or
         utf-16le, and --encoding bytes takes any bytes of a tsv file as they are. Files of gzip are unpacked.
@@ -47,7 +48,12 @@ internal static class ImportFormats
     {
         if (source.IsCompressed && path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase)) path = path[..^3];
         ReadOnlySpan<char> text = source.Head.AsSpan().TrimStart(" \r\n");
-        if (TransferFormats.IsNamedNdjson(path)) return text.StartsWith('[') ? ImportFormat.Json : ImportFormat.Ndjson;
+        if (TransferFormats.IsNamedNdjson(path))
+        {
+            return text.StartsWith('[') || text.StartsWith("{\"rows\"") || text.StartsWith("{\"stamp\"")
+                ? ImportFormat.Json
+                : ImportFormat.Ndjson;
+        }
         ReadOnlySpan<char> line = text.IndexOfAny('\r', '\n') is >= 0 and var end ? text[..end] : text;
         string extension = Path.GetExtension(path).ToUpperInvariant();
         CsvHeader? header = CsvHeader.Find(source.Head);

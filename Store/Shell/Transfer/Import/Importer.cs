@@ -38,6 +38,10 @@ internal sealed class Importer(
             if (source.IsBytes && found != ImportFormat.Tsv)
                 throw new ShellException("BadOption", $"--encoding bytes is for tsv files, and '{path}' is read as "
                     + $"{found.ToString().ToLowerInvariant()}; name the encoding of its text, or the format by --format");
+            // A header that is taken for a row is stored, and value<TAB>key would turn all rows round.
+            if (format is null && found == ImportFormat.Tsv && CsvHeader.Find(source.Head) is { Delimiter: '\t' } names)
+                throw Refusal(names.LinesAbove + 1, new BadLineException("this line looks like the names of the "
+                    + "columns; add --format csv if it is a header, or --format tsv if it is a row"));
             long rows = await CheckAsync(source, found, progress, cancellationToken);
             if (found == ImportFormat.Csv && CsvHeader.Find(source.Head) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "

@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>Reads rows that are JSON objects, in an array or one after the other. Line breaks do not matter.</summary>
+/// <summary>
+/// Reads rows that are JSON objects: in an array, one after the other, or in the <c>rows</c> of a scan's result. Line
+/// breaks do not matter.
+/// </summary>
 internal sealed class JsonRowReader(TextReader text) : IRowReader
 {
     private const int FirstBufferBytes = 64 * 1024;
@@ -17,6 +20,7 @@ internal sealed class JsonRowReader(TextReader text) : IRowReader
     private int _start;
     private int _end;
     private bool _ended;
+    private bool _isInScan;
     private JsonReaderState _state = new(new JsonReaderOptions { AllowMultipleValues = true });
 
     public long LineNumber { get; private set; } = 1;
@@ -42,7 +46,12 @@ internal sealed class JsonRowReader(TextReader text) : IRowReader
             var reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), _ended, _state);
             while (reader.Read())
             {
-                if (reader.TokenType == JsonTokenType.StartObject)
+                if (_isInScan && reader.CurrentDepth < 2)
+                {
+                    if (!TryPassScanMember(ref reader)) return false;
+                }
+                else if (BeginsScan(reader)) _isInScan = true;
+                else if (reader.TokenType == JsonTokenType.StartObject)
                 {
                     int begin = (int)reader.TokenStartIndex;
                     if (!reader.TrySkip()) return false;
@@ -51,13 +60,9 @@ internal sealed class JsonRowReader(TextReader text) : IRowReader
                     row = s_objects.Parse(value);
                     return true;
                 }
-                bool isArray = reader.TokenType is JsonTokenType.StartArray or JsonTokenType.EndArray;
-                if (!isArray || reader.CurrentDepth > 0)
-                {
-                    int linesBefore = _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
-                    throw new BadLineException("not a JSON object; write an array of objects, or a sequence of objects",
-                        LineNumber + linesBefore);
-                }
+                else if (reader.TokenType is not (JsonTokenType.StartArray or JsonTokenType.EndArray)
+                    || reader.CurrentDepth > 0)
+                    throw Refuse(reader, "not a JSON object; write an array of objects, or a sequence of objects");
                 Take(ref reader);
                 reader = new Utf8JsonReader(_buffer.AsSpan(_start, _end - _start), _ended, _state);
             }
@@ -68,6 +73,27 @@ internal sealed class JsonRowReader(TextReader text) : IRowReader
             throw new BadLineException($"not JSON, at byte {exception.BytePositionInLine + 1}", exception.LineNumber + 1);
         }
     }
+
+    private static bool BeginsScan(Utf8JsonReader reader) =>
+        reader is { TokenType: JsonTokenType.StartObject, CurrentDepth: 0 } && reader.Read()
+        && (reader.ValueSpan.SequenceEqual("rows"u8) || reader.ValueSpan.SequenceEqual("stamp"u8));
+
+    /// <summary>Passes what stands around a scan's rows.</summary>
+    /// <returns>False if more text must be read first.</returns>
+    private bool TryPassScanMember(ref Utf8JsonReader reader)
+    {
+        if (reader.TokenType == JsonTokenType.EndObject) _isInScan = false;
+        if (reader.TokenType != JsonTokenType.PropertyName) return true;
+        string name = ByteText.Escape(reader.ValueSpan);
+        if (name is "stamp" or "next") return reader.TrySkip();
+        if (name == "error") throw Refuse(reader, "the scan that wrote this file has failed, so rows may be missing");
+        if (name != "rows") throw Refuse(reader, $"unknown name '{name}' beside 'rows'");
+        if (!reader.Read()) return false;
+        return reader.TokenType == JsonTokenType.StartArray ? true : throw Refuse(reader, "'rows' is not an array");
+    }
+
+    private BadLineException Refuse(in Utf8JsonReader reader, string problem) =>
+        new(problem, LineNumber + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n'));
 
     private void Take(ref Utf8JsonReader reader)
     {
