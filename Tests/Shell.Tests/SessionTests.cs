@@ -82,7 +82,7 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
-    public async Task Status_values_have_no_blanks()
+    public async Task Status_escapes_the_blanks_of_names_and_quotes_messages()
     {
         var node = new NodeName("silo a");
         _cluster.Status = () => Task.FromResult(new ClusterStatus(
@@ -90,12 +90,12 @@ public sealed class SessionTests : IDisposable
                 new LogIndex(9))],
             [new ReplicaStatus(new GroupId(2), node, "failed", new Term(4), new LogIndex(9), new LogIndex(8),
                 "it broke\tdown")],
-            [new NodeStatus(node, false, 1, 2, 3, "disk hangs"),
+            [new NodeStatus(node, false, 1, 2, 3, "disk \"a\" hangs"),
                 new NodeStatus(new NodeName("slot-1"), true, 4, 5, 6, Silo: "silo a")]));
         Assert.Equal("""
             group g2 start=a\x20b end=\xff leader= term=4 commit=9
-            replica g2 silo\x20a role=failed term=4 commit=9 applied=8 reason=it\x20broke\tdown
-            node silo\x20a state=down log_bytes=1 snapshots=2 memory_bytes=3 problem=disk\x20hangs
+            replica g2 silo\x20a role=failed term=4 commit=9 applied=8 reason="it broke\tdown"
+            node silo\x20a state=down log_bytes=1 snapshots=2 memory_bytes=3 problem="disk \"a\" hangs"
             node slot-1 state=up log_bytes=4 snapshots=5 memory_bytes=6 silo=silo\x20a
 
             """, await RunAsync("status\n", 0));
@@ -124,7 +124,7 @@ public sealed class SessionTests : IDisposable
         _cluster.Status = () => Task.FromResult(
             new ClusterStatus([], [], [new NodeStatus(new NodeName("a"), true, 1, 2, 3) { Health = health }]));
         const string Line = "health a version=0.2.0 disk_free_bytes= disk_reserve_bytes= slowest_flush_ms=1.5 " +
-            "clock_offset_ms=-2000 certificate_end=2040-01-02T03:00:00Z notice=no\\x20TLS\n";
+            "clock_offset_ms=-2000 certificate_end=2040-01-02T03:00:00Z notice=\"no TLS\"\n";
         Assert.Equal($"node a state=up log_bytes=1 snapshots=2 memory_bytes=3\n{Line}",
             await RunAsync("status\nstatus --health\n", 0));
         Assert.Equal($"{Line}formats 0.4.0: a fake\n", _log.ToString().ReplaceLineEndings("\n"));

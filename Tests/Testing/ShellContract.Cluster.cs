@@ -16,9 +16,9 @@ public abstract partial class ShellContract
         Assert.Equal(0, exitCode);
         Assert.Equal(status.Groups.Count, Count(@"^group g\d+ start=\S* end=\S* leader=\S* term=\d+ commit=\d+$"));
         Assert.Equal(status.Replicas.Count, Count(
-            @"^replica g\d+ \S+ role=[a-z-]+ term=\d+ commit=\d+ applied=\d+( reason=\S+)?$"));
+            @"^replica g\d+ \S+ role=[a-z-]+ term=\d+ commit=\d+ applied=\d+( reason=(\S+|"".+""))?$"));
         Assert.Equal(status.Nodes.Count, Count(
-            @"^node \S+ state=(up|down) log_bytes=\d+ snapshots=\d+ memory_bytes=\d+( problem=\S+)?$"));
+            @"^node \S+ state=(up|down) log_bytes=\d+ snapshots=\d+ memory_bytes=\d+( problem=(\S+|"".+""))?$"));
         Assert.Equal(status.Groups.Count + status.Replicas.Count + status.Nodes.Count, lines.Length);
 
         int Count(string pattern) => lines.Count(line => Regex.IsMatch(line, pattern));

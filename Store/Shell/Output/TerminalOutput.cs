@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text;
-using System.Text.RegularExpressions;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -8,7 +7,7 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>Writes results to a terminal, with colours and progress bars.</summary>
 /// <param name="rawStream">Receives binary output.</param>
-internal sealed partial class TerminalOutput(IAnsiConsole console, Stream rawStream) : ShellOutput
+internal sealed class TerminalOutput(IAnsiConsole console, Stream rawStream) : ShellOutput
 {
     private static readonly ProgressColumn[] s_columns =
         [new TaskDescriptionColumn(), new ProgressBarColumn(), new SpinnerColumn()];
@@ -18,12 +17,7 @@ internal sealed partial class TerminalOutput(IAnsiConsole console, Stream rawStr
     private static readonly Style s_warning = new(Color.Yellow);
     private static readonly Style s_bad = new(Color.Red);
 
-    /// <summary>Shows a message in a <c>name=value</c> line in quotes, instead of with escaped blanks.</summary>
-    public override void Line(string text) => base.Line(MessageField().Replace(text, message =>
-    {
-        string plain = string.Join(@"\\", message.Value.Split(@"\\").Select(part => part.Replace(@"\x20", " ", StringComparison.Ordinal)));
-        return plain == message.Value ? plain : $"\"{plain}\"";
-    }));
+    public override void Line(string text) => base.Line(MessageFields.Quote(text));
 
     public override void Raw(ReadOnlySpan<byte> bytes)
     {
@@ -52,9 +46,6 @@ internal sealed partial class TerminalOutput(IAnsiConsole console, Stream rawStr
             OutputStyle.Bad => s_bad,
             _ => Style.Plain,
         }));
-
-    [GeneratedRegex(@"(?<= (problem|reason|notice|warning|last_error|operation)=)\S+")]
-    private static partial Regex MessageField();
 
     /// <summary>
     /// Truncates text to fit beside the spinner, and converts it to markup. If the line wrapped, the next step could

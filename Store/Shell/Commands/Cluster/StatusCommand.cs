@@ -31,7 +31,8 @@ internal sealed class StatusCommand : ShellCommand
         only the oldest version that can read the cluster's data. Plain status ends, on standard error, with a
         line for each background job, and with that of `upgrade status`:
         job expiry state=ok|failing last_success=      and last_error_at= silo= last_error= if it has had one
-        An empty start= or end= is unbounded, an empty leader= unknown. In a pipe, blanks in values print as \x20.
+        An empty start= or end= is unbounded, an empty leader= unknown. Blanks in names and keys print as \x20.
+        A message with blanks is in double quotes. Messages are the last values of their line.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
@@ -72,13 +73,15 @@ internal sealed class StatusCommand : ShellCommand
         health.AddRange(backups.Describe(now));
         if (arguments.Has("health"))
         {
-            foreach (string line in health) context.Output.Line(line);
+            foreach (string line in health) Print(context, line);
             return;
         }
         PrintItems(context, status);
         // Scripts expect exactly one line of output for each group, replica and node.
         await context.Output.FlushAsync();
-        Action<string> print = context.Output is TerminalOutput ? context.Output.Line : context.Options.Log.WriteLine;
+        Action<string> print = context.Output is TerminalOutput
+            ? context.Output.Line
+            : line => context.Options.Log.WriteLine(MessageFields.Quote(line));
         foreach (string line in health.Concat(JobLines.Of(status))) print(line);
         if (upgrade is not null) print(upgrade);
     }
@@ -149,6 +152,10 @@ internal sealed class StatusCommand : ShellCommand
         $"work {Fields.Of(node.Node.Value)} what={Fields.Of(work.What)} percent={(int)(100 * work.Share)} "
         + $"seconds_left={work.Left?.TotalSeconds:F0}");
 
+    /// <summary>People read a status in a pipe too. A terminal quotes the messages by itself.</summary>
+    private static void Print(ShellContext context, string line) =>
+        context.Output.Line(context.Output is TerminalOutput ? line : MessageFields.Quote(line));
+
     private static void PrintItems(ShellContext context, ClusterStatus status)
     {
         foreach (GroupStatus group in status.Groups)
@@ -158,14 +165,14 @@ internal sealed class StatusCommand : ShellCommand
         }
         foreach (ReplicaStatus replica in status.Replicas)
         {
-            context.Output.Line($"replica {replica.Group} {Fields.Of(replica.Node.Value)} role={replica.Role} " +
+            Print(context, $"replica {replica.Group} {Fields.Of(replica.Node.Value)} role={replica.Role} " +
                 $"term={replica.Term.Value} commit={replica.Commit.Value} applied={replica.Applied.Value}" +
                 (replica.Reason is null ? "" : $" reason={Fields.Of(replica.Reason)}"));
         }
         foreach (NodeStatus node in status.Nodes)
         {
             string state = node.IsUp ? "up" : "down";
-            context.Output.Line($"node {Fields.Of(node.Node.Value)} state={state} log_bytes={node.LogBytes} " +
+            Print(context, $"node {Fields.Of(node.Node.Value)} state={state} log_bytes={node.LogBytes} " +
                 $"snapshots={node.Snapshots} memory_bytes={node.MemoryBytes}" +
                 (node.Silo is null ? "" : $" silo={Fields.Of(node.Silo)}") +
                 (node.Problem is null ? "" : $" problem={Fields.Of(node.Problem)}"));
