@@ -241,7 +241,7 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     {
         public long Key => key;
 
-        /// <summary>The last probe's answer. Null if it was an error, as from a call filter or a silo of 0.1.0.</summary>
+        /// <summary>The last probe's answer. Null if it was an error, as from a call filter.</summary>
         public GroupReplyMessage? Reply { get; set; }
 
         /// <summary>The reply to a batch, which describes the silo if the probes are answered with errors.</summary>

@@ -23,7 +23,7 @@ internal sealed record BackupContent(BackupHead Head, IAsyncEnumerable<BackupRow
 
     /// <summary>The size of the keys and values that will be written; null if it is unknown, as for changes.</summary>
     public async Task<long?> FindBytesAsync(ClusterImage image, CancellationToken token) =>
-        Head.Since is null ? (await image.FindChangesAsync(earlier: 0, token))?.KeyValueBytes : null;
+        Head.Since is null ? (await image.FindChangesAsync(earlier: 0, token)).KeyValueBytes : null;
 
     /// <param name="marker">The value of <see cref="ClusterRestore.MarkerKey"/>, as text.</param>
     public static BackupException Unfinished(string marker) => new("RestoreUnfinished",

@@ -96,7 +96,7 @@ public sealed class TransactionCallTests
     }
 
     [Fact]
-    public void A_cluster_with_an_unknown_feature_level_is_reported_as_unavailable_rather_than_too_old()
+    public void Only_the_question_for_the_formats_waits_until_the_client_knows_the_feature_level()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 2 });
         StoreRoutes routes = cluster.Run(() => cluster.GetRoutesAsync().AsTask())!;
@@ -105,14 +105,11 @@ public sealed class TransactionCallTests
             Routes = () => Task.FromResult<StoreRoutes?>(routes with { Ranges = new RangeMap(routes.Ranges.Groups) }),
         };
         var client = new KvClient(connection, cluster.Time, cluster.Scheduler, new KvClientOptions(), seed: 1);
-        Func<Task>[] calls =
-        [
-            () => client.ReadAsync("a"),
-            () => client.Transaction().Put("a", "x").CommitAsync(),
-            () => client.BatchAsync(client.Transaction().Delete("A").Delete("z").Writes),
-        ];
-        foreach (Func<Task> call in calls) Assert.Throws<UnavailableException>(() => cluster.Run(call));
-        Assert.Equal(0, connection.Attempts);
+        Assert.True(cluster.Run(() => client.Transaction().Put("A", "x").Put("z", "y").CommitAsync()).Committed);
+        Assert.Equal("x", cluster.Run(() => client.ReadAsync("A"))!.Text);
+        cluster.Run(() => client.BatchAsync(client.Transaction().Delete("A").Delete("z").Writes));
+        Assert.Equal(0, cluster.Run(() => client.CountAsync(KeyRange.All)));
+        Assert.Throws<UnavailableException>(() => cluster.Run(() => client.GetFormatsAsync()));
     }
 
     [Fact]
@@ -129,12 +126,8 @@ public sealed class TransactionCallTests
         while (old.Count > 0)
         {
             cluster.Put(client, "a", $"{old.Count}");
-            Func<Task>[] calls = [() => client.ReadAsync("a"), () => client.Transaction().Put("a", "x").CommitAsync()];
-            foreach (Func<Task> call in calls)
-            {
-                string message = Assert.Throws<UpgradeNeededException>(() => cluster.Run(call)).Message;
-                Assert.Contains("needs all nodes to run version 0.2.0 or later", message, StringComparison.Ordinal);
-            }
+            // The leader answers Busy until the deadline.
+            Assert.Throws<UnavailableException>(() => cluster.Run(() => client.PutAsync("a", "x", Seconds(60))));
             Assert.Equal($"{old.Count}", cluster.Get(client, "a"));
             Assert.All(cluster.Nodes.Values, node => Assert.Equal(FeatureLevel.First, node.Find(First)!.State.Level));
             NodeName next = old.First();

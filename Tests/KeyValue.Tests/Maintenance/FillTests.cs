@@ -289,7 +289,7 @@ public sealed class FillTests
             Groups = 2, Engine = _ => StoreEngine.Disk, Faults = _faults, PerNode = _backups.GiveTo,
         };
         _cluster = StoreCluster.Start(change?.Invoke(options) ?? options);
-        _cluster.Run(() => _cluster.CreateClient().RequireNewestLevelAsync("A fill", default));
+        _cluster.Run(() => _cluster.CreateClient().GetFormatsAsync());
     }
 
     private ClusterRestore MakeRestore(BackupRow[] rows, long partBytes = 1 << 20)

@@ -138,20 +138,6 @@ public sealed class FullMemoryTests
     }
 
     [Fact]
-    public void An_older_leader_has_no_reserve()
-    {
-        Fill();
-        var connection = new WrappedConnection(_cluster);
-        connection.Handle = (_, send) => connection.Requests[^1].Kind == RequestKind.WriteFromReserve
-            ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed))
-            : send();
-        var client = new KvClient(connection, _cluster.Time, _cluster.Scheduler, new(), 1);
-
-        Assert.Throws<MemoryFullException>(
-            () => _cluster.Run(() => client.Transaction().UseReserve().Put("a", "1").CommitAsync()));
-    }
-
-    [Fact]
     public void Memory_that_the_application_takes_and_frees_counts()
     {
         _heap.LastFullCollection = (1, LimitBytes);

@@ -25,7 +25,7 @@ public sealed class GroupLeadersTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)] // A silo of version 0.1.0, or one with a call filter, is known only from the replies to batches.
+    [InlineData(true)] // A silo with a call filter is known only from the replies to batches.
     public async Task Calls_go_to_the_leaders_silo_once_a_reply_has_named_it(bool refusesProbes)
     {
         _refusesProbes = refusesProbes;

@@ -1,5 +1,4 @@
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Storage;
 using Orleans.Streams;
@@ -145,10 +144,9 @@ public sealed class OutboxTests(SharedCluster cluster)
 
     private async Task<(IStagingGrain, Recorder<int>)> StartAsync()
     {
-        // Until then events go through the outbox, which keeps only the order within one state.
-        await RaftTestCluster.WaitAsync("every silo knows the cluster's formats", async () =>
-            (await Task.WhenAll(cluster.Cluster.Silos.Select(silo => ((KvClient)silo.ServiceProvider.GetStore())
-                .CanCatchUpAsync(default).AsTask()))).All(knows => knows));
+        // Until a silo's client has its routes, events go through the outbox, which keeps only one state's order.
+        await Task.WhenAll(
+            cluster.Cluster.Silos.Select(silo => silo.ServiceProvider.GetStore().GetLimitsAsync().AsTask()));
         IAsyncStream<int> stream = cluster.NewStream<int>();
         var recorder = new Recorder<int>();
         await stream.SubscribeAsync(recorder);

@@ -60,7 +60,7 @@ public sealed class HalfRestoredMutations
                 Engine = _ => seed % 2 == 0 ? StoreEngine.Disk : StoreEngine.Memory,
                 PerNode = node => _backups.GiveTo(node) with { GetRestore = () => _known, ReplicationFactor = replicas },
             });
-            _cluster.Run(() => _cluster.CreateClient().RequireNewestLevelAsync("A fill", default));
+            _cluster.Run(() => _cluster.CreateClient().GetFormatsAsync());
             _odd = _cluster.Names[_random.Next(3)];
         }
 

@@ -44,12 +44,12 @@ internal sealed class FillClient(StoreCluster cluster, ListedBackups backups, Ac
     {
         try
         {
-            await client.RequireNewestLevelAsync("A fill", default);
+            await client.ReloadRoutesAsync(default);
             var plan = new FillPlan(client.Ranges!, filler.PartBytes);
             foreach (BackupRow row in backup.Content) plan.Add(row);
             return await filler.TryRunAsync(plan, backup.Name, baseVersion: 1, _ => { }, default);
         }
-        catch (KeyValueException failure) when (failure is UnavailableException or UpgradeNeededException)
+        catch (UnavailableException)
         {
             return false;
         }

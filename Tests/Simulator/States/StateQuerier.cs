@@ -22,12 +22,12 @@ internal sealed class StateQuerier(StateWorld world, Random random)
         HashSet<StateAddress> steady =
             [.. world.Grains.Where(grain => grain.Possible.All(Stays)).Select(grain => grain.Address)];
         foreach (SimulatedGrain grain in world.Grains) grain.Writing += NoteWrite;
-        (List<FoundState<Person>> found, bool isExact) = await TryRunAsync(shape, values);
+        (List<FoundState<Person>> found, bool isComplete) = await TryRunAsync(shape, values);
         foreach (SimulatedGrain grain in world.Grains) grain.Writing -= NoteWrite;
 
         foreach (FoundState<Person> state in found.Where(state => !Matches(state.State)))
             world.Violation($"a query for {first}..{before} has found {state.State}");
-        if (!isExact) return;
+        if (!isComplete) return;
         foreach (StateAddress address in steady)
         {
             if (found.Count(state => state.Address.Path == address.Path) is not 1 and var times)
@@ -46,12 +46,12 @@ internal sealed class StateQuerier(StateWorld world, Random random)
         }
     }
 
-    /// <returns>The states that came, and whether the query began with the newest formats and has ended well.</returns>
-    private async Task<(List<FoundState<Person>> Found, bool IsExact)> TryRunAsync(IndexShape shape, ValueRange values)
+    /// <returns>The states that came, and whether the query has ended well.</returns>
+    private async Task<(List<FoundState<Person>> Found, bool IsComplete)> TryRunAsync(
+        IndexShape shape, ValueRange values)
     {
         List<FoundState<Person>> found = [];
         int longestPause = random.Next(3) == 0 ? 600 : 20;
-        bool isExact = false;
         try
         {
             await foreach (QueryHit<FoundState<Person>> hit in ExactQuery.RunAsync(AskAsync, after: null, default))
@@ -59,7 +59,7 @@ internal sealed class StateQuerier(StateWorld world, Random random)
                 found.Add(hit.State);
                 await Task.Delay(TimeSpan.FromMilliseconds(random.Next(1, longestPause)), world.Cluster.Time);
             }
-            return (found, isExact);
+            return (found, true);
         }
         catch (UnavailableException)
         {
@@ -69,11 +69,8 @@ internal sealed class StateQuerier(StateWorld world, Random random)
         async Task<QueryPage<FoundState<Person>>> AskAsync(QueryStep step, CancellationToken token)
         {
             QueryPage<FoundState<Person>>? page = null;
-            await world.Silos[random.Next(world.Silos.Length)].TryAsync(async rows =>
-            {
-                if (step.IsExact) isExact = await ((KvClient)rows.Store).CanCatchUpAsync(token);
-                page = await AnswerAsync(rows, shape, values, step);
-            });
+            await world.Silos[random.Next(world.Silos.Length)].TryAsync(
+                async rows => page = await AnswerAsync(rows, shape, values, step));
             if (step.Rows is not null && page?.Hits.Length > 0) world.Count("moved states in queries");
             return page ?? throw new UnavailableException("The silo has not answered.");
         }

@@ -73,7 +73,7 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         (KeyValueEntry[]? whole, QueryCursor? cursor) = (null, null);
         // The entries of one value never move.
         if (step.IsExact && !values.FindsOne && !IndexEntries.IsEmpty(entries.Range)
-            && rows.Store is KvClient client && await client.CanCatchUpAsync(token))
+            && rows.Store is KvClient client)
         {
             whole = await client.TryReadAtOnceAsync(entries.Range, values.Limit, token);
             cursor = QueryCursor.Of(index, whole is null ? await client.MarkAsync(entries.Range, token) : null);

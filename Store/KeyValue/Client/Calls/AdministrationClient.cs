@@ -31,21 +31,11 @@ internal sealed class AdministrationClient(IStoreConnection connection, TimeProv
                     : throw new UnavailableException("The controller's answer cannot be read: it comes from another "
                         + "version. Use the program of the version that the cluster runs.");
             }
-            // A controller before version 0.3.0 cannot read the name of a disk.
-            if (reply.Status == GroupReplyStatus.Malformed && request is ReplaceNodeRequest { Store: not null } replace)
+            // A controller cannot read a level that is higher than its own.
+            if (reply.Status == GroupReplyStatus.Malformed && request is FinishUpgradeRequest finish)
             {
-                request = replace with { Store = null };
-                continue;
-            }
-            if (reply.Status == GroupReplyStatus.Malformed && request is BalanceStatusRequest { WithAges: true })
-            {
-                request = new BalanceStatusRequest();
-                continue;
-            }
-            if (reply.Status == GroupReplyStatus.Malformed && request is UpgradeStatusRequest or FinishUpgradeRequest)
-            {
-                var needed = FeatureLevel.Of((request as FinishUpgradeRequest)?.Level ?? FeatureLevel.Release040);
-                return new AdministrationAnswer(AdministrationStatus.Refused, $"Some silos run a version before {needed.Program}.");
+                return new AdministrationAnswer(AdministrationStatus.Refused,
+                    $"Some silos run a version before {FeatureLevel.Of(finish.Level).Program}.");
             }
             if (reply.Status == GroupReplyStatus.Malformed)
                 throw new UnavailableException("The cluster does not understand the request: it runs another version. "
@@ -60,7 +50,7 @@ internal sealed class AdministrationClient(IStoreConnection connection, TimeProv
     }
 
     private static UnavailableException NoAnswer(AdministrationRequest request) => new(request is RecoverRequest
-        ? "No node that still has its data answered. Ask a silo of version 0.2.0 or later that runs such a node."
+        ? "No node that still has its data answered. Ask a silo that runs such a node."
         : "The cluster's controller did not answer: the meta group has no leader, or it cannot be reached. Check " +
             "that most of the nodes of g0 are up; the other groups keep working without the controller. "
             + "If those nodes are lost, see 'help recover'.");

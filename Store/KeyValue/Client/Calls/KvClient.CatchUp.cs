@@ -10,20 +10,6 @@ internal sealed record RangeChanges(List<WatchedChange> Changes, WatchToken Toke
 /// <content>Lets a reader of a range find out what has changed while it read.</content>
 public sealed partial class KvClient
 {
-    /// <summary>
-    /// Whether every node answers <see cref="CatchUpAsync"/>. Asking does not make an upgraded cluster
-    /// leave its old formats.
-    /// </summary>
-    internal async ValueTask<bool> CanCatchUpAsync(CancellationToken token)
-    {
-        if (Routes?.Ranges.Level >= FeatureLevel.CatchUp) return true;
-        // The known level may be out of date.
-        TimeSpan deadline = NextDeadline();
-        await LoadRoutesAsync(deadline, token);
-        await WaitForLevelAsync(deadline, token);
-        return Routes!.Ranges.Level >= FeatureLevel.CatchUp;
-    }
-
     /// <summary>Reads all rows of a range as they are at one moment; null if that takes more than one page.</summary>
     internal async Task<KeyValueEntry[]?> TryReadAtOnceAsync(KeyRange range, int limit, CancellationToken token)
     {
@@ -94,9 +80,6 @@ public sealed partial class KvClient
         var request =
             new WatchRequest(new([new KeyRange(position.Start, position.End)]), position.Version) { CatchesUp = true };
         GroupReply reply = await Connection.ExecuteAsync(group, new GroupRequest(RequestKind.Watch, request.Encode()));
-        // The request needs no new format, only a leader that knows it.
-        if (reply.Status == GroupReplyStatus.Malformed && groups.Level < FeatureLevel.CatchUp)
-            throw new UpgradeNeededException($"{FeatureLevel.Refusal("A count or a query in reverse order", FeatureLevel.CatchUp)}.");
         WatchReply? answer = reply.Status == GroupReplyStatus.Answered ? WatchReply.Decode(reply.Answers.Span) : null;
         if (answer?.Group is not { } owner) return answer;
         Learn(owner);

@@ -19,8 +19,6 @@ public sealed partial class KvClient
     /// </summary>
     private const int MaxPromptRetries = 3;
 
-    private bool HasLockLine => Routes!.Ranges.Level >= FeatureLevel.LockLine;
-
     /// <summary>
     /// The first retry does not wait, because the step that unlocks the keys is usually already in flight.
     /// </summary>
@@ -32,7 +30,7 @@ public sealed partial class KvClient
     private async Task WaitInLineAsync(
         GroupId group, LockTicket ticket, int waitsSoFar, TimeSpan deadline, Func<bool> hasEnded)
     {
-        if (waitsSoFar > 0 && HasLockLine && TimeToWait(deadline) > TimeSpan.Zero)
+        if (waitsSoFar > 0 && TimeToWait(deadline) > TimeSpan.Zero)
         {
             if (waitsSoFar > MaxPromptRetries) await WaitForLockAsync(waitsSoFar - MaxPromptRetries, deadline);
             GroupRequest question = new LockWaitRequest(ticket).Encode();

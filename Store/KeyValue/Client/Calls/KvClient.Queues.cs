@@ -12,9 +12,7 @@ public sealed partial class KvClient
         StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, cancellationToken);
         ArgumentChecks.CheckKey(last, ColumnFamily.Default, routes.Limits);
         ArgumentChecks.CheckValue(value, routes.Limits);
-        if (routes.Ranges.Level < FeatureLevel.Ranges)
-            await AwaitLevelAsync(FeatureLevel.Ranges, "An ordered append", deadline, cancellationToken);
-        OperationAnswer answer = await Write(Routes!, deadline, last, operation, expected: null, cancellationToken);
+        OperationAnswer answer = await Write(routes, deadline, last, operation, expected: null, cancellationToken);
         if (answer.Status == AnswerStatus.Malformed)
             throw new KeyValueArgumentException("BadArgument", "A group begins at a key between the queue's next row "
                 + "and its end; nothing was appended. Merge that group with the one before it, or use a longer "
@@ -23,12 +21,9 @@ public sealed partial class KvClient
         return answer.Version.Version;
     }
 
-    /// <summary>
-    /// Whether one transaction can add rows to all these queues, as far as this client knows. Asking does not make an
-    /// upgraded cluster leave its old formats.
-    /// </summary>
+    /// <summary>Whether one transaction can add rows to all these queues, as far as this client knows.</summary>
     /// <remarks>Two pieces of a group's outdated range count as two groups, as in <see cref="TransactionPart.Divide"/>.</remarks>
     internal bool CanEnqueueTogether(IEnumerable<byte[]> prefixes) =>
-        Routes?.Ranges is { Level: >= FeatureLevel.EnqueueInTransaction } ranges
+        Routes?.Ranges is { } ranges
         && prefixes.Select(prefix => ranges.Find(QueueKeys.Last(prefix))).Distinct(ReferenceEqualityComparer.Instance).Count() == 1;
 }

@@ -10,7 +10,7 @@ public sealed partial class KvClient
 
     private async Task<long> CountCoreAsync(KeyRange range, ReadOptions options, CancellationToken cancellationToken)
     {
-        range = await PrepareRangeAsync("Counting", range, options.Family, cancellationToken);
+        range = await PrepareRangeAsync(range, options.Family, cancellationToken);
         var position = new ScanPosition(range.Start.ToArray(), range.End.ToArray(), reverse: false);
         var scan = new ScanOptions(options.Family, options.Consistency);
         long count = 0;
@@ -27,7 +27,7 @@ public sealed partial class KvClient
     private async Task<long> DeleteRangeCoreAsync(
         KeyRange range, ColumnFamily family, CancellationToken cancellationToken)
     {
-        range = await PrepareRangeAsync("A range delete", range, family, cancellationToken);
+        range = await PrepareRangeAsync(range, family, cancellationToken);
         long count = 0;
         try
         {
@@ -117,17 +117,14 @@ public sealed partial class KvClient
         return (null, deadline);
     }
 
-    /// <summary>Checks a range and the cluster's feature level, and returns a copy of the range.</summary>
-    private async Task<KeyRange> PrepareRangeAsync(
-        string what, KeyRange range, ColumnFamily family, CancellationToken token)
+    /// <summary>Checks a range, and returns a copy of it.</summary>
+    private async Task<KeyRange> PrepareRangeAsync(KeyRange range, ColumnFamily family, CancellationToken token)
     {
         range = new KeyRange(Copy(range.Start), Copy(range.End));
-        TimeSpan deadline = NextDeadline();
-        StoreRoutes routes = Routes ?? await LoadRoutesAsync(deadline, token);
+        StoreRoutes routes = Routes ?? await LoadRoutesAsync(NextDeadline(), token);
         ArgumentChecks.CheckBound(range.Start, routes.Limits);
         ArgumentChecks.CheckEnd(range.End, routes.Limits);
         ArgumentChecks.CheckFamily(family);
-        await AwaitLevelAsync(FeatureLevel.Ranges, what, deadline, token);
         return range;
     }
 }

@@ -19,18 +19,10 @@ public sealed partial class KvClient
             $"The limit is {options.Limit}; it must be 0 (all) or more.");
 
         var position = new ScanPosition(start.ToArray(), end.ToArray(), options.Reverse);
-        // A condition needs the versions of the rows. Only its commit may switch to newer formats.
-        if (options.IsForCondition && routes.Ranges.Level < FeatureLevel.Ranges)
-        {
-            await AwaitLevelAsync(FeatureLevel.Ranges, "A range in a transaction", deadline, cancellationToken);
-            routes = Routes!;
-        }
         int remaining = options.Limit == 0 ? int.MaxValue : options.Limit;
         byte flags = options.Reverse ? ReadBatchWriter.Reverse : (byte)0;
-        // Older nodes send the values, which are then dropped here.
-        if (options.KeysOnly && routes.Ranges.Level >= FeatureLevel.Ranges) flags |= ReadBatchWriter.KeysOnly;
-        bool hasVersions = options is { WithVersions: true, KeysOnly: false }
-            && routes.Ranges.Level >= FeatureLevel.Ranges;
+        if (options.KeysOnly) flags |= ReadBatchWriter.KeysOnly;
+        bool hasVersions = options is { WithVersions: true, KeysOnly: false };
         if (hasVersions) flags |= ReadBatchWriter.WithVersions;
         while (!position.IsDone && remaining > 0)
         {
@@ -38,7 +30,7 @@ public sealed partial class KvClient
                 await ReadPageAsync(position, options with { Limit = remaining }, flags, deadline, cancellationToken);
             foreach (KeyValueEntry row in answer.Rows)
             {
-                yield return options.KeysOnly ? row with { Value = default } : hasVersions ? SplitVersion(row) : row;
+                yield return hasVersions ? SplitVersion(row) : row;
                 remaining--;
             }
             position.Advance(group, answer, routes.Limits.MaxKeyBytes);

@@ -33,8 +33,6 @@ public sealed partial class KvClient
         read.AddRow(options.Family, key.Span);
         byte[] encoded = read.ToArray();
         GroupId group = routes.Ranges.Find(key.Span).Group;
-        if (routes.Ranges.Level < FeatureLevel.Versions)
-            await RequireLevelAsync("Reading a version", deadline, cancellationToken);
         OperationAnswer answer =
             await Send(group, kind, encoded, deadline, expected: null, canMove: true, cancellationToken);
         if (answer.Status == AnswerStatus.NotFound) return null;
@@ -92,7 +90,7 @@ public sealed partial class KvClient
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
-        (long builtBytes, bool hasRanges, int level) = Check(conditions, writes, routes.Limits);
+        (long builtBytes, bool hasRanges) = Check(conditions, writes, routes.Limits);
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         // Whether a transaction is too large must not depend on what its sender happens to remember.
@@ -103,9 +101,6 @@ public sealed partial class KvClient
         TransactionContent? withRanges = hasRanges ? CopyWithRanges(encoded, conditions, routes.Limits) : null;
         GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
         int writeCount = writes.Count;
-        if (level > 0 && routes.Ranges.Level < level)
-            await RequireNewLevelAsync(level, NameFeature(level, hasRanges), deadline, token);
-        else if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A transaction", deadline, token);
         if (owner is not null)
         {
             OperationAnswer answer =
@@ -116,16 +111,10 @@ public sealed partial class KvClient
             withRanges ?? TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
     }
 
-    private static string NameFeature(int level, bool hasRanges) =>
-        level == FeatureLevel.ExpiringIncrements ? "An increment with a time to live"
-        : hasRanges ? "A range in a transaction"
-        : "An increment, or a kept or renewed time to live,";
-
-    /// <returns>Level is the feature level that the transaction switches on; 0 for none.</returns>
-    private static (long BuiltBytes, bool HasRanges, int Level) Check(
+    private static (long BuiltBytes, bool HasRanges) Check(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, StoreLimits limits)
     {
-        (long builtBytes, bool hasRanges, int level) = (0, false, 0);
+        (long builtBytes, bool hasRanges) = (0, false);
         for (int i = 0; i < conditions.Count; i++)
         {
             TransactionCondition condition = conditions[i];
@@ -136,10 +125,9 @@ public sealed partial class KvClient
         {
             WriteOperation write = writes[i];
             ArgumentChecks.Check(write, limits);
-            level = Math.Max(level, Operation.LevelOf(write.Derivation, write.TimeToLive is not null));
             if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
         }
-        return (builtBytes, hasRanges, Math.Max(level, hasRanges ? FeatureLevel.Release060 : 0));
+        return (builtBytes, hasRanges);
     }
 
     /// <summary>The encoded transaction lacks the rows of its ranges, without which they cannot be divided among groups.</summary>
@@ -160,7 +148,7 @@ public sealed partial class KvClient
     internal Task<OperationAnswer>? TrySendGuardedPut(
         byte[] key, long version, ReadOnlyMemory<byte> guard, ReadOnlyMemory<byte> value, bool isPatch, CancellationToken token)
     {
-        if (Routes is not { Ranges: var ranges, Limits: var limits } || ranges.Level < FeatureLevel.Versions
+        if (Routes is not { Ranges: var ranges, Limits: var limits }
             || key.Length > limits.MaxKeyBytes || value.Length > limits.MaxValueBytes) return null;
         GroupId owner = ranges.Find(key).Group;
         if (ranges.Find(guard.Span).Group != owner) return null;
@@ -178,9 +166,7 @@ public sealed partial class KvClient
             Amount = by,
             TimeToLive = timeToLive,
         };
-        if (Routes is not { } routes
-            || routes.Ranges.Level < Operation.LevelOf(write.Derivation, timeToLive is not null))
-            return (await CommitAsync(deadline, [], [write], token)).Counters[0];
+        if (Routes is not { } routes) return (await CommitAsync(deadline, [], [write], token)).Counters[0];
         ArgumentChecks.Check(write, routes.Limits);
         OperationAnswer answer = await Write(routes, deadline, write.Key, Operation.OneWrite(write), AnswerStatus.Committed, token);
         return WriteResults.Read(answer.Content, [0]) is [var counter] ? counter : throw new InvalidDataException("The group sent no counter.");
@@ -233,35 +219,5 @@ public sealed partial class KvClient
         long[] versions = new long[writes];
         Array.Fill(versions, answer.Version.Version);
         return new TransactionResult(null, versions) { Counters = answer.Content is null ? [] : WriteResults.Read(answer.Content, versions) };
-    }
-
-    /// <summary>
-    /// Waits until all nodes are known to support versions and transactions, so that no older node gets a request it
-    /// cannot read.
-    /// </summary>
-    /// <exception cref="UpgradeNeededException">Some node does not support them.</exception>
-    private async Task RequireLevelAsync(string what, TimeSpan deadline, CancellationToken token)
-    {
-        if (!await WaitForLevelAsync(deadline, token))
-            throw new UpgradeNeededException($"{FeatureLevel.Refusal(what)}; nothing was sent.");
-    }
-
-    /// <summary>Finds out whether all nodes support row versions and transactions.</summary>
-    private async Task<bool> WaitForLevelAsync(TimeSpan deadline, CancellationToken token)
-    {
-        if (Routes!.Ranges.Level >= FeatureLevel.Versions) return true;
-        for (int failures = 1; ; failures++)
-        {
-            token.ThrowIfCancellationRequested();
-            if (await GetRoutesAsync(deadline) is { } fresh) Known.Adopt(fresh);
-            int level = Routes!.Ranges.Level;
-            if (level >= FeatureLevel.Versions) return true;
-            if (level == 0) return false;
-            // The feature level is still unknown. A new or restarted cluster determines it within a second or two.
-            if (Now >= deadline)
-                throw new UnavailableException("The cluster did not report its nodes' versions before the deadline; "
-                    + "nothing was changed. Check that most of the nodes of g0 are up, and try again.");
-            await BackOffAsync(failures, deadline);
-        }
     }
 }

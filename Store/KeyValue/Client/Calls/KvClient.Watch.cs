@@ -30,7 +30,6 @@ public sealed partial class KvClient
         WatchSender sender = LazyInitializer.EnsureInitialized(ref _watchSender, () => new WatchSender(this, _time));
         var watcher = new Watcher(this, sender, range, from);
         created?.Invoke(watcher);
-        if (routes.Ranges.Level < FeatureLevel.Versions) await RequireLevelAsync("A watch", deadline, cancellationToken);
         sender.NoteStarted();
         try
         {

@@ -182,16 +182,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The batch has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");
-        // A cluster with older nodes cannot commit a batch over several groups. Checking its feature level also
-        // refreshes the routes, which may show that one group now owns all the keys.
-        bool mayCross = routes.Ranges.OwnersOf(encoded, routes.Limits).Other is null
-            || await WaitForLevelAsync(deadline, cancellationToken);
         OperationAnswer answer = await SendToOneGroup(encoded, deadline, cancellationToken);
         if (answer.Status != AnswerStatus.WrongRange) Require(answer, AnswerStatus.Ok);
-        else if (mayCross && await WaitForLevelAsync(deadline, cancellationToken))
-            await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, cancellationToken);
-        else throw new CrossGroupException(
-            $"{FeatureLevel.Refusal("A batch over several groups")}; nothing was changed.");
+        else await Coordinator.CommitAsync(TransactionContent.Of(encoded, routes.Limits), deadline, cancellationToken);
     }
 
     private async Task<ReadOnlyMemory<byte>?> GetCoreAsync(

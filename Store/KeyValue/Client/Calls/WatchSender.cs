@@ -63,7 +63,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
         {
             GroupReplyStatus.Answered => (WatchReply.Decode(reply.Answers.Span), false),
             GroupReplyStatus.Malformed => throw new UpgradeNeededException(
-                $"{FeatureLevel.Refusal("A watch")}, but the node that received the request runs an older version."),
+                $"{group} does not understand the watch. Use the client of the version that the cluster runs."),
             _ => (null, reply.IsRedirect),
         };
     }

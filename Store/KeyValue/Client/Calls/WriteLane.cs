@@ -66,7 +66,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         NoteStart();
         _sent = _session is { } session ? Number(batch, session) : Numbered(batch);
         if (_sent.Length == 0) return OpenSession(batch);
-        bool usesReserve = UsesReserve(_sent);
+        bool usesReserve = Array.Exists(_sent, static operation => operation.Refusal is not null);
         if (usesReserve) _sent = KeepRefused(_sent);
 
         var writer = new CommandBatchWriter(_sent.Sum(static operation => CommandBatchWriter.LengthOf(
@@ -99,14 +99,6 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         {
             case GroupReplyStatus.Answered:
                 return Distribute(sent, reply);
-            // An older node has no reserve.
-            case GroupReplyStatus.Malformed when UsesReserve(sent):
-                foreach (PendingOperation operation in sent)
-                {
-                    if (!operation.MayBeApplied) operation.Fail(operation.Refusal!);
-                    operation.Refusal = null;
-                }
-                return Retry.Later;
             case GroupReplyStatus.Malformed:
                 foreach (PendingOperation operation in sent)
                     operation.Fail(operation.MayBeApplied
@@ -122,9 +114,6 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         Retry retry = NoteFailure(reply);
         return waitsForRoom ? Retry.WhenRoom : retry;
     }
-
-    private static bool UsesReserve(PendingOperation[] writes) =>
-        Array.Exists(writes, static operation => operation.Refusal is not null);
 
     /// <summary>Forgets a session that has probably expired. In such a session, one slow attempt would make a write's outcome unknown.</summary>
     private void DropIdleSession()

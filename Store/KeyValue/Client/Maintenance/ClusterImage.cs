@@ -58,14 +58,13 @@ internal sealed class ClusterImage : IAsyncDisposable
 
     /// <summary>Takes an image. Writes pause for two round trips to the nodes.</summary>
     /// <exception cref="UnavailableException">No attempt succeeded in time.</exception>
-    /// <exception cref="UpgradeNeededException">A node runs a version that does not support backups.</exception>
     public static async Task<ClusterImage> TakeAsync(KvClient client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         TimeSpan deadline = client.Now + (Timeouts * client.Options.BoundedTimeout);
         for (int failures = 1; ; failures++)
         {
-            await client.PrepareMaintenanceAsync("A backup or restore", cancellationToken);
+            await client.ReloadRoutesAsync(cancellationToken);
             var cut = new ImageCut(client, client.KnownGroups(), cancellationToken);
             try
             {
@@ -89,12 +88,10 @@ internal sealed class ClusterImage : IAsyncDisposable
     public IAsyncEnumerable<BackupRow> ReadAsync(CancellationToken cancellationToken = default) =>
         ReadGroupsAsync(_ => (Earlier: 0, Changes: null), cancellationToken);
 
-    /// <summary>Asks the groups what has changed since an earlier image; null if the nodes are too old for that.
-    /// </summary>
+    /// <summary>Asks the groups what has changed since an earlier image.</summary>
     /// <exception cref="UnavailableException">A group does not answer, or has lost its image.</exception>
-    public async Task<ClusterChanges?> FindChangesAsync(ulong earlier, CancellationToken cancellationToken = default)
+    public async Task<ClusterChanges> FindChangesAsync(ulong earlier, CancellationToken cancellationToken = default)
     {
-        if (_client.Ranges!.Level < FeatureLevel.Ranges) return null;
         var request = new MaintenanceRequest(MaintenanceStep.DescribeChanges, _id) { Earlier = earlier };
         List<ChangeSummary> groups =
             await MaintenanceCalls.ForEachAsync(_images.Select(image => image.Descriptor.Group),

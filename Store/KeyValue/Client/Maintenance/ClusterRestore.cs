@@ -43,10 +43,9 @@ internal sealed class ClusterRestore(KvClient client, IBackup backup)
     }
 
     /// <summary>Checks the whole backup for <see cref="FillAsync"/>, and chooses its base version.</summary>
-    /// <exception cref="UpgradeNeededException">The cluster keeps the formats of an older version.</exception>
     public async Task<long> PrepareAsync(CancellationToken cancellationToken)
     {
-        await client.RequireNewestLevelAsync("A restore at the start", cancellationToken);
+        await client.ReloadRoutesAsync(cancellationToken);
         await CheckBackupAsync(cancellationToken);
         return Math.Max(VersionOfNow(), backup.HighestVersion);
     }
@@ -61,7 +60,7 @@ internal sealed class ClusterRestore(KvClient client, IBackup backup)
     {
         long total = _rows ?? await CheckBackupAsync(cancellationToken);
         await RaiseVersionsAsync(baseVersion, cancellationToken);
-        if (Filler is not null && client.Ranges!.Level >= FeatureLevel.Bulk)
+        if (Filler is not null)
         {
             HasBegun = true;
             while (!await Filler.TryRunAsync(

@@ -12,7 +12,7 @@ internal static class ReplicaCheck
         KvClient client, GroupId? only = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        await client.PrepareMaintenanceAsync("A check", cancellationToken);
+        await client.ReloadRoutesAsync(cancellationToken);
         if (only is { } named && client.IsGone(named))
             throw new AdministrationRefusedException($"There is no group {named}; `groups` lists them.");
         GroupId[] groups = only is { } one ? [one] : [GroupId.Meta, .. client.KnownGroups()];

@@ -20,13 +20,12 @@ internal sealed class ClusterCutter(KvClient client, GroupMark[] marks, FaultPoi
 
     /// <param name="marksAll">Whether quiet groups get an image too.</param>
     /// <exception cref="UnavailableException">No attempt succeeded in time.</exception>
-    /// <exception cref="UpgradeNeededException">The cluster keeps the formats of an older version.</exception>
     public async Task<ClusterCut> CutAsync(bool marksAll, CancellationToken token)
     {
         TimeSpan deadline = client.NextDeadline();
         for (int failures = 1, surprises = 0; ; failures++)
         {
-            await client.PrepareShippingAsync(token);
+            await client.ReloadRoutesAsync(token);
             if (marksAll || surprises == MostSurprises) _mayBeQuiet.Clear();
             try
             {
@@ -45,7 +44,7 @@ internal sealed class ClusterCutter(KvClient client, GroupMark[] marks, FaultPoi
     /// <summary>Asks all groups to refuse writes for good. Only <see cref="ClusterCut.IsSealed"/> shows that all do.</summary>
     public async Task SealAsync(CancellationToken token)
     {
-        await client.PrepareShippingAsync(token);
+        await client.ReloadRoutesAsync(token);
         await MaintenanceCalls.ForEachAsync(
             client.KnownGroups(), group => client.AskAsync(group, new MaintenanceRequest(MaintenanceStep.Seal), token));
     }

@@ -105,8 +105,6 @@ public partial interface IKeyValueStore
         StoreBytes key, long by, TimeSpan? timeToLive, CancellationToken cancellationToken = default);
 
     /// <summary>Applies several writes atomically, even if their keys belong to different groups.</summary>
-    /// <exception cref="CrossGroupException">The keys lie in several groups, and some node still runs version 0.1.0;
-    /// nothing was applied.</exception>
     Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default);
 
     /// <summary>Reads a key's value; null if the key is missing.</summary>
@@ -136,7 +134,6 @@ public partial interface IKeyValueStore
     /// <see cref="ChangeKind.Start"/> instead of each key.
     /// </remarks>
     /// <exception cref="OutcomeUnknownException">Some of the keys may have been removed.</exception>
-    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
     Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default);
 
@@ -144,7 +141,6 @@ public partial interface IKeyValueStore
     /// Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot, and the deadline
     /// applies to each page. A group that lies wholly in the range answers from its totals.
     /// </summary>
-    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
     Task<long> CountAsync(KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default);
 
     /// <summary>
@@ -153,7 +149,6 @@ public partial interface IKeyValueStore
     /// </summary>
     /// <param name="prefix">The key is the prefix and the number in 16 hexadecimal digits. Write no other keys that
     /// begin with it.</param>
-    /// <exception cref="UpgradeNeededException">The cluster does not use the formats of version 0.3.0.</exception>
     Task<long> EnqueueAsync(
         ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default);
 
@@ -232,17 +227,12 @@ public readonly record struct ScanOptions(
 
     /// <summary>Whether to give each value's <see cref="KeyValueEntry.Version"/>.</summary>
     public bool WithVersions { get; init; }
-
-    /// <summary>Whether the rows become a transaction's condition, so that they must have their versions.</summary>
-    internal bool IsForCondition { get; init; }
 }
 
 /// <summary>A key and its value.</summary>
 public readonly record struct KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>
-    /// 0 unless the scan has asked for versions and values, and the cluster uses the formats of 0.3.0.
-    /// </summary>
+    /// <summary>0 unless the scan has asked for versions and values.</summary>
     public long Version { get; init; }
 
     /// <summary>The key as UTF-8 text.</summary>

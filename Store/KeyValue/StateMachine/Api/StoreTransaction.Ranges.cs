@@ -85,10 +85,11 @@ public sealed partial class StoreTransaction
     private async Task<List<KeyValueEntry>?> ReadStoredAsync(
         KeyRange range, ScanOptions options, StoreLimits limits, CancellationToken token)
     {
-        var scan = new ScanOptions(options.Family, options.Consistency, Math.Min(options.Limit, RangeRead.MaxRows + 1), options.Reverse);
+        var scan = new ScanOptions(options.Family, options.Consistency, Math.Min(options.Limit, RangeRead.MaxRows + 1),
+            options.Reverse) { WithVersions = true };
         List<KeyValueEntry> rows = [];
         long bytes = 0;
-        await foreach (KeyValueEntry row in store.ScanAsync(range.Start, range.End, scan with { WithVersions = true, IsForCondition = true }, token))
+        await foreach (KeyValueEntry row in store.ScanAsync(range.Start, range.End, scan, token))
         {
             rows.Add(row);
             if ((bytes += row.Key.Length + row.Value.Length) > limits.MaxBatchBytes || rows.Count > RangeRead.MaxRows)

@@ -41,8 +41,8 @@ internal sealed class GroupLevel(Replica replica)
     }
 
     /// <summary>
-    /// Whether a batch needs a higher feature level than the group has. This happens when a client learns the cluster's
-    /// new level shortly before the group reaches it.
+    /// Whether a batch needs a higher feature level than the group has. Clients do not wait for the level, so this
+    /// happens until a new or upgraded group has reached it. The batch is answered Busy, and its client retries.
     /// </summary>
     public bool IsTooLowFor(ReadOnlySpan<byte> batch, BatchNeeds needs)
     {
