@@ -2,7 +2,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
 /// Takes the reports of changes that a tool has made with plain reads and writes, for the gateway's audit log. The
-/// <see cref="IRouterGrain"/> grain also implements this interface, but not before version 0.7.0.
+/// <see cref="IRouterGrain"/> grain also implements this interface.
 /// </summary>
 [Alias("Orleans.Raft.IAuditGrain")]
 internal interface IAuditGrain : IGrainWithIntegerKey

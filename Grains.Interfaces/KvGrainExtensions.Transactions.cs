@@ -21,9 +21,7 @@ public static partial class KvGrainExtensions
         if (!TransactionRules.IsWithin(lowest, range.Start, range.End)) return (await grain.Scan(range)).Rows;
         OwnWrite[] written = transaction.WritesWithin(range);
         KvPage page = await grain.Scan(new KvScan(range.Start, range.End) { WithStamp = true });
-        transaction.RequireUnchanged(page.Stamp ?? throw new KvGrainException("UpgradeNeeded",
-            "A range in a transaction needs all nodes to run version 0.6.0 or later; nothing was changed."),
-                isRead: true);
+        transaction.RequireUnchanged(page.Stamp!, isRead: true);
         IEnumerable<SeenRow> rows =
             TransactionRules.LayOver(page.Rows.Select(row => new SeenRow(row.Key, row.Value, 0)),
             written, static (code, message) => new KvGrainException(code, message));

@@ -44,32 +44,33 @@ internal interface IStatesGrain : IGrainWithStringKey
     Task<(int Rows, string[] Problems, byte[]? Next)?> Check(
         string service, long index, byte[]? after, CancellationToken cancellationToken);
 
-    /// <summary>Like <see cref="Query"/>, for a caller that does not have the class.</summary>
+    /// <summary>One page of <see cref="FindStep"/>. Only the tools of 0.7.0 call it.</summary>
     [Alias("Find")]
     Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
 
-    /// <summary>Like <see cref="Find"/>, but for any step of a query. Each state is replaced by its row's key.</summary>
-    [Alias("FindStep"), NeedsUpgradedSilo(Version = "0.4.0")]
+    /// <summary>Like <see cref="Query"/>, for a caller without the class. Each state is replaced by its row's key.
+    /// </summary>
+    [Alias("FindStep")]
     Task<StatePage<byte[]>?> FindStep(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
 
     /// <returns>The number of a <c>GrainKeyKind</c>.</returns>
-    [Alias("FindKeyKind"), NeedsUpgradedSilo(Version = "0.4.0")]
+    [Alias("FindKeyKind")]
     Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken);
 
     /// <summary>Collects the slowest recent requests of all silos.</summary>
-    [Alias("ListSlow"), NeedsUpgradedSilo(Version = "0.4.0")]
+    [Alias("ListSlow")]
     Task<SlowList[]> ListSlow(CancellationToken cancellationToken);
 
-    [Alias("History"), NeedsUpgradedSilo(Version = "0.4.0")]
+    [Alias("History")]
     Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken);
 
-    [Alias("EraseHistory"), NeedsUpgradedSilo(Version = "0.4.0")]
+    [Alias("EraseHistory")]
     Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
 
     /// <returns>The event of a feed as an object, serialized, so that a silo without its class can pass it on.</returns>
-    [Alias("DecodeChange"), NeedsUpgradedSilo(Version = "0.4.0")]
+    [Alias("DecodeChange")]
     Task<byte[]?> DecodeChange([Immutable] byte[] stored, CancellationToken cancellationToken);
 }
 
@@ -96,9 +97,7 @@ internal sealed record SlowList([property: Id(0)] string Silo,
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.StatePage`1")]
 internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [property: Id(1)] string? Next)
 {
-    /// <summary>
-    /// What a query's caller needs to know of each state. Null from a listing, and from version 0.3.0.
-    /// </summary>
+    /// <summary>What a query's caller needs to know of each state. Null from a listing.</summary>
     [Id(2)]
     public (byte[] RowKey, bool MayRepeat)[]? Hits { get; init; }
 
@@ -110,11 +109,11 @@ internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [
     [Id(4)]
     public byte[][]? Rows { get; init; }
 
-    /// <summary>Null unless the query has asked for it. Version 0.3.0 answers with a page instead.</summary>
+    /// <summary>Null unless the query has asked for it.</summary>
     [Id(5)]
     public long? Count { get; init; }
 
-    /// <summary>Confirms the order. Version 0.3.0 ignores <see cref="IndexQuery.IsReversed"/>.</summary>
+    /// <summary>Repeats <see cref="IndexQuery.IsReversed"/>, because callers of 0.7.0 require that.</summary>
     [Id(6)]
     public bool IsReversed { get; init; }
 }
@@ -129,10 +128,7 @@ internal sealed record IndexQuery([property: Id(0)] string Index, [property: Id(
     [Id(5)]
     public int? Limit { get; init; }
 
-    /// <summary>
-    /// Whether the caller can search for the states that the pages miss. Version 0.3.0 ignores this, and returns no
-    /// cursor.
-    /// </summary>
+    /// <summary>Whether the caller can search for the states that the pages miss.</summary>
     [Id(6)]
     public bool IsExact { get; init; }
 

@@ -11,12 +11,12 @@ internal sealed class StatusCollector(SiloNodes nodes, SiloNetwork network, Rout
     public async Task<ClusterViewMessage> CollectAsync()
     {
         if (router.Formation is not { } formation) return new ClusterViewMessage(null, []);
+        // A silo without the store has the highest level, and no jobs.
         Task<JobMessage[][]> jobs = Task.WhenAll(silos.Active.Values
-            .Where(silo => versions.Levels.GetValueOrDefault(silo) is >= FeatureLevel.Release040 and < int.MaxValue)
+            .Where(silo => versions.Levels.GetValueOrDefault(silo, int.MaxValue) < int.MaxValue)
             .Select(silo => network.GetJobsAsync(silo, nodes.Slowness)));
         SiloViewMessage[] views = await Task.WhenAll(formation.Members.Select(n => ViewOfAsync(n.Name)));
-        // Clients of version 0.1.0 cannot read a record with expelled nodes.
-        return new ClusterViewMessage((formation with { Expelled = [] }).Encode(), views)
+        return new ClusterViewMessage(formation.Encode(), views)
         {
             Jobs = [.. (await jobs).SelectMany(ofSilo => ofSilo)],
         };
@@ -31,7 +31,6 @@ internal sealed class StatusCollector(SiloNodes nodes, SiloNetwork network, Rout
         DateTimeOffset answered = TimeProvider.System.GetUtcNow();
         if (view.Node is { Time: { } time } status)
             view = view with { Node = status with { ClockOffset = OffsetOf(time, asked, answered) } };
-        else if (view.Node is { } old) view = view with { Node = old with { Version = "0.1.0" } };
         return view with { Host = places.HostOfSlot(node) };
     }
 

@@ -20,14 +20,12 @@ internal sealed class RemoteAuditLog(IGrainFactory grains) : IAuditLog
 
     public async Task<string?> ReportAsync(AuditedAction action)
     {
-        for (int attempt = 0, failures = 0; attempt < Routers; attempt++, Interlocked.Increment(ref _key))
+        for (int failures = 0; ; Interlocked.Increment(ref _key))
         {
             try
             {
-                IRouterGrain router = grains.GetGrain<IRouterGrain>(Volatile.Read(ref _key) & (Routers - 1));
-                // An older silo would fail to load the type of the request, and log that as an error.
-                if (!(await router.GetRoutes()).TakesReports) continue;
-                await router.AsReference<IAuditGrain>().Report(action.Name, action.Target, action.Outcome);
+                IAuditGrain router = grains.GetGrain<IAuditGrain>(Volatile.Read(ref _key) & (Routers - 1));
+                await router.Report(action.Name, action.Target, action.Outcome);
                 return null;
             }
             // A call filter may throw anything. That must not make an action that is done look as if it had failed.
@@ -41,6 +39,5 @@ internal sealed class RemoteAuditLog(IGrainFactory grains) : IAuditLog
                     : $"its report has failed with {failure.GetType().Name}";
             }
         }
-        return "the silos that were asked run a version before 0.7.0";
     }
 }

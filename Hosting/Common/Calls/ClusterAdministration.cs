@@ -15,12 +15,6 @@ internal sealed class ClusterAdministration(
     private const int MaxFailures = 3;
     private const int Routers = 64;
 
-    /// <summary>
-    /// When looking for a gateway newer than 0.1.0, the client makes one attempt per node plus this many extra
-    /// attempts.
-    /// </summary>
-    private const int SpareTries = 8;
-
     private int _key;
 
     public async Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default)
@@ -28,7 +22,6 @@ internal sealed class ClusterAdministration(
         Exception? last = null;
         int failures = 0;
         bool wasAnswered = false;
-        ClusterStatus? status = null;
         // A late answer counts too, because the status of thousands of groups can take longer than one attempt.
         var answers = Channel.CreateUnbounded<ClusterViewMessage>();
         // A silo that is still starting does not know the cluster yet, but other silos may. So try several router
@@ -48,16 +41,12 @@ internal sealed class ClusterAdministration(
             }
             wasAnswered = true;
             if (view.Formation is not { } formation) continue;
-            status = ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
+            return ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
             {
                 Jobs = [.. (view.Jobs ?? []).Select(job => new JobStatus(job.Name, job.Silo, job.LastSuccess,
                     FailureText.WithoutStackTrace(job.LastError), job.LastErrorAt, job.IsFailing))],
             };
-            // A gateway of 0.1.0 drops the nodes' versions and health, which matter most during an upgrade.
-            bool lacksHealth = view.Silos.Any(silo => silo.Node is { Version: null });
-            if (!lacksHealth || asked >= view.Silos.Length + SpareTries) break;
         }
-        if (status is not null) return status;
         if (wasAnswered) throw new UnavailableException("The cluster has not formed yet: start all of its silos.");
         throw new UnavailableException("No gateway reported the cluster's status "
             + $"({FailureText.WithoutStackTrace(last?.Message) ?? "no answer in time"}). "

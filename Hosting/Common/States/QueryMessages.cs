@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Client;
 
@@ -18,22 +17,16 @@ internal static class QueryMessages
             yield return hit.State;
 
         async Task<QueryPage<StoredState<T>>> AskAsync(QueryStep step, CancellationToken ending) => PageOf(
-            query, await ask(query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending));
+            await ask(query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending));
     }
 
     public static async Task<long> CountAsync<T>(
         IndexQuery query, Func<IndexQuery, CancellationToken, Task<StatePage<T>>> ask, CancellationToken token) =>
-        (await ask(query with { Counts = true }, token)).Count ?? throw OldSilo("A count");
-
-    private static UpgradeNeededException OldSilo(string what) => new($"{what} needs all silos to run version 0.4.0 or later.");
-
-    private static QueryPage<StoredState<T>> PageOf<T>(IndexQuery query, StatePage<T> page) => query.IsReversed != page.IsReversed
-        ? throw OldSilo("A query in reverse order")
-        : PageOf(page);
+        (await ask(query with { Counts = true }, token)).Count!.Value;
 
     private static QueryPage<StoredState<T>> PageOf<T>(StatePage<T> page) => new(
         [.. page.States.Select((state, i) =>
-            new QueryHit<StoredState<T>>(state, page.Hits?[i].RowKey, state.Place, page.Hits?[i].MayRepeat ?? false))],
+            new QueryHit<StoredState<T>>(state, page.Hits![i].RowKey, state.Place, page.Hits[i].MayRepeat))],
         page.Next)
     {
         Cursor = page.Cursor,

@@ -24,11 +24,8 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
     public async Task<IndexHits?> QueryAsync(
         string service, IndexShape index, IndexSearch search, CancellationToken token)
     {
-        IndexQuery query = QueryOf(index, search);
-        // Version 0.3.0 has only the first of these calls, and would ignore the order.
-        if (!query.IsReversed)
-            return await _calls.Grain.Find(service, index.Class, query, token) is var (states, next) ? new IndexHits(states, next) : null;
-        StatePage<byte[]> page = await FindStepAsync(service, index, query, token);
+        if (await _calls.Grain.FindStep(service, index.Class, QueryOf(index, search), token) is not { } page)
+            return null;
         return new IndexHits(Array.ConvertAll(page.States, state => (state.State, state.Place)), page.Next);
     }
 
@@ -42,37 +39,25 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
             .Select(state => state.State);
 
     public async Task<GrainKeyKind?> FindKeyKindAsync(byte[] grainType, CancellationToken token) =>
-        (GrainKeyKind?)await AskAsync(_calls.Grain.FindKeyKind(grainType, token), "The application's spelling of keys");
+        (GrainKeyKind?)await AskAsync(_calls.Grain.FindKeyKind(grainType, token));
 
     public async Task<(SlowRequest[] Requests, string[] Missing)> ListSlowAsync(CancellationToken token)
     {
-        SlowList[] silos = await AskAsync(_calls.Grain.ListSlow(token), "The list of slow requests");
+        SlowList[] silos = await AskAsync(_calls.Grain.ListSlow(token));
         return ([.. silos.SelectMany(silo => (silo.Requests ?? []).Select(one =>
                 new SlowRequest(silo.Silo, one.Time, one.Duration, one.Operation, StateAddress.Parse(one.RowKey)!)))],
             [.. silos.Where(silo => silo.Requests is null).Select(silo => silo.Silo)]);
     }
 
-    private static async Task<T> AskAsync<T>(Task<T> call, string what)
-    {
-        try
-        {
-            return await OnNewSiloAsync(call, what);
-        }
-        catch (Exception failure) when (failure is OrleansException or TimeoutException)
-        {
-            throw new UnavailableException("The silo that was asked does not answer. Try again.");
-        }
-    }
-
-    private static async Task<T> OnNewSiloAsync<T>(Task<T> call, string what)
+    private static async Task<T> AskAsync<T>(Task<T> call)
     {
         try
         {
             return await call;
         }
-        catch (KvGrainException old) when (old.Code == "UpgradeNeeded")
+        catch (Exception failure) when (failure is OrleansException or TimeoutException)
         {
-            throw new UpgradeNeededException($"{what} needs all silos to run version 0.4.0 or later.");
+            throw new UnavailableException("The silo that was asked does not answer. Try again.");
         }
     }
 
@@ -86,6 +71,6 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
 
     private async Task<StatePage<byte[]>> FindStepAsync(
         string service, IndexShape index, IndexQuery step, CancellationToken token) =>
-        await OnNewSiloAsync(_calls.Grain.FindStep(service, index.Class, step, token), "This query")
+        await _calls.Grain.FindStep(service, index.Class, step, token)
         ?? throw new AdministrationRefusedException("This needs a running silo that has the index.");
 }

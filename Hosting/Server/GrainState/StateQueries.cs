@@ -41,13 +41,13 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
     public async Task<StatePage<byte[]>?> FindKeysAsync<T>(IndexQuery query, CancellationToken token) =>
         await AnswerAsync<T>(query, parsesText: true, token) is { } page
             ? PageOf(
-                query, page, Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey!, "", hit.Place)))
+                query, page, Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey, "", hit.Place)))
             : null;
 
     private static StatePage<TState> PageOf<T, TState>(IndexQuery query, QueryPage<T> page, StoredState<TState>[] found) =>
         new(found, page.Next)
         {
-            Hits = Array.ConvertAll(page.Hits, hit => (hit.RowKey!, hit.MayRepeat)),
+            Hits = Array.ConvertAll(page.Hits, hit => (hit.RowKey, hit.MayRepeat)),
             Cursor = page.Cursor,
             Rows = page.Rows,
             Count = query.Counts ? page.Count ?? 0 : null,

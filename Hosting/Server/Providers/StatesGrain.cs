@@ -95,9 +95,6 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
 
         async Task<SlowList> ListOfAsync(ClusterMember silo)
         {
-            // An older silo would log an error for each call.
-            if (ServiceProvider.GetService<SiloVersions>()?.Levels.GetValueOrDefault(silo.SiloAddress)
-                <= KnowsVersionsAttribute.LastImmediate) return new(silo.Name, Requests: null);
             try
             {
                 // Orleans places the grain elsewhere if that silo does not have its class.

@@ -25,12 +25,10 @@ internal interface IStateEditor
     Task<long> CountAsync(string service, IndexShape index, IndexSearch search, CancellationToken token);
 
     /// <summary>Also null if the grain's class has interfaces with different kinds of keys.</summary>
-    /// <exception cref="KeyValue.UpgradeNeededException">The question has reached a silo before version 0.4.0.</exception>
     Task<GrainKeyKind?> FindKeyKindAsync(byte[] grainType, CancellationToken token);
 
     /// <summary>Asks all silos for their slowest recent reads and writes of states.</summary>
     /// <returns>Also the silos that have not answered.</returns>
-    /// <exception cref="KeyValue.UpgradeNeededException">The question has reached a silo before version 0.4.0.</exception>
     Task<(SlowRequest[] Requests, string[] Missing)> ListSlowAsync(CancellationToken token);
 }
 

@@ -9,18 +9,13 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class AuditReportTests
 {
     [Fact]
-    public async Task An_older_silo_is_asked_only_for_its_routes() => Assert.Equal(
-        "the silos that were asked run a version before 0.7.0",
-        await ReportAsync(Task.FromResult(new RoutesMessage([], null, Guid.Empty))));
-
-    [Fact]
     public async Task The_refusal_of_a_call_filter_does_not_fail_the_action() => Assert.Equal(
         "its report has failed with UnauthorizedAccessException",
-        await ReportAsync(Task.FromException<RoutesMessage>(new UnauthorizedAccessException())));
+        await ReportAsync(Task.FromException(new UnauthorizedAccessException())));
 
-    private static Task<string?> ReportAsync(Task<RoutesMessage> routes)
+    private static Task<string?> ReportAsync(Task report)
     {
-        IRouterGrain router = OneMethod.Of<IRouterGrain>(nameof(IRouterGrain.GetRoutes), routes);
+        IAuditGrain router = OneMethod.Of<IAuditGrain>(nameof(IAuditGrain.Report), report);
         IGrainFactory grains = OneMethod.Of<IGrainFactory>(nameof(IGrainFactory.GetGrain), router);
         return new RemoteAuditLog(grains).ReportAsync(new AuditedAction("backup", AuditedAction.AllKeys));
     }

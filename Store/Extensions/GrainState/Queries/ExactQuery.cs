@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
@@ -15,7 +14,7 @@ internal static class ExactQuery
 
     /// <param name="after">If it is not null, the query only reads pages, because it cannot know what came
     /// before.</param>
-    /// <exception cref="UnavailableException">States may have been missed.</exception>
+    /// <exception cref="KeyValue.UnavailableException">States may have been missed.</exception>
     public static async IAsyncEnumerable<QueryHit<T>> RunAsync<T>(
         Func<QueryStep, CancellationToken, Task<QueryPage<T>>> ask,
         string? after, [EnumeratorCancellation] CancellationToken token)
@@ -29,7 +28,7 @@ internal static class ExactQuery
             foreach (QueryHit<T> hit in page.Hits)
             {
                 place = hit.Place;
-                if (seen?.Add(StoredIndex.IdOf(hit.RowKey ?? throw OldSilo())) != false || hit.MayRepeat) yield return hit;
+                if (seen?.Add(StoredIndex.IdOf(hit.RowKey)) != false || hit.MayRepeat) yield return hit;
             }
             if (page.Next is null) break;
             page = await ask(new QueryStep(page.Next), token);
@@ -50,7 +49,7 @@ internal static class ExactQuery
         List<QueryHit<T>> hits = [];
         while (true)
         {
-            hits.AddRange(page.Hits.Where(hit => seen.Add(StoredIndex.IdOf(hit.RowKey!)) || hit.MayRepeat));
+            hits.AddRange(page.Hits.Where(hit => seen.Add(StoredIndex.IdOf(hit.RowKey)) || hit.MayRepeat));
             if (page.Next is null || hits.Count >= limit) break;
             page = await ask(new QueryStep(page.Next), token);
         }
@@ -66,7 +65,7 @@ internal static class ExactQuery
         while (cursor is not null)
         {
             QueryPage<T> page = await ask(new QueryStep(place) { Cursor = cursor }, token);
-            missed.AddRange(RowsOf(page).Where(row => seen!.Add(StoredIndex.IdOf(row))));
+            missed.AddRange(page.Rows!.Where(row => seen!.Add(StoredIndex.IdOf(row))));
             cursor = page.Cursor;
         }
         foreach (byte[][] some in missed.Chunk(RowsPerStep))
@@ -74,14 +73,9 @@ internal static class ExactQuery
             for (byte[][] rows = some; rows.Length > 0;)
             {
                 QueryPage<T> page = await ask(new QueryStep(place) { Rows = rows }, token);
-                rows = RowsOf(page);
+                rows = page.Rows!;
                 foreach (QueryHit<T> hit in page.Hits) yield return hit;
             }
         }
     }
-
-    private static byte[][] RowsOf<T>(QueryPage<T> page) => page.Rows ?? throw OldSilo();
-
-    private static UnavailableException OldSilo() =>
-        new("The query may have missed states, because it has reached a silo of an older version. Run it again.");
 }

@@ -30,9 +30,8 @@ internal sealed record QueryStep(string? After)
 }
 
 /// <summary>A state that matches.</summary>
-/// <param name="RowKey">Null from a silo of version 0.3.0.</param>
 /// <param name="MayRepeat">Whether the state has several values, and is found under each.</param>
-internal readonly record struct QueryHit<T>(T State, byte[]? RowKey, string Place, bool MayRepeat);
+internal readonly record struct QueryHit<T>(T State, byte[] RowKey, string Place, bool MayRepeat);
 
 /// <summary>The answer to a <see cref="QueryStep"/>.</summary>
 /// <param name="Next">Where the next page begins; null after the last.</param>
