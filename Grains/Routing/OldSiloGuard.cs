@@ -22,8 +22,8 @@ internal sealed class OldSiloGuard(SiloVersions versions, Router router)
 
     private int ClusterLevel => router.Routes?.Ranges.Level ?? 0;
 
-    /// <summary>Whether a silo that knows this level is too old. Version 0.1.0, with level 0, has no providers.</summary>
-    public bool IsTooOld(int level) => level > 0 && level < ClusterLevel;
+    /// <summary>Whether a silo that knows this level is too old.</summary>
+    public bool IsTooOld(int level) => level < ClusterLevel;
 
     /// <summary>Lets the calls of the present async method pass before this silo's manifest has arrived.</summary>
     public static void Introduce(ReadOnlySpan<byte> batch)

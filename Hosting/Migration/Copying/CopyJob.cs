@@ -52,7 +52,6 @@ internal sealed class CopyJob(
         await turns.TryAloneAsync($"{stages.Keys.Service} {stages.Keys.Provider}", async holding =>
         {
             if (!await stages.IsCopyDueAsync(holding)) return;
-            await services.GetRequiredService<SiloStates>().UseFormats040Async("CopyIntoOrleansRaft", holding);
             CopyReport report =
                 await services.GetRequiredKeyedService<GrainStateMove>(name).CopyInAsync(Source, options, holding);
             if (report.IsComplete) return;

@@ -13,8 +13,6 @@ namespace Orleans.Raft.Migration;
 /// </summary>
 public sealed class GrainStateMove
 {
-    private static readonly Version KeptRowsSince = new(0, 4, 0);
-
     private readonly IServiceProvider _services;
     private readonly string _name;
     private readonly MoveStages _stages;
@@ -169,8 +167,7 @@ public sealed class GrainStateMove
         var owners = new RowOwners(
             _name, options, _stages.Direction == MoveDirection.In ? DeclaredState.FindGeneric(_services) : null);
         var states = _services.GetRequiredService<SiloStates>();
-        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options, storage.Other,
-            await states.HasFormatsAsync(KeptRowsSince, token));
+        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options, storage.Other);
         KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
         if (_stages.Direction == MoveDirection.In)
         {

@@ -9,8 +9,7 @@ using Orleans.Storage;
 namespace Orleans.Raft.Migration;
 
 /// <summary>Keeps, during one copy, the source's rows that a grain may own which the copy does not know.</summary>
-/// <param name="hasFormats">Whether no silo of 0.3.0 can run any more. It would take such grains for empty.</param>
-internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions options, IGrainStorage other, bool hasFormats)
+internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions options, IGrainStorage other)
 {
     private readonly KeptRows _rows = stages.Rows.Kept;
     private readonly ConcurrentDictionary<string, bool> _schemes = [];
@@ -37,7 +36,6 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
             if (writes) await ForgetAsync(listed.Row, token);
             return PairOutcome.Missing;
         }
-        RequireFormats();
         if (!(isSpare && listed.IsRarelyShared)) RequireReadable(payload);
         byte[] key = _rows.KeyOf(listed.Row.Key);
         StoredKeptRow? kept = await _rows.ReadAsync(key, token);
@@ -113,15 +111,6 @@ internal sealed class RowKeeper(MoveStages stages, OrleansRaftStateOptions optio
     /// <summary>The store tells these formats apart by itself.</summary>
     private static bool IsUsual(IGrainStorageSerializer? serializer) =>
         serializer is StateJson or JsonGrainStorageSerializer or OrleansGrainStorageSerializer;
-
-    private void RequireFormats()
-    {
-        if (!hasFormats)
-        {
-            throw new InvalidOperationException("it must be kept under the source's key, which version 0.3.0 cannot read. "
-                + "Upgrade all silos, run 'kv upgrade finish', and copy again");
-        }
-    }
 
     private void RequireReadable(byte[] payload)
     {

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
@@ -14,7 +13,7 @@ namespace Orleans.Raft.Server;
 internal sealed partial class IndexRegistrar(
     SiloStates states, IHostApplicationLifetime lifetime, ILogger<IndexRegistrar> logger)
 {
-    private readonly OnceEach<(Type Class, LayoutStage Stage)> _classes = new(states.Runtime);
+    private readonly OnceEach<Type> _classes = new(states.Runtime);
     private readonly OnceEach<(Type Class, StateKind Kind)> _kinds = new(states.Runtime);
 
     /// <summary>The indexes that <see cref="UniqueIndexRollout.MustWait"/>, with their classes.</summary>
@@ -24,15 +23,12 @@ internal sealed partial class IndexRegistrar(
 
     /// <summary>
     /// Puts a class's indexes into the catalog, and builds the first page of each, which is all in a new store. A silo
-    /// does that once, so that a dropped index stays away. While silos of 0.2.0 may write, it does nothing.
+    /// does that once, so that a dropped index stays away.
     /// </summary>
     public async ValueTask RegisterAsync(StateRules rules, CancellationToken token)
     {
-        if (!rules.Shapes.Any()) return;
-        LayoutStage stage = await Rows.Layout.AdvanceAsync(token);
-        // Only after the move do the keys show all kinds.
-        if (stage != LayoutStage.Old && !_classes.IsDone((rules.Class, stage)))
-            await _classes.RunAsync((rules.Class, stage), key => AddIndexesAsync(key.Class), token);
+        if (rules.Shapes.Any() && !_classes.IsDone(rules.Class))
+            await _classes.RunAsync(rules.Class, AddIndexesAsync, token);
     }
 
     /// <summary>Adds the waiting indexes that all silos have by now.</summary>
@@ -50,19 +46,9 @@ internal sealed partial class IndexRegistrar(
         $"The unique index '{shape.Name}' is built once all silos have it.";
 
     /// <summary>Must come before each write of a state.</summary>
-    /// <exception cref="UpgradeNeededException">The class has a unique index, which cannot be kept yet.</exception>
     public async ValueTask PrepareWriteAsync(Type stateClass, StateKind kind, CancellationToken token)
     {
-        if (states.RulesOf(stateClass) is { } rules)
-        {
-            if (Rows.Layout.Known == LayoutStage.Old && rules.Shapes.FirstOrDefault(one => one.IsUnique) is { } unique
-                && await Rows.Layout.AdvanceAsync(token) == LayoutStage.Old)
-            {
-                throw new UpgradeNeededException($"The unique index '{unique.Name}' needs all silos to run version "
-                    + "0.3.0 or later, without KeepFormats. Nothing was written.");
-            }
-            await RegisterAsync(rules, token);
-        }
+        if (states.RulesOf(stateClass) is { } rules) await RegisterAsync(rules, token);
         if (!IsPrepared(stateClass, kind)) await _kinds.RunAsync((stateClass, kind), key => AddKindAsync(key.Class, key.Kind), token);
     }
 
@@ -100,6 +86,8 @@ internal sealed partial class IndexRegistrar(
 
     private async Task AddIndexesAsync(Type stateClass)
     {
+        // Only the new keys show all kinds.
+        await Rows.Layout.RequireMovedAsync(default);
         string name = await states.Names.FindAsync(stateClass, default);
         StateRules rules = states.RulesOf(stateClass)!;
         await states.Rollout.AdmitAsync(rules, default);

@@ -62,7 +62,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
         {
             StateWrite[] writes = [.. _members.Select(member => member.Write!)];
-            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Content, token);
+            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Content);
             RecordWrite[] results = await store.CommitAsync(writes, token);
             if (_isCommitted = results[0].Applied) _reminders?.NoteCommitted();
             _results.TrySetResult(results);

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
@@ -23,15 +22,8 @@ internal sealed partial class RecorderJob(SiloStates states, ILogger<RecorderJob
 
     public override async Task RunAsync(CancellationToken token)
     {
-        if (Rows.Layout.Known != LayoutStage.Moved && !States.Recorders.Waits) return;
-        try
-        {
-            foreach (StateRules rules in States.AllRules) await States.Recorders.RegisterAsync(rules, token);
-        }
-        catch (UpgradeNeededException upgrade)
-        {
-            throw new JobWaitsException($"Changes are not recorded yet. {upgrade.Message}");
-        }
+        if (Rows.Layout.Known != LayoutStage.Moved) return;
+        foreach (StateRules rules in States.AllRules) await States.Recorders.RegisterAsync(rules, token);
         // IndexJob reads the catalog every second.
         IndexCatalog catalog = _hasCompared ? Rows.Catalog.Known : await CompareAsync(token);
         if (catalog.Recorders.Any(one => one.Kinds.Any(kind => kind.Since is null || kind.SentThrough is not null))

@@ -1,38 +1,17 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Puts this silo's histories and feeds into the catalog. A silo does that once, so that a stopped one stays away.</summary>
 internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider services)
 {
-    private const string What = "A history or a feed of states";
-
     private readonly OnceEach<StateRules> _classes = new(states.Runtime);
-    private volatile bool _waits;
 
-    /// <summary>Whether a write has found that the cluster's upgrade must end first.</summary>
-    public bool Waits => _waits;
-
-    /// <summary>Must come before each write and clear. During an upgrade they go ahead, and the recording begins after it.</summary>
-    public async ValueTask PrepareChangeAsync(StateRules? rules, CancellationToken token)
+    /// <summary>Must come before each write and clear.</summary>
+    public async ValueTask RegisterAsync(StateRules? rules, CancellationToken token)
     {
-        if (rules is null || _waits) return;
-        try
-        {
-            await RegisterAsync(rules, token);
-        }
-        catch (UpgradeNeededException)
-        {
-            // RecorderJob reports this, and tries again.
-        }
-    }
-
-    /// <exception cref="UpgradeNeededException">Silos that would not record their writes can still run.</exception>
-    public async ValueTask RegisterAsync(StateRules rules, CancellationToken token)
-    {
-        if (rules.HasRecorders && !_classes.IsDone(rules)) await _classes.RunAsync(rules, AddAsync, token);
+        if (rules is { HasRecorders: true } && !_classes.IsDone(rules)) await _classes.RunAsync(rules, AddAsync, token);
     }
 
     /// <summary>Whether this silo's build declares this history or feed.</summary>
@@ -50,7 +29,8 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
 
     private async Task AddAsync(StateRules rules)
     {
-        await RequireUpgradedAsync();
+        // Only the new keys show all kinds.
+        await states.Rows.Layout.RequireMovedAsync(default);
         string name = await states.Names.FindAsync(rules.Class, default);
         List<Recorder> wanted = rules.History is { } keep ? [new(name, Feed: null) { Keep = keep }] : [];
         foreach (FeedRule feed in rules.Feeds)
@@ -65,22 +45,5 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
         // A rollback may come before the first event.
         foreach (FeedStream feed in wanted.Select(one => one.Feed).OfType<FeedStream>())
             await FindProvider(feed.Provider)!.RememberSubscribersAsync(feed);
-    }
-
-    private async Task RequireUpgradedAsync()
-    {
-        try
-        {
-            await states.UseFormats040Async(What, default);
-            // Only after the move of the keys of 0.2.0 do the keys show all kinds.
-            if (await states.Rows.Layout.AdvanceAsync(default) != LayoutStage.Moved)
-                throw new UpgradeNeededException($"{What} begins once the states have moved from the keys of version 0.2.0.");
-            _waits = false;
-        }
-        catch (UpgradeNeededException)
-        {
-            _waits = true;
-            throw;
-        }
     }
 }

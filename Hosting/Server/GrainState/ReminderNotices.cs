@@ -32,11 +32,9 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
             : throw new ArgumentException($"The reminder '{name}' has the period {period}; MinimumReminderPeriod is {shortest}. Nothing was staged.");
     }
 
-    public async Task<WritePlan> PlanAsync(GrainId grain, IEnumerable<StagedReminder> reminders, CancellationToken token)
+    public WritePlan Plan(GrainId grain, IEnumerable<StagedReminder> reminders)
     {
         RequireOwnTable();
-        // An older silo's reminder table would store the job's call as a new reminder.
-        await states.UseFormats040Async("A staged reminder", token);
         var plan = new WritePlan();
         foreach (StagedReminder staged in reminders)
         {

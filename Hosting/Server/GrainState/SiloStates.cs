@@ -111,14 +111,6 @@ internal sealed class SiloStates(
         return !OptionsOf(kind)!.DeleteStateOnClear || await KeptOf(kind).HasAnyAsync(token);
     }
 
-    /// <summary>Whether no silo that is older than the given release can run any more.</summary>
-    public async Task<bool> HasFormatsAsync(Version release, CancellationToken token) =>
-        Client is not { } client || Version.Parse(await client.GetFormatsAsync(token)) >= release;
-
-    /// <inheritdoc cref="KeptRows.UseFormatsAsync"/>
-    public Task UseFormats040Async(string what, CancellationToken token) =>
-        Client is { } client ? KeptRows.UseFormatsAsync(client, what, token) : Task.CompletedTask;
-
     /// <summary>Gives the other provider of a move out a change that no grain has made.</summary>
     /// <returns>False if a move needs that, and this silo cannot do it.</returns>
     public async Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token)
@@ -175,7 +167,7 @@ internal sealed class SiloStates(
     {
         try
         {
-            return await HasFormatsAsync(NewLayoutSince, CancellationToken.None);
+            return Client is not { } client || Version.Parse(await client.GetFormatsAsync()) >= NewLayoutSince;
         }
         catch (UnavailableException)
         {

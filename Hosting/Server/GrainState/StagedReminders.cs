@@ -109,12 +109,12 @@ internal sealed partial class StagedReminders
     {
         /// <returns>The first write, which now stores the reminders too.</returns>
         /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
-        public async Task<StateWrite> AddToAsync(StateWrite first, CommitContent commit, CancellationToken token)
+        public async Task<StateWrite> AddToAsync(StateWrite first, CommitContent commit)
         {
             RequireSameChange(commit);
             await Together.AllAsync(earlier);
-            WritePlan plan = await all._grain.ActivationServices.GetRequiredService<ReminderNotices>()
-                .PlanAsync(all._grain.GrainId, reminders, token);
+            WritePlan plan = all._grain.ActivationServices.GetRequiredService<ReminderNotices>()
+                .Plan(all._grain.GrainId, reminders);
             return first with { Change = first.Change with { Also = plan.Add(first.Change.Also), NeedsProof = true } };
         }
 

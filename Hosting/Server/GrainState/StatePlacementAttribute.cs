@@ -4,7 +4,7 @@ namespace Orleans.Placement;
 
 /// <summary>
 /// Activates a grain on the silo that leads the group of its first state, which saves each write a message. Until the
-/// class's states fill two groups for each silo, the silo's default placement applies. Every silo needs version 0.6.0.
+/// class's states fill two groups for each silo, the silo's default placement applies.
 /// <c>UseOrleansRaftStatePlacement</c> does this for all classes.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class)]

@@ -58,7 +58,7 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         StateAddress address = states.AddressOf(provider, state);
         change = await Kept.CoverAsync(state, change, token);
         if (change.Value is not null) await states.Indexes.PrepareWriteAsync(typeof(T), address.Kind, token);
-        await states.Recorders.PrepareChangeAsync(states.RulesOf<T>(), token);
+        await states.Recorders.RegisterAsync(states.RulesOf<T>(), token);
         return new StateWrite(address, expected, change);
     }
 

@@ -63,7 +63,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         if (value is not null && states.Classes.FindDeclared(address.Kind) is not null)
             await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
         else await states.Indexes.RegisterAsync(rules, token);
-        await states.Recorders.PrepareChangeAsync(rules, token);
+        await states.Recorders.RegisterAsync(rules, token);
         RecordWrite write;
         try
         {

@@ -20,13 +20,10 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
 
     private const string Property = "orleans-raft-directory";
 
-    /// <summary>Null for a silo that has no store, or is older than 0.4.0.</summary>
+    /// <summary>Null for a silo that has no store.</summary>
     public static string? DirectoryOf(GrainManifest manifest) => PropertyOf(manifest, Property);
 
-    /// <summary>A silo that is older than 0.4.0 may have the store, unless it lacks the package.</summary>
-    public static bool LacksStore(GrainManifest manifest) => DirectoryOf(manifest) is null
-        && (PropertyOf(manifest, WellKnownGrainTypeProperties.FullTypeName) is null
-            || PropertyOf(manifest, KnowsVersionsAttribute.Property) is not (null or "1" or "2"));
+    public static bool LacksStore(GrainManifest manifest) => DirectoryOf(manifest) is null;
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
@@ -76,8 +73,8 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
         {
-            string? there = StoreManifest.LacksStore(other) ? StoreManifest.Other : StoreManifest.DirectoryOf(other);
-            if (here is not null && there is not null && there != here) throw Refuse(silo, here);
+            string there = StoreManifest.DirectoryOf(other) ?? StoreManifest.Other;
+            if (here is not null && there != here) throw Refuse(silo, here);
         }
 
         SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint)).Except(_silent)];

@@ -13,11 +13,6 @@ internal sealed class Announcement(IOptions<ClusterOptions> cluster, string prov
 {
     private const string Prefix = "orleans-raft-streams/";
 
-    /// <summary>
-    /// The silos of 0.4.0 and later have at least this value in the property <c>orleans-raft-level</c>.
-    /// </summary>
-    private const int FirstLevel = 3;
-
     public static GrainType PubSubGrain { get; } = GrainType.Create("pubsubrendezvous");
 
     public static string KeyOf(string service, string provider) =>
@@ -29,12 +24,6 @@ internal sealed class Announcement(IOptions<ClusterOptions> cluster, string prov
     public static IEnumerable<KeyValuePair<string, string>> In(GrainManifest silo) =>
         silo.Grains.GetValueOrDefault(PubSubGrain)?.Properties
             .Where(property => property.Key.StartsWith(Prefix, StringComparison.Ordinal)) ?? [];
-
-    /// <summary>Whether a silo may have providers that it does not name, as those of 0.3.0 do.</summary>
-    public static bool IsMissingIn(GrainManifest silo) => silo.Grains.ContainsKey(PubSubGrain) && !In(silo).Any()
-        && !silo.Grains.Values.Any(grain =>
-            int.TryParse(grain.Properties.GetValueOrDefault("orleans-raft-level"), out int level)
-                && level >= FirstLevel);
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Streaming;
 /// <summary>Keeps a client from publishing into queues that no silo reads. Thread-safe.</summary>
 internal sealed class ProviderCheck(IClusterManifestProvider manifests)
 {
-    /// <summary>A silo of 0.3.0 takes clients a moment before it begins to read its queues.</summary>
+    /// <summary>How long a client that knows no silo yet waits for a manifest or a reader.</summary>
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(10);
 
     /// <summary>The readers that each refused provider had at its first refusal.</summary>
@@ -23,16 +23,11 @@ internal sealed class ProviderCheck(IClusterManifestProvider manifests)
         {
             GrainManifest[] silos = [.. manifests.Current.Silos.Values];
             if (silos.SelectMany(Announcement.In).Any(named => named.Key == key)) return;
-            bool hasOldSilos = silos.Length == 0 || silos.Any(Announcement.IsMissingIn);
             Guid[] readers = await FindReadersAsync(store, runtime, new StreamKeys(service, provider));
             // A client's manifest can be a minute old. A new reader shows that a silo has got the provider meanwhile.
-            if (readers.Except(hasOldSilos ? [] : _refused.GetOrAdd(key, readers)).Any()) return;
-            if (!hasOldSilos || runtime.Time.GetElapsedTime(began) >= StartTime)
-            {
-                IEnumerable<string> others = silos.SelectMany(Announcement.In).Select(named => named.Value);
-                throw Refusal(service, provider,
-                    hasOldSilos ? others.Concat(await ListReadAsync(store, runtime)) : others);
-            }
+            if (readers.Except(silos is [] ? [] : _refused.GetOrAdd(key, readers)).Any()) return;
+            if (silos is not [] || runtime.Time.GetElapsedTime(began) >= StartTime)
+                throw Refusal(service, provider, silos.SelectMany(Announcement.In).Select(named => named.Value));
             await runtime.DelayAsync(StartTime / 20, CancellationToken.None);
         }
     }
@@ -45,7 +40,7 @@ internal sealed class ProviderCheck(IClusterManifestProvider manifests)
             + "Orleans:ServiceId and provider name, or call AddOrleansRaftStreams on the silos.");
     }
 
-    /// <summary>A layout alone shows nothing, because clients of 0.3.0 write one for any name.</summary>
+    /// <summary>A layout alone shows nothing, because clients of 0.3.0 have stored one for any name.</summary>
     private static async Task<Guid[]> FindReadersAsync(IKeyValueStore store, ProviderRuntime runtime, StreamKeys keys)
     {
         if (await store.GetAsync(keys.Layout) is not { } layout) return [];
@@ -56,17 +51,5 @@ internal sealed class ProviderCheck(IClusterManifestProvider manifests)
                 ? ReaderRecord.Decode(key, bytes).Reader
                 : Guid.Empty));
         return Array.FindAll(readers, reader => reader != Guid.Empty);
-    }
-
-    private static async Task<List<string>> ListReadAsync(IKeyValueStore store, ProviderRuntime runtime)
-    {
-        List<string> found = [];
-        await foreach (KeyValueEntry row in store.ScanAsync(KeyRange.Prefix(StreamKeys.LayoutPrefix)))
-        {
-            var layout = StreamLayout.Decode(row.Key, row.Value);
-            if ((await FindReadersAsync(store, runtime, layout.Keys)).Length > 0)
-                found.Add(Announcement.Describe(layout.Service, layout.Provider));
-        }
-        return found;
     }
 }

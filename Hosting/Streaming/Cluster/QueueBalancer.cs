@@ -55,7 +55,7 @@ internal sealed class QueueBalancer(string key, IServiceProvider services, IClus
 
     /// <summary>A manifest comes a moment after its silo. A new silo must not take all queues meanwhile.</summary>
     private bool MayRead(SiloAddress silo) => !manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest)
-        || Announcement.IsMissingIn(manifest) || Announcement.In(manifest).Any(named => named.Key == key);
+        || Announcement.In(manifest).Any(named => named.Key == key);
 
     private IEnumerable<uint> PointsOf(SiloAddress silo) => ring.Value.UseVirtualBucketsConsistentRing
         ? silo.GetUniformHashCodes(ring.Value.NumVirtualBucketsConsistentRing)

@@ -60,7 +60,7 @@ internal static partial class StreamLog
         + "which events still hold.")]
     public static partial void DroppedRefused(ILogger logger, GrainId grain, int count);
 
-    [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates with {Count} staged events. If its next silo runs 0.3.0 or "
-        + "lacks their streams, that silo stores the grain's changes without them.")]
+    [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates with {Count} staged events. If its next silo lacks their "
+        + "streams, that silo stores the grain's changes without them.")]
     public static partial void MayLoseStaged(ILogger logger, GrainId grain, int count);
 }

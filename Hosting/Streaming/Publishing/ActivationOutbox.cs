@@ -20,7 +20,7 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
     // The states that can store events. The holder is null after a migration, and if several states have the name.
     private (string Name, object? Holder)[] _states = [];
 
-    // A silo of 0.3.0 does not say which states of a migrating activation it has read.
+    // A silo without streams does not say which states of a migrating activation it has read.
     private bool _statesAreUnknown;
     private Outbox? _outbox;
 

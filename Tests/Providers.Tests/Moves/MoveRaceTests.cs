@@ -132,7 +132,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         Assert.StartsWith("The state 2: ", report.Problems[0]);
 
         Task<CopyReport> RunAsync(int breaksAt) => new CopyRun(_stages, _moving.Pairs, new(_name, new(), []),
-            new(_stages, Plain, _other, hasFormats: true), new(), new())
+            new(_stages, Plain, _other), new(), new())
             .RunAsync(after => Enumerable.Range(0, 3).Where(page => string.CompareOrdinal($"{page}", after) > 0)
                 .Select(page => page == breaksAt
                     ? throw new IOException()
@@ -163,16 +163,6 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
             BlobSource.Describe(blob.Remove(random.Next(blob.Length - 5), 1), known);
             TableSource.Describe(row[..random.Next(row.Length)], "a_string", known);
         }
-    }
-
-    [Fact]
-    public async Task No_row_is_kept_while_silos_of_the_last_release_may_run()
-    {
-        var row = new ListedState("row", [], []) { Row = new(new("redis", "key"), _ => Task.FromResult<byte[]?>([1])) };
-        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => new RowKeeper(_stages, Plain, _other, hasFormats: false)
-                .KeepAsync(row, isSpare: false, writes: true, default));
-        Assert.Contains("kv upgrade finish", refusal.Message);
     }
 
     [Fact]

@@ -52,22 +52,17 @@ public sealed class RollingTests : IDisposable
         await AssertAnotherDirectoryIsRefusedAsync(cluster, "Silo_0");
     }
 
-    /// <param name="level">Version 0.1.0 shows none, and 0.3.0 shows 2.</param>
     [Theory]
-    [InlineData(false, null, null, true)]
-    [InlineData(true, null, null, false)]
-    [InlineData(true, "1", null, false)]
-    [InlineData(true, "2", null, false)]
-    [InlineData(true, "3", null, true)]
-    [InlineData(true, "3", StoreManifest.Other, false)]
-    [InlineData(true, "3", StoreManifest.Own, false)]
-    public void A_silo_of_an_earlier_release_lacks_the_store_only_if_it_lacks_the_package(
-        bool hasPackage, string? level, string? directory, bool lacksStore)
+    [InlineData(false, null, true)]
+    [InlineData(true, null, true)]
+    [InlineData(true, StoreManifest.Other, false)]
+    [InlineData(true, StoreManifest.Own, false)]
+    public void A_silo_has_the_store_only_if_its_manifest_names_a_directory(
+        bool hasPackage, string? directory, bool lacksStore)
     {
         var properties = new Dictionary<string, string?>
         {
             [WellKnownGrainTypeProperties.FullTypeName] = hasPackage ? typeof(KvGrain).FullName : "Application.KvGrain",
-            [KnowsVersionsAttribute.Property] = level,
             ["orleans-raft-directory"] = directory,
         }.Where(one => one.Value is not null).ToImmutableDictionary(one => one.Key, one => one.Value!, StringComparer.Ordinal);
         var manifest = new GrainManifest(

@@ -39,61 +39,6 @@ public sealed class ThirdReleaseTests : IDisposable
         }
     }
 
-    [Fact]
-    public async Task While_the_cluster_keeps_its_formats_writes_continue_and_a_history_and_a_feed_wait()
-    {
-        await UnpackAsync();
-        await RunAsync(keepsFormats: true, async (silo, grain) =>
-        {
-            await grain.WriteAsync("old");
-            await Wait.UntilAsync(() => Task.FromResult(silo.GetRequiredService<JobBoard>().List("")
-                .Any(job => job.LastError?.Contains("Changes are not recorded yet") == true)));
-            await grain.DoAsync(own => own.WriteBothAsync("joint"));
-            Assert.Empty((await silo.GetRequiredService<SiloStates>().Rows.Catalog.ReadAsync(default)).Recorders);
-            await grain.DoAsync(async own =>
-            {
-                own.StageDistant("pay");
-                Assert.Contains("KeepFormats", (await Assert.ThrowsAnyAsync<Exception>(() => own.WriteBothAsync("refused"))).Message);
-            });
-        });
-        await RunAsync(keepsFormats: false, async (silo, grain) =>
-        {
-            Assert.Equal("joint", Assert.Single(await PurchaseFeedGrain.Log.WaitAsync(grain, 1)).State!.Text);
-            await grain.WriteAsync("new");
-            Assert.Equal(2, await silo.GetRequiredService<IGrainStates>().ListVersionsAsync<Purchase>(grain.GetGrainId(), "order").CountAsync());
-        });
-
-        async Task RunAsync(bool keepsFormats, Func<IServiceProvider, IPurchaseGrain, Task> work)
-        {
-            using IHost host = await SampleApplication.StartAsync(_folder, "data", store => store.KeepFormats = keepsFormats,
-                silo => silo.AddStateHistory<Purchase>(TimeSpan.FromDays(1)).AddStateFeed<Purchase>(SharedCluster.Streams, sendExisting: true));
-            try
-            {
-                await work(host.Services, host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPurchaseGrain>(_folder));
-            }
-            finally
-            {
-                await host.StopAsync();
-            }
-        }
-    }
-
-    [Fact, Trait(Tier.Name, Tier.All)]
-    public async Task A_count_and_a_reverse_query_do_not_finish_the_upgrade()
-    {
-        await UnpackAsync();
-        using IHost host = await SampleApplication.StartAsync(_folder, "data");
-        var index = host.Services.GetRequiredService<IGrainStates>().Index<User>("email");
-        long count = await index.CountAsync("a@example.org");
-        StoredState<User>[] highest = await index.ReverseRangeAsync("a", "b", limit: 5).ToArrayAsync();
-        string formats = await ((KvClient)host.Services.GetRequiredService<IKeyValueStore>()).GetFormatsAsync();
-        await host.StopAsync();
-
-        Assert.Equal("0.3.0", formats);
-        Assert.Equal(1, count);
-        Assert.Equal("a@example.org", Assert.Single(highest).State.Email);
-    }
-
     private async Task UnpackAsync()
     {
         await using Stream packed = typeof(ThirdReleaseTests).Assembly.GetManifestResourceStream("0.3.0.tar.gz")!;

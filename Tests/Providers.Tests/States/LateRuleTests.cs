@@ -56,15 +56,6 @@ public sealed class LateRuleTests
     }
 
     [Fact]
-    public async Task A_unique_index_refuses_writes_while_silos_of_0_2_0_may_run()
-    {
-        _rules = silo => silo.AddStateIndex<User>("email", user => user.Email, unique: true)
-            .Configure<OrleansRaftOptions>(options => options.KeepFormats = true);
-        await using InProcessTestCluster cluster = await StartAsync();
-        await Assert.ThrowsAsync<UpgradeNeededException>(() => WriteAsync("Default", "s", new()));
-    }
-
-    [Fact]
     public async Task A_new_class_with_the_former_name_of_another_gets_neither_its_states_nor_its_indexes()
     {
         await using InProcessTestCluster cluster = await StartAsync();

@@ -27,16 +27,14 @@ public sealed class ProviderCheckTests(SharedCluster cluster)
         Assert.Null(await cluster.Store.GetAsync(new StreamKeys(Service, SharedCluster.OnlyOnClient).Layout));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Another_service_id_is_refused_even_if_an_old_client_has_stored_its_layout(bool areSilosOld)
+    [Fact]
+    public async Task Another_service_id_is_refused_even_if_an_old_client_has_stored_its_layout()
     {
         var layout = new StreamLayout(_provider, SharedCluster.Streams, 1);
         await cluster.Store.PutAsync(layout.Keys.Layout, layout.Encode());
         await Wait.UntilAsync(async () => await new StreamInspector(cluster.Store).GetQueuesAsync()
             .AnyAsync(queue => queue.Provider == SharedCluster.Streams && queue.Silo.Length > 0));
-        var check = new ProviderCheck(new Fixed(areSilosOld ? WithoutProperties(Manifest) : Manifest));
+        var check = new ProviderCheck(new Fixed(Manifest));
         await RequireAsync(check, Service, SharedCluster.Streams);
 
         var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(
@@ -60,13 +58,18 @@ public sealed class ProviderCheckTests(SharedCluster cluster)
         await RequireAsync(check, Service, _provider);
     }
 
-    private static byte[] RecordOfNewReader() => (ReaderRecord.Empty with { Reader = Guid.NewGuid() }).Encode();
+    [Fact]
+    public async Task A_client_that_knows_no_silo_yet_publishes_only_to_a_provider_that_has_a_reader()
+    {
+        await Wait.UntilAsync(async () => await new StreamInspector(cluster.Store).GetQueuesAsync()
+            .AnyAsync(queue => queue.Provider == SharedCluster.Streams && queue.Silo.Length > 0));
+        var check = new ProviderCheck(
+            new Fixed(new(Manifest.Version, ImmutableDictionary<SiloAddress, GrainManifest>.Empty)));
+        await RequireAsync(check, Service, SharedCluster.Streams);
+        await Assert.ThrowsAsync<OrleansConfigurationException>(() => RequireAsync(check, Service, _provider));
+    }
 
-    private static ClusterManifest WithoutProperties(ClusterManifest cluster) => new(cluster.Version,
-        cluster.Silos.ToImmutableDictionary(silo => silo.Key, silo => new GrainManifest(
-            silo.Value.Grains.ToImmutableDictionary(grain => grain.Key, _ => new GrainProperties(
-                ImmutableDictionary.Create<string, string>(StringComparer.Ordinal, StringComparer.Ordinal))),
-            silo.Value.Interfaces)));
+    private static byte[] RecordOfNewReader() => (ReaderRecord.Empty with { Reader = Guid.NewGuid() }).Encode();
 
     private Task RequireAsync(ProviderCheck check, string service, string provider) =>
         check.RequireAsync(cluster.Store, ProviderRuntime.System with { Time = new Hurried() }, service, provider);

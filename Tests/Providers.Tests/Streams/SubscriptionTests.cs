@@ -133,7 +133,7 @@ public sealed class SubscriptionTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    /// <param name="isPubSubOld">Whether the silo, like one of 0.3.0, changes subscriptions without writing a
+    /// <param name="isPubSubOld">Whether the silo, like one without the provider, changes subscriptions without writing a
     /// row.</param>
     private async Task StartAsync(bool isPubSubOld = false)
     {

@@ -41,10 +41,6 @@ internal sealed record StoredKeptRow(byte[] Key, RecordVersion Version, KeptRow 
 /// runs.</remarks>
 internal sealed class KeptRows(IKeyValueStore store, RecordStore records, MoveKeys move)
 {
-    /// <summary>Switches to the formats of 0.4.0, because silos of 0.3.0 do not know kept rows.</summary>
-    public static Task UseFormatsAsync(KvClient client, string what, CancellationToken token) =>
-        client.UseFormatsAsync(FeatureLevel.Release040, what, token);
-
     public byte[] KeyOf(SourceKey source) => move.Of($"kept/{source.Scheme}/{ProviderKeys.Part(source.Text)}");
 
     public async Task<string[]> ReadSchemesAsync(Consistency consistency, CancellationToken token)
