@@ -1,5 +1,3 @@
-using System.Text;
-using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -17,8 +15,6 @@ internal sealed class OldSiloGuard(SiloVersions versions, Router router)
 {
     /// <summary>A request with this entry in its context needs no manifest to be served.</summary>
     private const string LevelEntry = KnowsVersionsAttribute.Property;
-
-    private static readonly byte[] s_oldStateRoot = Encoding.ASCII.GetBytes(OldStateKeys.Root);
 
     private int ClusterLevel => router.Routes?.Ranges.Level ?? 0;
 
@@ -61,6 +57,9 @@ internal sealed class OldSiloGuard(SiloVersions versions, Router router)
             : null;
     }
 
-    /// <summary>A value that contains these bytes counts too. Its request is only delayed.</summary>
-    private static bool HasOldStateKeys(ReadOnlySpan<byte> batch) => batch.IndexOf(s_oldStateRoot) >= 0;
+    /// <summary>
+    /// A silo of 0.2.0 that was started by mistake would find no state below this prefix, and write strays there.
+    /// A value that contains these bytes counts too. Its request is only delayed.
+    /// </summary>
+    private static bool HasOldStateKeys(ReadOnlySpan<byte> batch) => batch.IndexOf("~orleans/state/"u8) >= 0;
 }

@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 
@@ -15,15 +14,14 @@ namespace Orleans.Raft.Server;
 internal sealed class SiloStates(
     IServiceProvider services, IEnumerable<StateRules> allRules, IEnumerable<IArrivingStates> arriving)
 {
-    private static readonly Version NewLayoutSince = new(0, 3, 0);
-
     private readonly string _service = ProviderKeys.Part(services.GetCluster().ServiceId);
     private readonly FrozenDictionary<Type, StateRules> _rules = allRules.ToFrozenDictionary(rules => rules.Class);
     private readonly ConcurrentDictionary<string, KeptStates<StateRecord>> _kept = [];
 
     public StateRows Rows => LazyInitializer.EnsureInitialized(ref field, () =>
-        new StateRows(services.GetStore(), _service, IsUpgradedAsync, services.GetRequiredService<RecordStore>())
+        new StateRows(services.GetStore(), _service, Keys.MayMoveAsync, services.GetRequiredService<RecordStore>())
         {
+            Layout = { TryAlone = Keys.TryAloneAsync },
             HaveArrived = HaveArrivedAsync,
             Written = services.GetRequiredService<WrittenRows>(),
             Brake = { CountSilos = () => services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count },
@@ -50,7 +48,7 @@ internal sealed class SiloStates(
     public UnfinishedMoves Moves => field ??= new(
         this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
 
-    private KvClient? Client => (services.GetService<SiloStore>()?.Client ?? Rows.Store) as KvClient;
+    public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);
 
     public string[] Storages =>
         field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
@@ -71,8 +69,7 @@ internal sealed class SiloStates(
         new(_service, ProviderKeys.Part(provider), ProviderKeys.Part(type.AsSpan()), ProviderKeys.Part(name));
 
     public StateAddress AddressOf(string provider, StateRecord state) => StateAddress.Of(
-        KindOf(provider, state.Grain.Type, state.Name), state.Grain.Type.AsSpan(), state.Grain.Key.AsSpan(),
-        state.Grain.GetUniformHashCode());
+        KindOf(provider, state.Grain.Type, state.Name), state.Grain.Type.AsSpan(), state.Grain.Key.AsSpan());
 
     /// <summary>The id of a state's grain. It is shortened if the store lacks the whole.</summary>
     public async ValueTask<(GrainId Id, bool IsShortened)> FindIdAsync(StateAddress address, CancellationToken token)
@@ -161,19 +158,6 @@ internal sealed class SiloStates(
         foreach (IArrivingStates source in arriving)
             if (!await source.HaveArrivedAsync(token)) return false;
         return true;
-    }
-
-    private async Task<bool> IsUpgradedAsync()
-    {
-        try
-        {
-            return Client is not { } client || Version.Parse(await client.GetFormatsAsync()) >= NewLayoutSince;
-        }
-        catch (UnavailableException)
-        {
-            // The old layout serves without the controller, and is right in any case.
-            return false;
-        }
     }
 }
 

@@ -25,29 +25,20 @@ internal abstract class StateJob(string name, SiloStates states) : Job(name, Per
         Turns.TryAloneAsync($"{Rows.Service} {work}", run, token);
 }
 
-/// <summary>Moves the states of 0.2.0 to their new keys.</summary>
+/// <summary>
+/// Finds out when the service has its first state, which the other jobs wait for. It also moves the states of 0.2.0
+/// that a restore or an import has brought since the start.
+/// </summary>
 internal sealed partial class KeyMoveJob(SiloStates states, ILogger<KeyMoveJob> logger) : StateJob("state-keys", states)
 {
     public override async Task RunAsync(CancellationToken token)
     {
         StateLayout layout = Rows.Layout;
-        LayoutStage stage = await layout.ReadAsync(token, Consistency.Stale);
-        if (stage == LayoutStage.Moved)
-        {
-            if (await layout.HasOldRowsAsync(default, token)) LogStrays(logger, $"{StateKind.OldRoot}{Rows.Service}/");
-            HasEnded = true;
-            return;
-        }
-        if (stage == LayoutStage.Old && !await layout.HasOldRowsAsync(Consistency.Stale, token)) return;
-        if (await layout.AdvanceAsync(token) == LayoutStage.Old) return;
-        await TryAloneAsync("layout", async holding =>
-        {
-            if (await layout.MoveAllAsync(holding) is > 0 and var count) LogMoved(logger, count);
-        }, token);
+        await layout.MoveAnyAsync(token, Consistency.Stale);
+        if (layout.Known != LayoutStage.Moved) return;
+        if (await layout.HasOldRowsAsync(default, token)) LogStrays(logger, $"{StateKind.OldRoot}{Rows.Service}/");
+        HasEnded = true;
     }
-
-    [LoggerMessage(431, LogLevel.Information, "Moved {Count} grain states from the keys of version 0.2.0.")]
-    private static partial void LogMoved(ILogger logger, long count);
 
     [LoggerMessage(503, LogLevel.Warning, "The store has rows below '{Prefix}', where version 0.2.0 keeps grain states. "
         + "They were written after the states had moved to their new keys, so they are ignored. 'scan --prefix' shows "

@@ -10,25 +10,25 @@ namespace Orleans.Raft.Extensions;
 internal readonly record struct StatePlan(RecordPlan Record, TiesChange? Ties, bool IsRecorded, WrittenRow? Written);
 
 /// <summary>Reads and writes the grain states of one service, with all rows that change together with them.</summary>
+/// <remarks>Invariant: no state is written, or reported as missing, while the service has states under the keys of
+/// 0.2.0. Such a call waits until the <see cref="Layout"/> has moved them.</remarks>
 internal sealed class StateRows
 {
     private const int MostAttempts = 50;
 
     private readonly StatePlanner _planner;
-    private readonly OldKeyRows _old;
     private readonly RecentWrites _recent = new();
 
     /// <param name="service">As a part of a key.</param>
-    /// <param name="isUpgraded">Whether every silo knows the keys of 0.3.0.</param>
+    /// <param name="mayMove">Whether this process may give the states of 0.2.0 their new keys.</param>
     /// <param name="records">Null for one with the system's runtime.</param>
-    public StateRows(IKeyValueStore store, string service, Func<Task<bool>> isUpgraded, RecordStore? records = null)
+    public StateRows(IKeyValueStore store, string service, Func<Task<bool>> mayMove, RecordStore? records = null)
     {
         (Store, Service, Records) = (store, service, records ?? new RecordStore(store));
-        Layout = new StateLayout(store, service, isUpgraded, Runtime);
+        Layout = new StateLayout(store, service, mayMove, Runtime);
         Catalog = new IndexCatalogRow(store, service, Runtime);
         Brake = new OutboxBrake(Records);
         _planner = new StatePlanner(store, Records);
-        _old = new OldKeyRows(store, Records, Layout, _planner);
     }
 
     public IKeyValueStore Store { get; }
@@ -53,17 +53,19 @@ internal sealed class StateRows
     /// <summary>A store that repeats commits sends no patches: after a refused one, an earlier attempt could still be applied.</summary>
     private bool CanPatch => Records is { Client.CanPatch: true, AwaitsOutcomes: false };
 
+    private bool HasNewKeys => Layout.Known == LayoutStage.Moved;
+
     /// <summary>Reads a state; null if it has no row.</summary>
     public Task<StoredRecord?> ReadAsync(StateAddress address, CancellationToken token) =>
-        Layout.Known == LayoutStage.Moved || address.OldHash is null
-            ? Records.ReadAsync(address.RowKey, token)
-            : _old.ReadAsync(address, token);
+        HasNewKeys ? Records.ReadAsync(address.RowKey, token) : ReadBeforeMoveAsync(address, token);
 
     /// <inheritdoc cref="RecordStore.FenceAsync"/>
-    public Task<StoredRecord?> FenceAsync(StateAddress address, StoredRecord? read, long stamp, CancellationToken token) =>
-        HasNewKey(read?.Version ?? default)
-            ? Records.FenceAsync(address.RowKey, read, stamp, token)
-            : _old.FenceAsync(address, read, stamp, token);
+    public async Task<StoredRecord?> FenceAsync(
+        StateAddress address, StoredRecord? read, long stamp, CancellationToken token)
+    {
+        await Layout.RequireMovedAsync(token);
+        return await Records.FenceAsync(address.RowKey, read, stamp, token);
+    }
 
     /// <summary>Writes or clears a state if it still has the expected version.</summary>
     /// <exception cref="TakenValueException">Nothing was written.</exception>
@@ -81,27 +83,12 @@ internal sealed class StateRows
         if (writes is [var only]) return [await ChangeAsync(only.Address, only.Expected, only.Change, token)];
         if (Runtime.Faults.Has(FaultPoint.StatesCommittedApart))
             return await Together.AllAsync(writes.Select(write => ChangeAsync(write.Address, write.Expected, write.Change, token)));
-        if (Layout.Known != LayoutStage.Moved) await Layout.RequireMovedAsync(token);
-        StateWrite[] current = [.. writes];
-        for (int i = 0; i < writes.Length; i++)
-        {
-            (StateAddress address, RecordVersion expected, StateChange change) = writes[i];
-            if (HasNewKey(expected)) continue;
-            // The state was read before it got its new key.
-            (RecordWrite? conflict, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
-            if (conflict is { } refused)
-            {
-                return RecordStore.Refused(
-                    writes.Select(write => write.Expected), new Refusal(i, Reason.Record, address.RowKey, refused.Version.Number));
-            }
-            current[i] = writes[i] with { Expected = expected };
-        }
-        return await PlanAndCommitAsync(current, token);
+        return await PlanAndCommitAsync([.. writes], token);
     }
 
     /// <summary>
-    /// Plans a change of a state that has its new key, by what this silo knows of the catalog. If that is out of date,
-    /// the plan is refused for its <see cref="Reason.Guard"/>.
+    /// Plans a change of a state, by what this silo knows of the catalog. If that is out of date, the plan is
+    /// refused for its <see cref="Reason.Guard"/>.
     /// </summary>
     /// <param name="shared">The keys of unique entries to leave out, in hexadecimal.</param>
     /// <param name="hasAllEvents">Whether no other state of the commit has staged events.</param>
@@ -148,6 +135,16 @@ internal sealed class StateRows
         return new StatePlan(record, ties, IsRecorded: recorded is not null, written);
     }
 
+    /// <remarks>Rows move only from the old keys to the new ones, so the new key is read last.</remarks>
+    private async Task<StoredRecord?> ReadBeforeMoveAsync(StateAddress address, CancellationToken token)
+    {
+        // Only a tool has an address with an old key, from a listing.
+        byte[] first = address.OldHash is null ? address.RowKey : address.OldRowKey;
+        if (await Records.ReadAsync(first, token) is { } found) return found;
+        if (address.OldHash is null) await Layout.MoveAnyAsync(token);
+        return await Records.ReadAsync(address.RowKey, token);
+    }
+
     /// <returns>Null unless the change writes one large row, and the cluster's formats have patches.</returns>
     private WrittenRow? ReplaceWritten(byte[] key, RecordVersion expected, StateChange change, long stamp, out byte[]? patch)
     {
@@ -160,7 +157,7 @@ internal sealed class StateRows
     /// <summary>Whether the plan of a change would have only the row's version, the missing guard, and one put.</summary>
     private bool IsPlain(StateAddress address, RecordVersion expected, StateChange change) =>
         change is { Value: { } value, Events: null, Also: null, UseReserve: false, Facts.MayExpire: false }
-        && Records.FitsOneRow(value) && !Records.AwaitsOutcomes && HasNewKey(expected) && !expected.HasChunks
+        && Records.FitsOneRow(value) && !Records.AwaitsOutcomes && HasNewKeys && !expected.HasChunks
         && !expected.IsFleeting && address.WholeId is null && !Catalog.Known.Mentions(address.Kind)
         && !Runtime.Faults.Has(FaultPoint.WriteIgnoresGuard);
 
@@ -192,18 +189,12 @@ internal sealed class StateRows
     }
 
     private async Task<RecordWrite> PlanAndCommitAsync(
-        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
-    {
-        if (!HasNewKey(expected))
-        {
-            (RecordWrite? result, expected) = await _old.ChangeOrMoveAsync(address, expected, change, token);
-            if (result is not null) return result.Value;
-        }
-        return (await PlanAndCommitAsync([new(address, expected, change)], token))[0];
-    }
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token) =>
+        (await PlanAndCommitAsync([new(address, expected, change)], token))[0];
 
     private async Task<RecordWrite[]> PlanAndCommitAsync(StateWrite[] writes, CancellationToken token)
     {
+        await Layout.RequireMovedAsync(token);
         var plans = new StatePlan[writes.Length];
         var shared = new List<string>?[writes.Length];
         bool eventsAreAlone = writes.Count(write => write.Change.Events is not null) <= 1;
@@ -253,8 +244,6 @@ internal sealed class StateRows
         }
         return results;
     }
-
-    private bool HasNewKey(RecordVersion version) => Layout.Known == LayoutStage.Moved && version.OldStamp is null;
 
     private static StoredIndex? LacksUnique(StoredIndex[] indexes, StateChange change) =>
         indexes.Length == 0 || change.Value is null

@@ -164,13 +164,12 @@ internal sealed class RecordStore(IKeyValueStore store, ProviderRuntime? runtime
     /// <param name="stamp">Must be new. Otherwise an earlier writer that got no answer would take this row for its own
     /// write, and go on with the new version.</param>
     /// <returns>The record with its new version; null if it has changed since it was read.</returns>
-    public async Task<StoredRecord?> FenceAsync(
-        byte[] key, StoredRecord? read, long stamp, CancellationToken token, WritePlan? also = null)
+    public async Task<StoredRecord?> FenceAsync(byte[] key, StoredRecord? read, long stamp, CancellationToken token)
     {
         byte[] head = read is null ? RecordHead.Cleared(stamp) : RecordHead.Restamp(read.Head.Value.Span, stamp);
         RecordVersion old = read?.Version ?? default;
         WritePlan fence = new WritePlan { UsesReserve = true }
-            .RequireVersion(key, old.Number, Reason.Record).Put(key, head, Reason.Record).Add(also);
+            .RequireVersion(key, old.Number, Reason.Record).Put(key, head, Reason.Record);
         return await CommitAsync([new(key, head, Chunks: null, old, fence)], token)
             is [{ Applied: true, Version.Number: var version }]
             ? new StoredRecord(read?.Value, old with { Number = version }, new VersionedValue(head, version, null))

@@ -11,9 +11,6 @@ internal enum Reason : byte
     /// <summary>The chunks of a large value, and the lease of their upload.</summary>
     Chunks,
 
-    /// <summary>A state has a row in only one layout.</summary>
-    Layout,
-
     /// <summary>The writer knows the state's present indexes.</summary>
     Guard,
 

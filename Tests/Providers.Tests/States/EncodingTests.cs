@@ -46,7 +46,7 @@ public sealed class EncodingTests
         {
             var random = new Random(seed);
             byte[] id = random.GetItems<byte>([.. "/%=+u0aF"u8, 0, 0xc3, 0xff], random.Next(1, 70));
-            var address = StateAddress.Of(new("s", "p", "t", "n"), "t"u8, id, (uint)seed);
+            var address = StateAddress.Of(new("s", "p", "t", "n"), "t"u8, id) with { OldHash = (uint)seed };
             StateAddress parsed = StateAddress.Parse(seed % 2 == 0 ? address.RowKey : address.OldRowKey)!;
             byte[] read = ProviderKeys.BytesOf(parsed.Key) ?? parsed.DecodeId(address.WholeId).Key;
             Assert.True(parsed.Kind == address.Kind && read.SequenceEqual(id), $"seed {seed}");

@@ -72,8 +72,7 @@ public sealed class OldSiloTests : IAsyncLifetime
         var fresh = new StateRows(Store, ProviderKeys.Part(_cluster.Options.ServiceId), () => Task.FromResult(true));
         Assert.Contains("\"Age\":1", Encoding.UTF8.GetString((await fresh.ReadAsync(Address("kept"), default))!.Value!.Value.Span));
         Assert.Null(await fresh.ReadAsync(Address("deleted"), default));
-        await fresh.Layout.MoveEarlyAsync(Address("deleted"), default);
-        Assert.Equal(0, await fresh.Layout.MoveAllAsync(default));
+        await fresh.Layout.RequireMovedAsync(default);
         Assert.Null(await User("deleted").Read());
         Assert.DoesNotContain("deleted", await RunAsync("state list user"));
         Assert.Contains("\"Age\":1", await RunAsync("state get user kept"));
@@ -106,7 +105,8 @@ public sealed class OldSiloTests : IAsyncLifetime
 
     private Task<string> RunAsync(string line) => SharedCluster.RunAsync(_cluster.Client.ServiceProvider, line);
 
-    private byte[] OldKey(string key) => Address(key).OldRowKey;
+    private byte[] OldKey(string key) =>
+        (Address(key) with { OldHash = GrainId.Create("user", key).GetUniformHashCode() }).OldRowKey;
 
     private StateAddress Address(string key) => _cluster.Silos[0].ServiceProvider.GetRequiredService<SiloStates>()
         .AddressOf("Default", new StateRecord(GrainId.Create("user", key), "profile"));

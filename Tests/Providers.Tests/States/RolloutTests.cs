@@ -3,61 +3,18 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.Providers.Tests;
 
-/// <summary>Writers that know different layouts and indexes. Each test has a service of its own, without workers.
-/// </summary>
+/// <summary>Writers that know different indexes. Each test has a service of its own, without workers.</summary>
 [Collection(nameof(SharedCluster))]
 public sealed class RolloutTests(SharedCluster cluster)
 {
     private readonly string _service = $"{Guid.NewGuid():N}";
 
     private StateKind Kind => new(_service, "Default", "user", "s");
-
-    [Theory]
-    [InlineData(3)]
-    [InlineData(1_500_000)]
-    public async Task ETags_outlive_the_move_and_a_silo_that_missed_it_creates_no_old_row(int length)
-    {
-        StateRows old = Rows(upgraded: false), upgraded = Rows();
-        RecordVersion[] versions = await Task.WhenAll(Enumerable.Range(0, 3).Select(async n =>
-            (await WriteAsync(old, $"{n}", new string('a', length))).Version));
-        Assert.NotNull(
-            await cluster.Store.GetAsync(ProviderKeys.Encode($"~orleans/state/{_service}/Default/0000002a/user/0/s")));
-        Assert.Equal(LayoutStage.Moving, await upgraded.Layout.AdvanceAsync(default));
-        Assert.False((await WriteAsync(upgraded, "2", "unread")).Applied);
-        await upgraded.Layout.MoveAllAsync(default);
-
-        Assert.True((await WriteAsync(old, "new", "b")).Applied);
-        Assert.True((await WriteAsync(old, "0", "c", RecordVersion.Parse(versions[0].ETag))).Applied);
-        Assert.False((await WriteAsync(upgraded, "0", "stale", versions[0])).Applied);
-        Assert.True((await WriteAsync(upgraded, "1", null, versions[1])).Applied);
-        Assert.Equal<IEnumerable<string?>>(["c", null, new string('a', length), "b"],
-            await Task.WhenAll(new[] { "0", "1", "2", "new" }.Select(key => ReadAsync(upgraded, key))));
-        Assert.False(await upgraded.Layout.HasOldRowsAsync(default, default));
-    }
-
-    [Fact]
-    public async Task A_clear_without_an_answer_is_not_fooled_by_a_row_that_has_moved()
-    {
-        var store = new InterceptedStore(cluster.Store);
-        var old = new StateRows(store, _service, () => Task.FromResult(false));
-        RecordVersion version = (await WriteAsync(old, "a", "text")).Version;
-        StateRows mover = Rows();
-        await mover.Layout.AdvanceAsync(default);
-        await mover.Layout.MoveAllAsync(default);
-        store.BeforeCommit = _ =>
-        {
-            store.BeforeCommit = _ => { };
-            throw new OutcomeUnknownException("The test says so.");
-        };
-        Assert.True((await WriteAsync(old, "a", null, version)).Applied);
-        Assert.Null(await ReadAsync(mover, "a"));
-    }
 
     [Fact]
     public async Task A_writer_without_the_index_marks_the_state_and_a_dropped_index_leaves_no_row()
@@ -242,9 +199,9 @@ public sealed class RolloutTests(SharedCluster cluster)
     private static IndexKeeper Keeper(StateRows rows, StoredIndex index) =>
         new(rows, index, (_, value) => [value.ToArray()]);
 
-    private StateRows Rows(bool upgraded = true) => new(cluster.Store, _service, () => Task.FromResult(upgraded));
+    private StateRows Rows() => new(cluster.Store, _service, () => Task.FromResult(true));
 
-    private StateAddress Address(string key) => new(Kind, key) { OldHash = 42 };
+    private StateAddress Address(string key) => new(Kind, key);
 
     private async Task<string?> ReadAsync(StateRows rows, string key) =>
         await rows.ReadAsync(Address(key), default) is { Value: { } value }

@@ -60,7 +60,7 @@ internal sealed class KeptRowRun : IExpiryRules
 
     private async Task KeepAsync()
     {
-        await _rows.Layout.AdvanceAsync(default);
+        await _rows.Layout.RequireMovedAsync(default);
         await _keptRows.NoteSchemeAsync(Scheme, default);
         var row = new KeptRow("", IsSpare: false, Encoding.UTF8.GetBytes(Old));
         foreach (SourceKey key in Enumerable.Range(0, Grains).Select(SourceKeyOf).Distinct())

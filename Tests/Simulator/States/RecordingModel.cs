@@ -61,8 +61,7 @@ internal sealed class RecordingModel(StateWorld world)
         // The clear of a state without a row is no change.
         if (version == 0) return;
         _versions[state.Path].Add(new(version, value, now));
-        // The move of a key has changed the version.
-        if (replaced.OldStamp is null) _published.Add((state, replaced.Number, version, value));
+        _published.Add((state, replaced.Number, version, value));
     }
 
     /// <summary>Only the state's own writer may call this, so that no write is under way.</summary>

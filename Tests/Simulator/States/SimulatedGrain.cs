@@ -12,6 +12,10 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     private RecordVersion _version;
     private TimeSpan _writtenAt;
     private bool _wasRefused;
+
+    /// <summary>Whether the version is that of a row under the old key, which the row loses when it moves.</summary>
+    private bool _hasOldVersion;
+
     private Person?[] _inFlight = [];
 
     /// <summary>Raised before a write is sent.</summary>
@@ -28,7 +32,8 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     public async Task CallAsync()
     {
         SimulatedSilo silo = world.Silos[random.Next(world.Silos.Length)];
-        await silo.TryAsync(rows => _wasRefused || random.Next(4) == 0 ? ReadAsync(rows)
+        await silo.TryAsync(rows => !world.IsUpgraded ? WriteOldAsync(silo, rows)
+            : _wasRefused || _hasOldVersion || random.Next(4) == 0 ? ReadAsync(rows)
             : _version.IsFleeting && _unanswered is [] && random.Next(2) == 0 ? OutliveRowAsync(rows)
             : world.Recording.Records(address) && random.Next(6) == 0 ? world.Recording.CheckHistoryAsync(rows, address, random)
             : ChangeAsync(silo, rows));
@@ -81,7 +86,39 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     {
         // A state can be missing again, but it never has a version again. The move of its key changes the version too.
         if (value != Known) _unanswered.RemoveAll(write => write.Expected != 0);
-        (Known, _version, _wasRefused) = (value, version, false);
+        (Known, _version, _wasRefused, _hasOldVersion) = (value, version, false, false);
+    }
+
+    /// <summary>Reads and writes under the old key as a silo of 0.7.0 does, whose write may meet the move.</summary>
+    private async Task WriteOldAsync(SimulatedSilo silo, StateRows rows)
+    {
+        byte[] key = StateWorld.OldKeyOf(address);
+        StoredRecord? record = await rows.Records.ReadAsync(key, default);
+        if (world.IsUpgraded) return;
+        Person? read = record?.Value is { } bytes ? Person.Decode(bytes) : null;
+        if (read != Known) Explain(read);
+        Note(read, record?.Version ?? default);
+        (Person next, TimeSpan began) = (world.NewPerson(address, random), world.Cluster.Time.Now);
+        WritePlan? creation = record is null
+            ? new WritePlan().RequireAbsent(ProviderKeys.Encode(StateLayout.Root + StateWorld.Service), Reason.Move)
+            : null;
+        _inFlight = [next];
+        Writing?.Invoke(address, next);
+        try
+        {
+            RecordWrite write = await rows.Records.WriteAsync(key, next.Encode(), _version, default, also: creation);
+            if (!write.Applied) return;
+            Note(next, write.Version);
+            _writtenAt = began;
+        }
+        catch (Exception failure) when (failure is OutcomeUnknownException || silo.HasDied(rows))
+        {
+            _unanswered.Add((next, _version.Number, began));
+        }
+        finally
+        {
+            (_inFlight, _hasOldVersion) = ([], true);
+        }
     }
 
     private async Task ChangeAsync(SimulatedSilo silo, StateRows rows)

@@ -135,11 +135,7 @@ internal sealed class StateClients(StateWorld world, Random random)
         world.HasUniqueIndex |= shape.IsUnique;
     }
 
-    private async Task MoveAsync(StateRows rows)
-    {
-        if (await rows.Layout.AdvanceAsync(default) == LayoutStage.Moving && await rows.Layout.MoveAllAsync(default) > 0)
-            world.Count("moved states");
-    }
+    private static Task MoveAsync(StateRows rows) => rows.Layout.RequireMovedAsync(default);
 
     private async Task BuildAsync(StateRows rows)
     {

@@ -43,12 +43,12 @@ internal sealed class StateImage(BackupRow[] image)
 
     private void Read(StateAddress address)
     {
-        if (Find(address.RowKey) is not null && Find(address.OldRowKey) is not null)
+        if (Find(address.RowKey) is not null && Find(StateWorld.OldKeyOf(address)) is not null)
             _problems.Add($"the state {address} has two rows");
         if (Find(address.TiesKey) is { } ties && StateTies.Decode(address.TiesKey, ties).Deadline is { } deadline
             && Find(StateDeadline.QueueKey(address, deadline.QueuedAt)) is null)
             _problems.Add($"the deadline of the state {address} is in no queue");
-        if ((Find(address.RowKey) ?? Find(address.OldRowKey)) is not { } row) return;
+        if ((Find(address.RowKey) ?? Find(StateWorld.OldKeyOf(address))) is not { } row) return;
         RecordHead head = RecordHead.Decode(address.RowKey, row);
         if (head.Value is { } value) _states[address] = Person.Decode(value);
         if (head.Chunks is not { } chunks) return;

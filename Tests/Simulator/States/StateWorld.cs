@@ -39,6 +39,7 @@ internal sealed class StateWorld : IExpiryRules
         Silos = [.. Enumerable.Range(0, 3).Select(_ => new SimulatedSilo(processes.Start(), client =>
             new StateRows(client, Service, () => Task.FromResult(IsUpgraded), new(client, runtime))
             {
+                Layout = { TryAlone = MoveAsync },
                 Catalog = { GuardWrites = guards },
                 Brake = { WindowRows = 4 },
             }))];
@@ -47,12 +48,12 @@ internal sealed class StateWorld : IExpiryRules
     }
 
     public static StateAddress[] Addresses { get; } = [.. s_kinds.SelectMany(kind => Enumerable.Range(0, GrainsPerKind)
-        .Select(key => new StateAddress(kind, $"{key}") { OldHash = (uint)key }))];
+        .Select(key => new StateAddress(kind, $"{key}")))];
 
     /// <summary>Keys at which a split parts the rows that change together.</summary>
     public static IEnumerable<string> SplitKeys =>
     [
-        .. Addresses.SelectMany(address => new[] { address.RowKey, address.TiesKey, address.OldRowKey })
+        .. Addresses.SelectMany(address => new[] { address.RowKey, address.TiesKey, OldKeyOf(address) })
             .Select(key => ProviderKeys.Describe(key)),
         ChunkSet.ChunkPrefix, ChunkSet.ChunkPrefix + "8", ChunkSet.MarkerPrefix, StateDeadline.QueueOf(Service),
         .. Enumerable.Range(1, 6).SelectMany(id => s_indexParts.Select(rest => StoredIndex.PrefixOf(Service, id) + rest)),
@@ -71,7 +72,7 @@ internal sealed class StateWorld : IExpiryRules
 
     public Dictionary<string, int> Work { get; } = StateClients.AllWork.ToDictionary(work => work, _ => 0);
 
-    /// <summary>Until this is set, the states have the keys of 0.2.0.</summary>
+    /// <summary>Until this is set, the grains write under the keys of 0.2.0, and no silo moves those.</summary>
     public bool IsUpgraded { get; set; }
 
     /// <summary>Once the unique index exists, grains also try the emails of others.</summary>
@@ -91,6 +92,8 @@ internal sealed class StateWorld : IExpiryRules
     public static bool KeepsRows(StateKind kind) => kind.Provider == "Keeping";
 
     public static bool IsLate(StateKind kind) => kind == s_kinds[^1];
+
+    public static byte[] OldKeyOf(StateAddress address) => (address with { OldHash = address.Key[0] }).OldRowKey;
 
     public void Count(string work) => Work[work]++;
 
@@ -125,6 +128,13 @@ internal sealed class StateWorld : IExpiryRules
     }
 
     public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => Task.FromResult(true);
+
+    /// <summary>Takes no lock, so several silos move the same rows at once.</summary>
+    private async Task<bool> MoveAsync(Func<CancellationToken, Task<long>> work)
+    {
+        if (await work(default) > 0) Count("moved states");
+        return true;
+    }
 
     private void CountPatches(GroupRequest request)
     {

@@ -25,7 +25,7 @@ internal sealed class StreamWorld
 
     private static readonly StreamName[] s_streams = [.. Enumerable.Range(0, 4).Select(key => new StreamName("s", $"{key}"))];
     private static readonly StateAddress[] s_states = [.. Enumerable.Range(0, 3)
-        .Select(key => new StateAddress(new(Service, "Default", "order", "s"), $"{key}") { OldHash = (uint)key })];
+        .Select(key => new StateAddress(new(Service, "Default", "order", "s"), $"{key}"))];
 
     private readonly StoreCluster _cluster;
     private readonly Random _random;

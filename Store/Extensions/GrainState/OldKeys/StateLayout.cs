@@ -5,7 +5,7 @@ namespace Orleans.Raft.Extensions;
 /// <summary>These numbers are stored, and a service only goes forward.</summary>
 internal enum LayoutStage : byte
 {
-    /// <summary>Silos of 0.2.0 may run, or the service has no state yet. The stage's row is missing.</summary>
+    /// <summary>The service has states of 0.2.0, or none yet. The stage's row is missing.</summary>
     Old = 0,
 
     /// <summary>No state is created in the old layout any more.</summary>
@@ -20,11 +20,11 @@ internal enum LayoutStage : byte
 /// Invariant: a state has at most one row, and that row only moves from the old key to the new one, with its bytes
 /// unchanged. Once the move has ended, a row under an old key is a stray, which is neither read nor moved, because its
 /// state may have been written or deleted since. An empty store gets no row from this class before its first state, so
-/// that it can still be restored.
+/// that it can still be restored. Silos of 0.7.0 serve states during the move, so an old row can still change.
 /// </remarks>
-/// <param name="isUpgraded">Whether every silo knows the new keys.</param>
+/// <param name="mayMove">False for a tool, and while silos of 0.2.0 may run.</param>
 internal sealed class StateLayout(
-    IKeyValueStore store, string service, Func<Task<bool>> isUpgraded, ProviderRuntime runtime)
+    IKeyValueStore store, string service, Func<Task<bool>> mayMove, ProviderRuntime runtime)
 {
     public const string Root = ProviderKeys.Root + "layouts/";
 
@@ -38,10 +38,20 @@ internal sealed class StateLayout(
     private readonly KeyRange _oldRows = KeyRange.Prefix($"{StateKind.OldRoot}{service}/");
     private readonly Lock _lock = new();
     private volatile LayoutStage _known;
-    private (long At, Task Work)? _advance;
+    private Task? _move;
 
     /// <summary>The stage, or an earlier one.</summary>
     public LayoutStage Known => _known;
+
+    /// <summary>
+    /// Runs work that returns how many rows it has moved. Returns false instead if another silo is doing that work,
+    /// which would be safe to repeat.
+    /// </summary>
+    public Func<Func<CancellationToken, Task<long>>, Task<bool>> TryAlone { get; set; } = async work =>
+    {
+        await work(default);
+        return true;
+    };
 
     /// <summary>The layout for a tool, which never begins the move.</summary>
     public static StateLayout Of(IKeyValueStore store, string service) =>
@@ -55,56 +65,33 @@ internal sealed class StateLayout(
         return _known;
     }
 
-    /// <summary>Begins the move if all silos are upgraded, and ends it if there is nothing to move.</summary>
-    public async ValueTask<LayoutStage> AdvanceAsync(CancellationToken token)
+    /// <summary>Moves all old rows, or waits until another silo has moved them. Must come before a state is written.
+    /// </summary>
+    /// <exception cref="KeyValueException">Some states may still have their old keys.</exception>
+    public Task RequireMovedAsync(CancellationToken token)
     {
-        if (_known == LayoutStage.Moved) return _known;
-        Task work;
+        if (_known == LayoutStage.Moved) return Task.CompletedTask;
         lock (_lock)
         {
-            if (_advance is not var (at, last)
-                || (last.IsCompleted
-                    && (!last.IsCompletedSuccessfully || runtime.Time.GetElapsedTime(at) > RecheckPeriod)))
-                _advance = (runtime.Time.GetTimestamp(), runtime.Start(TryAdvanceAsync));
-            work = _advance.Value.Work;
+            if (_move is null or { IsCompleted: true }) _move = runtime.Start(FinishAsync);
+            return _move.WaitAsync(token);
         }
-        await work.WaitAsync(token);
-        return _known;
     }
 
-    /// <exception cref="KeyValueException">Some states have their old keys.</exception>
-    public async Task RequireMovedAsync(CancellationToken token)
+    /// <summary>Like <see cref="RequireMovedAsync"/>, but writes nothing if the service has never had a state.</summary>
+    /// <param name="consistency">How to find out whether there is work.</param>
+    public async Task MoveAnyAsync(CancellationToken token, Consistency consistency = default)
     {
-        if (await AdvanceAsync(token) == LayoutStage.Moved) return;
-        throw _known == LayoutStage.Old
-            ? new UpgradeNeededException("This needs all silos to run version 0.3.0 or later, without KeepFormats.")
-            : new UnavailableException("The keys of the states of version 0.2.0 are still being converted. Try again.");
+        if (await ReadAsync(token, consistency) != LayoutStage.Old || await HasOldRowsAsync(consistency, token))
+            await RequireMovedAsync(token);
     }
 
-    /// <summary>The condition that keeps a new state from getting a row in each layout; null if none is needed.</summary>
-    public WritePlan? RequireCreatable(StateAddress address, LayoutStage stage) => stage == LayoutStage.Moved
-        ? null
-        : new WritePlan().RequireAbsent(stage == LayoutStage.Old ? _key : address.OldRowKey, Reason.Layout);
-
-    /// <summary>Whether the service has never had a state. Unlike <see cref="AdvanceAsync"/>, it writes nothing.
-    /// </summary>
+    /// <summary>Whether the service has never had a state. It writes nothing.</summary>
     public async ValueTask<bool> IsUnusedAsync(CancellationToken token) => _known == LayoutStage.Old
         && !await HasOldRowsAsync(default, token) && await ReadAsync(token) == LayoutStage.Old;
 
     public async Task<bool> HasOldRowsAsync(Consistency consistency, CancellationToken token) =>
         await store.ScanAsync(_oldRows, new ScanOptions(Consistency: consistency, Limit: 1), token).AnyAsync(token);
-
-    /// <summary>Moves all old rows, and ends the move. It must have begun.</summary>
-    /// <returns>How many rows this call has moved.</returns>
-    public async Task<long> MoveAllAsync(CancellationToken token)
-    {
-        if (await ReadAsync(token) == LayoutStage.Moved) return 0;
-        long count = 0;
-        await foreach (KeyValueEntry[] page in store.ScanAsync(_oldRows, default, token).Select(Trim).Chunk(PageRows))
-            count += await MoveAsync(page, token);
-        await EnterAsync(LayoutStage.Moved, token);
-        return count;
-    }
 
     /// <summary>Copies a row for <see cref="MoveAsync(KeyValueEntry[], CancellationToken)"/>, without a large value.
     /// </summary>
@@ -116,12 +103,6 @@ internal sealed class StateLayout(
     public async Task<int> MoveAsync(KeyValueEntry[] rows, CancellationToken token) => (await Together.AllAsync(rows
         .Select(row => (Address: StateAddress.Parse(row.Key.Span)!, Row: row)).Where(found => found.Address is not null)
         .Chunk(BatchRows).Select(batch => MoveAsync(batch, token)))).Sum();
-
-    /// <summary>Converts this state's key now, if the conversion of keys is running.</summary>
-    public async Task MoveEarlyAsync(StateAddress address, CancellationToken token)
-    {
-        if (await ReadAsync(token) == LayoutStage.Moving) await MoveAsync(address, token);
-    }
 
     /// <returns>Whether this call has moved the row.</returns>
     private async Task<bool> MoveAsync(StateAddress address, CancellationToken token)
@@ -162,18 +143,50 @@ internal sealed class StateLayout(
                 .Put(address.RowKey, row.Value);
             bytes += (2 * row.Value.Length) + (5 * row.Key.Length);
         }
-        if (bytes < limits.MaxBatchBytes / 2 && (await all.CommitAsync(token)).Committed) return batch.Length;
+        try
+        {
+            if (bytes < limits.MaxBatchBytes / 2 && (await all.CommitAsync(token)).Committed) return batch.Length;
+        }
+        catch (OutcomeUnknownException)
+        {
+            // The reads of the single rows show the outcome.
+        }
         int moved = 0;
         foreach ((StateAddress address, _) in batch) moved += await MoveAsync(address, token) ? 1 : 0;
         return moved;
     }
 
-    private async Task TryAdvanceAsync()
+    private async Task FinishAsync()
     {
-        if (await ReadAsync(default) == LayoutStage.Old && await isUpgraded())
-            await EnterAsync(LayoutStage.Moving, default);
-        if (_known == LayoutStage.Moving && !await HasOldRowsAsync(default, default))
-            await EnterAsync(LayoutStage.Moved, default);
+        if (await ReadAsync(default) != LayoutStage.Moved && !await mayMove())
+        {
+            const string Cause = "This service may still have grain states under the keys of version 0.2.0.";
+            throw _known == LayoutStage.Old
+                ? new UpgradeNeededException($"{Cause} Its silos convert them once all run version 0.7.0 or later.")
+                : new UnavailableException($"{Cause} Its silos are converting them. Try again.");
+        }
+        while (_known != LayoutStage.Moved)
+        {
+            if (_known == LayoutStage.Old) await EnterAsync(LayoutStage.Moving, default);
+            else if (!await HasOldRowsAsync(default, default)) await EnterAsync(LayoutStage.Moved, default);
+            else if (!await TryAlone(MoveAllAsync))
+            {
+                await runtime.DelayAsync(RecheckPeriod, default);
+                await ReadAsync(default);
+            }
+        }
+    }
+
+    /// <summary>Moves all old rows, and ends the move. It must have begun.</summary>
+    /// <returns>How many rows this call has moved.</returns>
+    private async Task<long> MoveAllAsync(CancellationToken token)
+    {
+        if (await ReadAsync(token) == LayoutStage.Moved) return 0;
+        long count = 0;
+        await foreach (KeyValueEntry[] page in store.ScanAsync(_oldRows, default, token).Select(Trim).Chunk(PageRows))
+            count += await MoveAsync(page, token);
+        await EnterAsync(LayoutStage.Moved, token);
+        return count;
     }
 
     private async Task EnterAsync(LayoutStage stage, CancellationToken token)
@@ -184,7 +197,7 @@ internal sealed class StateLayout(
         try
         {
             if (await change.Put(_key, new[] { (byte)stage }).CommitAsync(token) is { Conflict.Condition: 0 })
-                throw new UnavailableException("A restore is unfinished, so no grain state can be created yet.");
+                throw new UnavailableException("A restore is unfinished, so the grain states are not ready yet.");
         }
         catch (OutcomeUnknownException)
         {

@@ -10,7 +10,7 @@ internal readonly record struct StateKind(string Service, string Provider, strin
     public const string Root = ProviderKeys.Root + "grains/";
 
     /// <summary>Version 0.2.0 has the keys <c>SERVICE/PROVIDER/HASH/TYPE/KEY/NAME</c> below this.</summary>
-    public const string OldRoot = OldStateKeys.Root;
+    public const string OldRoot = ProviderKeys.Root + "state/";
 
     /// <summary>Grains with consecutive keys spread over so many places, each of which begins with a guard row.
     /// </summary>
@@ -41,7 +41,7 @@ internal readonly record struct StateKind(string Service, string Provider, strin
 /// <param name="Key">The grain's key as a part of a key.</param>
 internal sealed record StateAddress(StateKind Kind, string Key)
 {
-    /// <summary>The grain's hash in Orleans, which the old layout needs; null if it is not known.</summary>
+    /// <summary>The hash in the key of 0.2.0 that this address was parsed from; otherwise null.</summary>
     public uint? OldHash { get; init; }
 
     /// <summary>The grain's type and key as they are stored, if one is shortened here and the whole is known.</summary>
@@ -77,10 +77,9 @@ internal sealed record StateAddress(StateKind Kind, string Key)
         }
     }
 
-    public static StateAddress Of(
-        StateKind kind, ReadOnlySpan<byte> grainType, ReadOnlySpan<byte> grainKey, uint? oldHash = null)
+    public static StateAddress Of(StateKind kind, ReadOnlySpan<byte> grainType, ReadOnlySpan<byte> grainKey)
     {
-        var address = new StateAddress(kind, ProviderKeys.Part(grainKey)) { OldHash = oldHash };
+        var address = new StateAddress(kind, ProviderKeys.Part(grainKey));
         return address.IsShortened
             ? address with { WholeId = EncodeId(grainType.ToArray(), grainKey.ToArray()) }
             : address;

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Decides which rows a change of a state requires and writes. It commits nothing.</summary>
 internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
 {
-    /// <summary>Plans the state's own row, under its key of either layout.</summary>
+    /// <summary>Plans the state's own row.</summary>
     public async ValueTask<RecordPlan> PlanRowAsync(
         byte[] key, StateAddress address, RecordVersion expected, StateChange change, long stamp, CancellationToken token)
     {
