@@ -4,8 +4,8 @@ namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
 /// Lets the client library send batches for several groups in one message, called a bundle, to the silo that leads
-/// those groups. The <see cref="IKvGrain"/> grain also implements this interface, but not on older silos. A silo that
-/// supports it sets <see cref="GroupReplyMessage.TakesBundles"/> in its replies.
+/// those groups. The <see cref="IKvGrain"/> grain also implements this interface. A silo says so with
+/// <see cref="GroupReplyMessage.TakesBundles"/> in its replies.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IBundleGrain")]

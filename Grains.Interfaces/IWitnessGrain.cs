@@ -5,7 +5,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <summary>
 /// Lets the client library read linearizably from several silos, with no messages between those silos. Each silo reads
 /// from the groups that it leads, and is a witness for the groups that it follows (the store's <c>LeaderClaim</c>). The
-/// <see cref="IKvGrain"/> grain also implements this interface, but not on older silos. A silo that supports it sets
+/// <see cref="IKvGrain"/> grain also implements this interface. A silo says so with
 /// <see cref="GroupReplyMessage.IsWitness"/> in its replies.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

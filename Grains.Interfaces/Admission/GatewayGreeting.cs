@@ -13,7 +13,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <remarks>
 /// Without TLS, client and gateway first exchange an empty string. A client whose TLS settings are missing by mistake
 /// is therefore refused before it sends its token unencrypted. A refusal that follows a further empty string is
-/// temporary. Clients before 0.4.0 take that for a broken connection, and so try again too.
+/// temporary.
 /// </remarks>
 internal static class GatewayGreeting
 {

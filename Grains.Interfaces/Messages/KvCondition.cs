@@ -33,7 +33,7 @@ public sealed record KvCondition
     /// <summary>The range that must be unchanged; null for a condition on one key.</summary>
     public KvRange? Range => StampFormat.Decode(Stamp) is var (_, start, end, _) ? new KvRange(start, end) : null;
 
-    /// <summary>Empty for a range, so that a silo before 0.6.0 refuses the condition.</summary>
+    /// <summary>Empty for a range, whose bounds are in its stamp.</summary>
     [Id(0)]
     internal byte[] SentKey { get; init; }
 

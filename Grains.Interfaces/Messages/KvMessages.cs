@@ -47,7 +47,7 @@ public sealed record KvScan(
     [property: Id(3)] bool Reverse = false, [property: Id(4)] KvFamily Family = KvFamily.Default,
     [property: Id(5)] KvConsistency Consistency = KvConsistency.Linearizable)
 {
-    /// <summary>Whether to leave out the values. A silo of an earlier version than 0.3.0 ignores this.</summary>
+    /// <summary>Whether to leave out the values.</summary>
     [Id(6)]
     public bool KeysOnly { get; init; }
 
@@ -77,7 +77,7 @@ public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[
 [GenerateSerializer, Alias("Orleans.Raft.KvPage")]
 public sealed record KvPage([property: Id(0)] KvRow[] Rows, [property: Id(1)] KvScan? Next)
 {
-    /// <summary>For <see cref="KvTransaction.RequireUnchanged(string)"/>; null unless it was asked of a silo of 0.6.0 or later.</summary>
+    /// <summary>For <see cref="KvTransaction.RequireUnchanged(string)"/>; null unless the scan has asked for it.</summary>
     [Id(2)]
     public string? Stamp { get; init; }
 }

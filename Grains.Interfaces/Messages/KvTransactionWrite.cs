@@ -12,8 +12,6 @@ public enum KvWriteKind
     Renew = 4,
 }
 
-// A separate type instead of a new field in KvWrite, because a 0.1.0 silo would ignore an unknown time-to-live field
-// and keep the key for ever.
 /// <summary>One write of a transaction.</summary>
 [GenerateSerializer, Alias("Orleans.Raft.KvTransactionWrite")]
 public sealed record KvTransactionWrite
@@ -63,9 +61,7 @@ public sealed record KvTransactionWrite
     [Id(5)]
     public long? Amount { get; internal init; }
 
-    /// <summary>
-    /// The key of a put or delete. For the other kinds it is empty, so that a silo before 0.6.0 refuses them.
-    /// </summary>
+    /// <summary>The key of a put or delete. For the other kinds it is empty, as 0.7.0 expects.</summary>
     [Id(0)]
     internal byte[] PlainKey { get; init; }
 
@@ -78,8 +74,8 @@ public sealed record KvTransactionWrite
     internal byte[]? SentValue { get; init; }
 
     /// <summary>
-    /// A silo of 0.6.0 would ignore an increment's time to live. So such a write has an empty
-    /// <see cref="DerivedKey"/> too, which that silo refuses.
+    /// An increment with a time to live has an empty <see cref="DerivedKey"/> too, and its key in place of the value,
+    /// as 0.7.0 expects.
     /// </summary>
     internal bool IsExpiringIncrement => this is { Amount: not null, DerivedKey: [], SentValue: not null };
 

@@ -30,7 +30,7 @@ public sealed record GroupReplyMessage(
     [Id(8)]
     internal bool IsCutOff { get; init; }
 
-    /// <summary>How many silos are up. Only <see cref="IBundleGrain.Collect"/> sets it; 0 before version 0.6.0.</summary>
+    /// <summary>How many silos are up. Only <see cref="IBundleGrain.Collect"/> sets it.</summary>
     [Id(9)]
     internal int Silos { get; init; }
 }
@@ -43,17 +43,17 @@ public sealed record GroupReplyMessage(
 public sealed record RoutesMessage(
     [property: Id(0)] byte[][] Groups, [property: Id(1)] byte[]? Limits, [property: Id(2)] Guid Version)
 {
-    /// <summary>The cluster's feature level (<c>RangeMap.Level</c>); 0 from older silos that lack this field.</summary>
+    /// <summary>The cluster's feature level (<c>RangeMap.Level</c>).</summary>
     [Id(3)]
     public int Level { get; init; }
 
-    /// <summary>The id that the cluster got when it formed; empty from older silos that lack this field.</summary>
+    /// <summary>The id that the cluster got when it formed.</summary>
     [Id(4)]
     public Guid Cluster { get; init; }
 
     /// <summary>
-    /// How long the silo tries a call of <see cref="IKvGrain"/>. Null unless a client may send such calls in batches:
-    /// a silo has an incoming call filter of the application, or runs a version before 0.6.0.
+    /// How long the silo tries a call of <see cref="IKvGrain"/>. Null unless a client may send such calls in batches,
+    /// which it may not while a silo has an incoming call filter of the application.
     /// </summary>
     [Id(5)]
     internal TimeSpan? BatchedCallTimeout { get; init; }
@@ -70,7 +70,7 @@ public sealed record RoutesMessage(
 [GenerateSerializer, Immutable, Alias("Orleans.Raft.ClusterView")]
 public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [property: Id(1)] SiloViewMessage[] Silos)
 {
-    /// <summary>Null if the silo runs a version before 0.4.0.</summary>
+    /// <summary>The background jobs of all silos. Null before the cluster has formed.</summary>
     [Id(2)]
     internal JobMessage[]? Jobs { get; init; }
 }
@@ -92,18 +92,18 @@ public sealed record SiloViewMessage(
     [property: Id(0)] string Silo, [property: Id(1)] NodeStatusMessage? Node, [property: Id(2)] PeerInfo[] Peers,
     [property: Id(3)] string? Host = null)
 {
-    /// <summary>Whether a node that does not serve yet has the data of a store. False before version 0.3.0.</summary>
+    /// <summary>Whether a node that does not serve yet has the data of a store.</summary>
     [Id(4)]
     public bool HasStore { get; init; }
 
     /// <summary>
-    /// The node's events; null before version 0.4.0. Each has four lines: the time in UTC ticks, the other node,
-    /// <c>down</c> or <c>back</c>, and the text. They are strings, so that every older version can skip them.
+    /// The node's events. Each has four lines: the time in UTC ticks, the other node,
+    /// <c>down</c> or <c>back</c>, and the text.
     /// </summary>
     [Id(5)]
     internal string[]? Events { get; init; }
 
-    /// <summary>What the silo does about the restore of a new store. 0 before version 0.4.0.</summary>
+    /// <summary>What the silo does about the restore of a new store.</summary>
     [Id(8)] // Ids 6 and 7 are retired.
     internal byte RestoreStance { get; init; }
 
@@ -123,14 +123,7 @@ public sealed record NodeStatusMessage(
     [property: Id(0)] long LogBytes, [property: Id(1)] int Snapshots, [property: Id(2)] long MemoryBytes,
     [property: Id(3)] string? Problem)
 {
-    /// <summary>
-    /// The silo's software version. This member and the following ones are null if the silo runs version 0.1.0; see the
-    /// store's <c>NodeHealth</c>.
-    /// </summary>
-    /// <remarks>
-    /// These members are not grouped into a new type, because version 0.1.0 must be able to skip them when it reads the
-    /// message.
-    /// </remarks>
+    /// <summary>The silo's software version. For it and the following members, see <c>NodeHealth</c>.</summary>
     [Id(4)]
     public string? Version { get; init; }
 
@@ -157,7 +150,6 @@ public sealed record NodeStatusMessage(
     [Id(11)]
     public string? Notice { get; init; }
 
-    /// <summary>This member and the next are null if the silo runs a version before 0.3.0.</summary>
     [Id(12)]
     public long? MemoryLimitBytes { get; init; }
 
@@ -180,7 +172,6 @@ public sealed record NodeStatusMessage(
     [Id(18)]
     public bool EngineSlowsWrites { get; init; }
 
-    /// <summary>Null before version 0.4.0.</summary>
     [Id(19)]
     public string[]? DirectLinks { get; init; }
 
@@ -188,7 +179,6 @@ public sealed record NodeStatusMessage(
     [Id(20)]
     public string[]? Work { get; init; }
 
-    /// <summary>This member and the next are null before version 0.6.0.</summary>
     [Id(21)]
     public string? WhyOverloaded { get; init; }
 

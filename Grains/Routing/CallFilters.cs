@@ -10,7 +10,7 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 internal sealed class CallFilters(IClusterManifestProvider manifests, IServiceProvider services)
 {
-    /// <summary>Silos before version 0.6.0 lack this property of <c>KvGrain</c>, and so count as having a filter.</summary>
+    /// <summary>A silo that lacks this property of <c>KvGrain</c> counts as having a filter.</summary>
     private const string NoFilters = "orleans-raft-no-call-filters";
 
     // The manifest knows only the service collection. Another container may add filters of its own.

@@ -40,11 +40,11 @@ internal interface ISiloTransport : IGrainService
     [Alias("Execute"), ResponseTimeout("00:00:05")]
     Task<GroupReplyMessage> Execute(uint group, byte kind, [Immutable] byte[] batch);
 
-    /// <summary>This silo's background jobs. Silos before version 0.4.0 lack this method.</summary>
+    /// <summary>This silo's background jobs.</summary>
     [Alias("GetJobs"), ResponseTimeout("00:00:01")]
     Task<JobMessage[]> GetJobs();
 
-    /// <summary>Lets a silo open a direct link. Silos before version 0.4.0 lack this method.</summary>
+    /// <summary>Lets a silo open a direct link.</summary>
     /// <returns>Null if this silo has no port for links, or does not speak that version of their format.</returns>
     [Alias("InviteToLink"), ResponseTimeout("00:00:05")]
     Task<LinkInvitation?> InviteToLink(SiloAddress caller, int version);

@@ -52,7 +52,7 @@ internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<Clien
         {
             LogOneByOne(logger, HasOutgoingFilter
                 ? "this client has an outgoing call filter"
-                : "a silo has an incoming call filter, runs a version before 0.6.0, or does not serve yet");
+                : "a silo has an incoming call filter, or does not serve yet");
         }
         CallSizes.Check(call, known.MaxValueBytes);
         return await OneByOne.InvokeAsync<T>(grain, call);

@@ -176,7 +176,7 @@ internal sealed class SeedNode : IAsyncDisposable
         Contacts = () => _links.Members.Select(seed => new NodeName(seed.Node)),
         Signs = SignsOf,
         Groups = 1,
-        // The table needs nothing newer, and so a silo of version 0.2.0 can always read it.
+        // The table needs nothing newer, so its formats never stand in the way of a rollback.
         LevelLimit = static () => 1,
         ReplicationFactor = _settings.Replicas,
         Controller = new ControllerOptions

@@ -18,7 +18,6 @@ internal sealed record SeedHello(string ClusterId, Guid? Group, string? Node, st
     public string? Address => Node is null ? null : Addresses.GetValueOrDefault(Node);
 
     /// <summary>The nodes that have a replica in the group.</summary>
-    /// <remarks>Null from a silo older than 0.3.0, as are the following members.</remarks>
     public string[]? Replicas { get; init; }
 
     /// <summary>How often the sender's group was formed anew.</summary>

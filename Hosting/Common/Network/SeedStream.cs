@@ -19,7 +19,7 @@ internal enum SeedMessageKind : byte
 
     Answer = 4,
 
-    /// <summary>A ticket of 16 bytes, which makes the connection a direct link of the store. New in version 0.4.0.</summary>
+    /// <summary>A ticket of 16 bytes, which makes the connection a direct link of the store.</summary>
     Link = 5,
 }
 

@@ -163,7 +163,7 @@ internal sealed class EventLog(IKeyValueStore store, string prefix, ProviderRunt
 
     private byte[] SnapshotKey(int generation) => ProviderKeys.Encode($"{prefix}snapshot/{generation:x8}");
 
-    /// <summary>The row is a record among the snapshots, so a clear removes it, also in version 0.3.0.</summary>
+    /// <summary>The row is a record among the snapshots, so a clear removes it.</summary>
     private byte[] ShapeKey(int generation) => [.. SnapshotKey(generation), .. "/shape"u8];
 
     private async Task<bool> WriteHeadAsync(LogHead head, WritePlan? also)

@@ -6,8 +6,8 @@ namespace Orleans.Raft.EventSourcing;
 /// <summary>A grain's serialized state after so many events.</summary>
 /// <param name="Shape">Describes the classes that have made the state. Empty if that is not known, as for a snapshot of
 /// version 0.3.0.</param>
-/// <remarks>Version 0.3.0 refuses a longer record, so the shape has a row of its own. That version replaces the record
-/// and leaves the row behind, so the row names its record by a hash.</remarks>
+/// <remarks>The shape has a row of its own. Version 0.3.0 has replaced records and left such rows behind, so the row
+/// names its record by a hash.</remarks>
 internal sealed record Snapshot(int Count, ReadOnlyMemory<byte> State, string[] Shape)
 {
     /// <exception cref="InvalidDataException">The record has another format.</exception>

@@ -37,7 +37,7 @@ internal sealed class MoveManifest(string name, IServiceCollection registered, S
 
 /// <summary>
 /// Notes the silos that run without a move that has begun, or without its states or its reminders. A silo that has the store
-/// refuses to start like that, but one that ran before, lacks the store, or is of 0.3.0 writes to the other provider.
+/// refuses to start like that, but one that ran before or lacks the store writes to the other provider.
 /// </summary>
 internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"watch-{name}", TimeSpan.FromSeconds(1))
 {

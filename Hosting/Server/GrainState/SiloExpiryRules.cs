@@ -68,7 +68,7 @@ internal sealed class SiloExpiryRules(SiloStates states, ILocalSiloDetails self,
     }
 }
 
-/// <summary>Shows a silo's rules of expiry to the others, in its manifest. Silos of 0.3.0 show none.</summary>
+/// <summary>Shows a silo's rules of expiry to the others, in its manifest.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class ExpiryRulesAttribute : Attribute, IGrainPropertiesProviderAttribute
 {

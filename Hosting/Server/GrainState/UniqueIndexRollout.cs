@@ -82,8 +82,7 @@ internal sealed partial class UniqueIndexRollout(SiloStates states, ILocalSiloDe
         {
             // A manifest comes a moment after its silo.
             if (!manifests.Current.Silos.TryGetValue(silo, out GrainManifest? manifest)) return true;
-            return manifest.Grains.GetValueOrDefault(Publisher)?.Properties is { } shown
-                && (!shown.ContainsKey(UniqueIndexesAttribute.Shown) || (stored.All(Has) && !Has(shape.Name)));
+            return manifest.Grains.ContainsKey(Publisher) && stored.All(Has) && !Has(shape.Name);
 
             bool Has(string index) => new[] { shape.Class, ClassNames.AliasOf(stateClass) }.Any(name =>
                 manifest.Grains[Publisher].Properties.ContainsKey(UniqueIndexesAttribute.PropertyOf(name, index)));
@@ -115,8 +114,8 @@ internal sealed partial class UniqueIndexRollout(SiloStates states, ILocalSiloDe
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class UniqueIndexesAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
-    /// <summary>Silos of 0.4.0 lack this property, and may have any indexes.</summary>
-    public const string Shown = "orleans-raft-unique";
+    /// <summary>Silos of 0.7.0 assume that a silo without this property lacks every new index.</summary>
+    private const string Shown = "orleans-raft-unique";
 
     public static string PropertyOf(string stateClass, string index) => $"{Shown} {stateClass} {index}";
 

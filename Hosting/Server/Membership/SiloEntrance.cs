@@ -21,8 +21,7 @@ internal sealed class SiloEntrance(IMembershipTable table, NodeName name, IPEndP
 
     /// <summary>
     /// How long a silo must be unheard before a single vote is enough to declare it dead. The limit is long because the
-    /// voting silo may itself be cut off from the cluster. It also exceeds the time that a 0.1.0 silo takes to resume
-    /// its heartbeats after a database outage: up to 64 s, plus 30 s if a heartbeat hangs.
+    /// voting silo may itself be cut off from the cluster.
     /// </summary>
     public static readonly TimeSpan UnheardLimit = 50 * AlivePeriod;
 

@@ -6,7 +6,7 @@ using Orleans.Services;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>What silos ask each other when their applications start and stop. Silos before version 0.6.0 lack this service.</summary>
+/// <summary>What silos ask each other when their applications start and stop.</summary>
 [Alias("Orleans.Raft.IServingPeer")]
 internal interface IServingPeer : IGrainService
 {

@@ -147,8 +147,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             StreamLog.Dropped(cache.Queue.Logger, subscriber, cursor.Stream.Name);
             StreamMetrics.CountDroppedSubscriber(cache.Queue);
         }
-        // The exception of a failed activation, or of a subscriber of 0.3.0, has not been judged on the subscriber's
-        // host.
+        // The exception of a failed activation has not been judged on the subscriber's host.
         if (Outages.IsKnown(failure) || Outages.AskApplication(cache.Queue.Publisher, failure) == true)
         {
             _waitedThrough = 0;

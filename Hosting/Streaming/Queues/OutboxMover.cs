@@ -6,10 +6,10 @@ namespace Orleans.Raft.Streaming;
 
 /// <summary>Moves events from the outbox to the queue, each exactly once.</summary>
 /// <remarks>
-/// The outbox holds the events that their write could not append (see <see cref="EventPlanner"/>). The formats of 0.3.0
-/// have no append in a transaction. So the mover appends an empty row for each event, and then one transaction fills those
-/// rows and deletes the events from the outbox. Invariant: a reader passes an empty row only after the fence has shown
-/// that no such transaction can still commit.
+/// The outbox holds the events that their write could not append (see <see cref="EventPlanner"/>). A transaction cannot
+/// always append. So the mover appends an empty row for each event, and then one transaction fills those rows and
+/// deletes the events from the outbox. Invariant: a reader passes an empty row only after the fence has shown that
+/// no such transaction can still commit.
 /// </remarks>
 internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisposable
 {
@@ -43,7 +43,7 @@ internal sealed class OutboxMover(QueueContext queue, ReaderFence fence) : IDisp
                 ? move.CommitAsync(queue.Stopping)
                 : fence.CommitAsync(move));
         }
-        catch (KeyValueException failure) when (failure is StoreFullException or UpgradeNeededException)
+        catch (StoreFullException failure)
         {
             // The events in the queue must still be delivered.
             StreamLog.Paused(queue.Logger, $"The outbox of {queue.Name}", failure.Message, null);

@@ -29,7 +29,6 @@ internal sealed class CommitContent(
     public bool Repeats(byte[] fingerprint) => fingerprint is not [] && fingerprint.Chunk(SHA256.HashSizeInBytes)
         .All(hash => Has(Values, hash) || Has(Claims, hash));
 
-    /// <summary>Only a whole hash counts. A grain that migrates from 0.4.0 brings 1 or 33 bytes.</summary>
     private static bool Has(byte[] hashes, byte[] hash) =>
         hashes.Chunk(SHA256.HashSizeInBytes).Any(own => own.AsSpan().SequenceEqual(hash));
 }

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 /// has taken that row, the row has become another dead letter, or someone discards the letter.
 /// </summary>
 /// <remarks>
-/// Silos of 0.3.0 must be able to read the row, so it cannot name the letter. A marker does, below the row's hash.
+/// The format of the row has no place for the name of the letter. A marker has it, below the row's hash.
 /// </remarks>
 internal sealed class ResentLetters(IKeyValueStore store, QueueRowKeys keys)
 {

@@ -134,15 +134,13 @@ public sealed class SnapshotTests : IClassFixture<SnapshotCluster>
     }
 
     [Fact]
-    public async Task The_last_release_reads_a_snapshot_and_one_that_it_writes_takes_no_shape_over()
+    public async Task A_snapshot_that_0_3_0_has_written_takes_no_shape_over()
     {
         await Grain<FirstTally>().Add(15);
         byte[] key = ProviderKeys.Encode($"{PrefixOf<FirstTally>()}snapshot/00000000");
         var records = new RecordStore(Store);
         StoredRecord stored = (await records.ReadAsync(key, default))!;
-        // This is how version 0.3.0 reads and writes the record.
-        (int count, byte[] state) = RowFormat.Read(key, stored.Value!.Value, reader => (reader.ReadInt32(), reader.ReadRun()));
-        Assert.Equal((10, 10), (count, new JsonSilo(Silo).ReadOld<Tally>($"{new BinaryData(state)}").Sum));
+        // This is how version 0.3.0 has written the record.
         await records.WriteAsync(key, RowFormat.Write(writer =>
         {
             writer.Write(10);

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Extensions;
 /// </summary>
 /// <remarks>
 /// The value is <c>1</c>. If the data lies in other providers' grain storages, their names follow, each after a slash.
-/// The row lies outside the move's own rows, because version 0.3.0 waits for every move that it finds.
+/// The row lies outside the move's own rows.
 /// </remarks>
 /// <param name="Service">Escaped by <see cref="ProviderKeys.Part(string)"/>.</param>
 /// <param name="Name">Escaped likewise. It is a grain storage's name, <see cref="Reminders"/>, or a provider's name after

@@ -115,7 +115,7 @@ internal sealed class MoveRows(IKeyValueStore store, RecordStore records, MoveKe
     /// <returns>Null if all silos have taken part since the last copy began.</returns>
     public async Task<string?> DescribeOutsidersAsync(CancellationToken token) =>
         await store.GetAsync(keys.Outsiders, default, token) is { } names
-            ? $"These silos have run without the migration, or are older than 0.4.0: {Encoding.UTF8.GetString(names.Span)}. "
+            ? $"These silos have run without the migration: {Encoding.UTF8.GetString(names.Span)}. "
                 + "They may have written to the old provider. Deploy the migration there or stop them, and then copy again. "
                 + "Once one silo has migrated the reminders or the states, all must."
             : null;

@@ -83,7 +83,6 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
 {
     public static readonly IndexCatalog Empty = new(0, [], [], []);
 
-    /// <summary>Version 0.3.0 cannot read a catalog that has any.</summary>
     public Recorder[] Recorders { get; init; } = [];
 
     public bool NeedsUpkeep => Dropped.Length > 0 || Array.Exists(Kinds, kind => !kind.AreGuardsWritten);

@@ -11,10 +11,7 @@ namespace Orleans.Raft.Extensions;
 /// <param name="client">Null if the store is of another class, which does not tell the version of a group.</param>
 internal sealed class RecordedChange(RecordStore records, KvClient? client, Recorder[] recorders, StateWrite write)
 {
-    /// <summary>
-    /// How long a cleared state with a feed keeps its row. Version 0.4.0 gives the event of a state without a row the
-    /// version 1, so this outlasts an upgrade and its rollback.
-    /// </summary>
+    /// <summary>How long a cleared state with a feed keeps its row, which gives the clear a version.</summary>
     public static readonly TimeSpan FeedRowLife = TimeSpan.FromDays(7);
 
     /// <summary>The same for a shortened key. Its events, also dead letters, need the row with the whole id.</summary>

@@ -7,8 +7,8 @@ internal sealed record StateTies((long Index, byte[] Key)[] Entries, StateDeadli
     public static readonly StateTies None = new([], null);
 
     /// <summary>
-    /// No index has this id. An entry with it holds <see cref="StateDeadline.WrittenAt"/>, so that 0.3.0 can read the row.
-    /// That version may set another deadline and keep the entry, which therefore begins with its deadline's stamp.
+    /// No index has this id. An entry with it holds <see cref="StateDeadline.WrittenAt"/>. Version 0.3.0 may have
+    /// set another deadline and kept the entry, which therefore begins with its deadline's stamp.
     /// </summary>
     private const long WriteTime = 0;
 

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>
-/// How far a resend has come, as <see cref="RecordedKind.SentThrough"/> holds it. A space sorts before every character
-/// of a key, so version 0.4.0 can take the whole text for the last key.
+/// How far a resend has come, as <see cref="RecordedKind.SentThrough"/> holds it.
 /// </summary>
 /// <param name="After">The last state that was sent, or <see cref="End"/>.</param>
 /// <param name="First">No event of the resend has a lower sequence number.</param>
