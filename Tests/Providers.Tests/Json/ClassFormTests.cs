@@ -1,7 +1,6 @@
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
-using Odd = Orleans.Raft.Providers.Tests.ExactValueTests.Odd;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -113,16 +112,6 @@ public sealed class ClassFormTests(SharedCluster cluster)
         Bill read = NewSilo(byJsonNet).Copy(new Bill([new() { Cents = 100 }]));
         Assert.Equal([120, 5], read.Items.Select(item => item.Cents));
         Assert.Same(read, read.Items[0].Bill);
-    }
-
-    [Fact]
-    public void A_copy_for_a_rollback_is_left_out_only_if_it_would_split_a_shared_object()
-    {
-        Odd shared = new(0), holder = new(0) { Value = 1.5m, Other = shared }, ring = new(0) { Value = 1.5m };
-        ring.Other = new(0) { Value = shared, Other = shared };
-        Assert.Equal((false, false, true), (HasCopy(shared, holder), HasCopy(holder, shared), HasCopy(ring)));
-
-        bool HasCopy(params Odd[] items) => NewSilo().Write(new Box<Odd[]> { Value = items }).Contains("\"0.4.0\"");
     }
 
     [Theory, MemberData(nameof(Readers))]

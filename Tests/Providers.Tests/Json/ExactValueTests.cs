@@ -27,15 +27,14 @@ public sealed class ExactValueTests(SharedCluster cluster)
     }
 
     [Fact]
-    public void An_edit_by_hand_reaches_each_binary_copy_for_a_rollback()
+    public void A_class_that_only_the_codecs_can_make_is_stored_without_a_binary_copy()
     {
         var shared = new Picky("a") { Count = 1 };
-        string edited = _silo.Write<Picky[]>([shared, shared]).Replace("\"Count\":1", "\"Count\":2");
-        var stored = new BinaryData(EditedDefaults.Fix(_silo.Json.Codecs, new BinaryData(edited), typeof(Picky[]))!);
-        // Version 0.4.0 skips this member.
-        Picky[] read = _silo.Read<Picky[]>($"{stored}".Replace("$json", "skipped"));
-        Assert.Equal([2, 2], read.Select(one => one.Count));
-        Assert.NotSame(read[0], read[1]);
+        string stored = _silo.Write<Picky[]>([shared, shared]);
+        Assert.DoesNotContain("$binary", stored);
+        Picky[] read = _silo.Read<Picky[]>(stored);
+        Assert.Equal(1, read[0].Count);
+        Assert.Same(read[0], read[1]);
     }
 
     [Fact]
@@ -201,7 +200,7 @@ public sealed class ExactValueTests(SharedCluster cluster)
     [InlineData("5")]
     [InlineData("5.0")]
     [InlineData("-79228162514264337593543950335")]
-    public void A_whole_decimal_keeps_its_scale_also_in_the_last_release(string text)
+    public void A_whole_decimal_keeps_its_scale_also_for_Json_NET(string text)
     {
         var number = decimal.Parse(text, System.Globalization.CultureInfo.InvariantCulture);
         string json = _silo.Write(new Box<decimal> { Value = number }), list = _silo.Write(new List<decimal?> { number });

@@ -6,12 +6,17 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Providers.Tests;
 
-/// <summary>The forms that 0.6.0 has added, as it stores them. Never change a sample.</summary>
+/// <summary>Rare forms, as 0.6.0 and 0.7.0 have stored them. Never change a sample.</summary>
 [Collection(nameof(SharedCluster))]
 public sealed class FrozenFormTests(SharedCluster cluster)
 {
     private const string Shaped = """{"$id":"1","$type":"Orleans.Raft.Providers.Tests.Shapes.Widened, Orleans.Raft.Providers.Tests","Count":5,"Tag":3,"$exact":[["",1436383107,"Value","MAHoOZrRkU9ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMuU2hhcGVzLldpZGVuZWQsT3JsZWFucy5SYWZ0LlByb3ZpZGVycy5UZXN0cwAVCQMN4A==","Shape","tIb28pbE6RzDHlThCRshqQ=="]]}""";
     private const string ShapedBinary = """{"$type":"$binary","$value":"MAGoRRPul09ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMuU2hhcGVzLlVucmVhZGFibGUsT3JsZWFucy5SYWZ0LlByb3ZpZGVycy5UZXN0cwAV4A==","$shape":"cO3wpZbE6Rw="}""";
+
+    // These three have copies that only 0.4.0 has read.
+    private const string CopiesBesideJson = """{"$type":"Orleans.Raft.Providers.Tests.ExactValueTests+Picky[], Orleans.Raft.Providers.Tests","$values":[{"$type":"$binary","$value":"MAG7Zhtzn09ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMuRXhhY3RWYWx1ZVRlc3RzK1BpY2t5LE9ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMABeA=","$json":{"$id":"1","$type":"Orleans.Raft.Providers.Tests.ExactValueTests+Picky, Orleans.Raft.Providers.Tests","Count":1}},{"$type":"$binary","$value":"MAG7Zhtzn09ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMuRXhhY3RWYWx1ZVRlc3RzK1BpY2t5LE9ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMABeA=","$json":{"$ref":"1"}}]}""";
+    private const string CopyInExact = """{"$id":"1","$type":"Orleans.Raft.Providers.Tests.ExactValueTests+Odd, Orleans.Raft.Providers.Tests","Value":1.5,"$defaults":"$null,Other","$exact":[["/Value",1285643043,"Value","SBshAAABAAAAAAAPAAAAAAAAAA=="],["",3154966349,"Value","MAEWHb1Um09ybGVhbnMuUmFmdC5Qcm92aWRlcnMuVGVzdHMuRXhhY3RWYWx1ZVRlc3RzK09kZCxPcmxlYW5zLlJhZnQuUHJvdmlkZXJzLlRlc3RzSBshAAABAAAAAAAPAAAAAAAAAMEB4A==","0.4.0"]]}""";
+    private const string CopyOfDictionary = """{"$type":"$binary","$value":"MAEa3guXdVN5c3RlbS5Db2xsZWN0aW9ucy5HZW5lcmljLkRpY3Rpb25hcnlgMltbc3RyaW5nXSxbb2JqZWN0XV0BA0ELY291bnQIAw3g","$json":{"$id":"1","$type":"System.Collections.Generic.Dictionary`2[[System.String, System.Private.CoreLib],[System.Object, System.Private.CoreLib]], System.Private.CoreLib","count":3},"$exact":[["/$json/count",3198646781,"Value","CAMN"]]}""";
 
     private readonly JsonSilo _silo = new(cluster.Silo);
 
@@ -36,6 +41,31 @@ public sealed class FrozenFormTests(SharedCluster cluster)
     {
         Assert.Equal(3, _silo.Read<Widened>(Shaped).Tag);
         Assert.Equal(5, _silo.Read<Unreadable>(ShapedBinary).Count);
+    }
+
+    [Fact]
+    public void A_state_with_copies_for_a_rollback_opens()
+    {
+        ExactValueTests.Picky[] shared = _silo.Read<ExactValueTests.Picky[]>(CopiesBesideJson);
+        Assert.Equal(1, shared[0].Count);
+        Assert.Same(shared[0], shared[1]);
+        Assert.Equal(1.5m, _silo.Read<ExactValueTests.Odd>(CopyInExact).Value);
+        Assert.Equal(3, _silo.Read<Dictionary<string, object>>(CopyOfDictionary)["count"]);
+    }
+
+    [Fact]
+    public void An_edit_by_hand_removes_the_copies_for_a_rollback()
+    {
+        string edited = Edit<ExactValueTests.Picky[]>(CopiesBesideJson, "\"Count\":1", "\"Count\":2");
+        Assert.Equal([2, 2], _silo.Read<ExactValueTests.Picky[]>(edited).Select(one => one.Count));
+        Assert.DoesNotContain("MAG7", edited);
+
+        edited = Edit<ExactValueTests.Odd>(CopyInExact, "1.5", "2.5");
+        Assert.Equal(2.5m, _silo.Read<ExactValueTests.Odd>(edited).Value);
+        Assert.DoesNotContain("MAEW", edited);
+
+        string Edit<T>(string stored, string from, string to) => new BinaryData(EditedDefaults.Fix(
+            _silo.Json.Codecs, new BinaryData(stored.Replace(from, to)), typeof(T), new BinaryData(stored))!).ToString();
     }
 
     /// <summary>Both shapes have another checksum for the type of Count. A reader that no longer finds the member in

@@ -5,15 +5,12 @@ namespace Orleans.Raft.Server;
 /// <summary>An array of bytes is <c>{"$type":NAME,"$value":BASE64}</c>.</summary>
 internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), codecs)
 {
-    /// <summary>Begins an object whose value follows as JSON. Version 0.4.0 reads the binary copy instead.</summary>
-    public static void BeginJson(JsonOutput output, byte[] copy)
-    {
-        Write(output, "\"$binary\""u8, copy);
-        output.Length--;
-        output.Add(",\"$json\":"u8);
-    }
+    /// <summary>Begins an object whose value follows as JSON. Releases up to 0.7.0 have also put a binary copy into its
+    /// <c>$value</c>, which a read skips.</summary>
+    public static void BeginJson(JsonOutput output) =>
+        output.Add("{\"$type\":\"$binary\",\"$value\":\"\",\"$json\":"u8);
 
-    /// <summary>Writes a value that has only Orleans' binary format. Earlier versions skip its shape.</summary>
+    /// <summary>Writes a value that has only Orleans' binary format.</summary>
     public static void WriteBinary(StateWriter writer, byte[] copy)
     {
         Write(writer.Output, "\"$binary\""u8, copy);
@@ -35,9 +32,8 @@ internal sealed class BytesCodec(StateCodecs codecs) : Codec(typeof(byte[]), cod
             if (ReadBytes(ref json, "$shape"u8) is { } shape) BinaryShape.Require(reader.Codecs, copy, bytes, shape);
             return copy;
         }
-        object? value = reader.Read(ref json, declared);
-        if (bytes is not []) reader.Copies?[offset] = value;
-        return value;
+        if (bytes is not []) reader.Copies?.Add(offset);
+        return reader.Read(ref json, declared);
     }
 
     public override void Write(StateWriter writer, object value, Codec declared)

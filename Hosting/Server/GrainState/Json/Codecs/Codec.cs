@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Orleans.Raft.Server;
 
 /// <summary>Writes and reads the values of one type. It is made once, from Json.NET's contract for the type.</summary>
-/// <remarks>Invariant: if Json.NET can read a value back, a codec writes the same bytes as Json.NET. Silos of earlier
-/// versions read with Json.NET.</remarks>
+/// <remarks>Invariant: if Json.NET can read a value back, a codec writes the same bytes as Json.NET. Orleans' own
+/// serializer can then read it too.</remarks>
 internal abstract class Codec(Type type, StateCodecs codecs)
 {
     public Type Type => type;

@@ -7,9 +7,8 @@ using JsonTokenType = System.Text.Json.JsonTokenType;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. Version 0.4.0 ignores a stored
-/// zero, false or null that the list does not name, and any other value that it does name. Only the class tells which values
-/// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>. The binary copies for 0.4.0 are renewed too.
+/// Makes each <c>$defaults</c> of an edited state agree with the members beside it. Only the class tells which values
+/// are defaults: 0 is one for an <c>int</c>, but not for an <c>int?</c>.
 /// </summary>
 internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> before) : JsonRewriter(reader)
 {
@@ -48,9 +47,8 @@ internal sealed class EditedDefaults(StateReader reader, ReadOnlyMemory<byte> be
             whole.Read(declared);
             return whole;
         }), before);
-        foreach ((int offset, object? value) in edit.Reader.Copies!)
-            edit.Replace(StoredValue.Parse(state, offset),
-                Convert.ToBase64String(value is null ? [] : codecs.CopyOf(value, out _) ?? []));
+        // No read uses such a copy, and it would keep what the edit has removed.
+        foreach (int offset in edit.Reader.Copies!) edit.Replace(StoredValue.Parse(state, offset), "");
         return edit;
     }
 

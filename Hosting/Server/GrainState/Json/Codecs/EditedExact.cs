@@ -64,20 +64,18 @@ internal sealed class EditedExact
     {
         (List<ExactEntry> carried, HashSet<StoredValue> had, HashSet<StoredValue> has) = ([], [], []);
         List<(string Path, uint Look)> suspects = [];
-        foreach (ExactEntry entry in _edited.Entries)
+        foreach (ExactEntry entry in _edited.Entries.Where(entry => !entry.IsUnused))
         {
             // An entry that did not fit the stored state had no effect there.
             if (_before.Find(entry) is not { } old)
             {
-                if (_before == _edited && !entry.IsForRollback)
-                    throw Refuse(entry.Path, "does not fit its entry in '$exact'");
+                if (_before == _edited) throw Refuse(entry.Path, "does not fit its entry in '$exact'");
                 continue;
             }
             if (_before == _edited && !_edited.Fits(entry))
                 throw Refuse(entry.Path, $"is the same list as '{entry.Data}' by '$exact', but has other items");
             StoredValue? now = _successors.GetValueOrDefault(old);
-            if (now is not null && Carry(entry, old, now) is { } next) carried.Add(next);
-            if (entry.IsForRollback) continue;
+            if (now is not null) carried.Add(Carry(entry, old, now));
             had.Add(old);
             if (now is not null) has.Add(now);
             if (now is null || (entry.Kind == ExactKind.Value && !old.IsOneToken))
@@ -95,11 +93,9 @@ internal sealed class EditedExact
         return carried;
     }
 
-    /// <returns>Null for a copy for 0.4.0 that is out of date.</returns>
-    private ExactEntry? Carry(ExactEntry entry, StoredValue old, StoredValue now)
+    private ExactEntry Carry(ExactEntry entry, StoredValue old, StoredValue now)
     {
         bool isSame = LookOf(old) == LookOf(now);
-        if (!isSame && entry.IsForRollback) return null;
         string? data = entry.Kind switch
         {
             ExactKind.Same => isSame && _before.ByPath[entry.Data].FirstOrDefault() is { } first

@@ -26,9 +26,8 @@ internal enum ExactKind
 /// <param name="SameAs">The offset of the earlier list.</param>
 /// <param name="End">While the state is written: where a whole value ends.</param>
 /// <param name="Ids">While the state is written: the <c>$id</c>s inside it, after the first and up to the last.</param>
-/// <param name="IsForRollback">Whether only 0.4.0 reads the entry.</param>
 internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int SameAs = 0,
-    int End = 0, (int After, int Last) Ids = default, bool IsForRollback = false)
+    int End = 0, (int After, int Last) Ids = default)
 {
     /// <summary>The type of an enum, of which Orleans' binary format has only the number.</summary>
     public string? Enum { get; init; }
@@ -39,12 +38,13 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
 
 /// <summary>An <see cref="ExactValue"/> as it is stored.</summary>
 /// <param name="Data">Base64, or the path of the earlier list.</param>
+/// <param name="IsUnused">Whether it is a copy that 0.5.0 to 0.7.0 have stored for a rollback. A read skips it.</param>
 internal sealed record ExactEntry(
-    string Path, uint Checksum, ExactKind Kind, string Data, bool IsForRollback, string? Enum, string? Shape);
+    string Path, uint Checksum, ExactKind Kind, string Data, bool IsUnused, string? Enum, string? Shape);
 
 /// <summary>
-/// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>, which version 0.3.0 ignores.
-/// An entry applies only while the JSON at its path has that checksum. 0.5.0 skips an entry with five items.
+/// The state's last member <c>"$exact":[["/Price",CHECKSUM,"Value","BASE64"]]</c>.
+/// An entry applies only while the JSON at its path has that checksum.
 /// </summary>
 internal static class ExactValues
 {
@@ -57,7 +57,7 @@ internal static class ExactValues
             let data = value.Kind == ExactKind.Same ? paths[value.SameAs] : Convert.ToBase64String(value.Data)
             select new ExactEntry(
                 paths[value.Offset], ExactChecksums.Of(json.AsSpan(value.Offset)), value.Kind, data,
-                value.IsForRollback, value.Enum, value.Shape is null ? null : Convert.ToBase64String(value.Shape)));
+                IsUnused: false, value.Enum, value.Shape is null ? null : Convert.ToBase64String(value.Shape)));
         return [.. json.AsSpan(..^1), .. paths.Count > 1 ? ","u8 : [], .. "\"$exact\":"u8, .. entries, (byte)'}'];
     }
 
@@ -78,10 +78,10 @@ internal static class ExactValues
         Dictionary<int, ExactValue> found = [];
         foreach (ExactEntry entry in entries)
         {
-            (string path, uint checksum, ExactKind kind, string data, bool isForRollback, _, string? shape) = entry;
+            (string path, uint checksum, ExactKind kind, string data, bool isUnused, _, string? shape) = entry;
             foreach (int offset in offsets[path])
             {
-                if (isForRollback || ExactChecksums.Of(json[offset..]) != checksum) continue;
+                if (isUnused || ExactChecksums.Of(json[offset..]) != checksum) continue;
                 found[offset] = kind == ExactKind.Same
                     ? new(kind, [], offset, offsets[data].FirstOrDefault(-1))
                     : new(kind, Convert.FromBase64String(data), offset)
@@ -139,7 +139,6 @@ internal static class ExactValues
         $"[{JsonConvert.ToString(entry.Path)},{entry.Checksum},\"{entry.Kind}\",{JsonConvert.ToString(entry.Data)}"
         + (entry.Enum is not null ? $",\"Enum\",{JsonConvert.ToString(entry.Enum)}]"
             : entry.Shape is not null ? $",\"Shape\",\"{entry.Shape}\"]"
-            : entry.IsForRollback ? ",\"0.4.0\"]"
             : entry.Kind == ExactKind.Text ? ",\"0.6.0\"]"
             : "]");
 
@@ -151,7 +150,7 @@ internal static class ExactValues
             return entry[0].GetString() is { } path && data is not null
                 && (kind == ExactKind.Same || Base64.IsValid(data)) && Base64.IsValid(Extra("Shape"))
                 ? new(path, entry[1].GetUInt32(), kind, data,
-                    IsForRollback: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
+                    IsUnused: entry.GetArrayLength() == 5 && kind != ExactKind.Text,
                     Extra("Enum"), Extra("Shape"))
                 : throw new FormatException();
         }

@@ -27,7 +27,7 @@ internal sealed class LeafCodec<T>(
             writer.Keep(ExactKind.Value, bytes, enumType: value is Enum && copy is not Enum ? Name.Text : null);
         }
         write(writer.Output, (T)value);
-        // In an object member, version 0.3.0 would take a whole decimal for an integer.
+        // In an object member, Json.NET would take a whole decimal for an integer.
         if (declared != this && value is decimal { Scale: 0 }) writer.Output.Add(".0"u8);
     }
 

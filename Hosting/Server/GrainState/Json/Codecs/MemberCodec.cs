@@ -134,7 +134,7 @@ internal sealed class MemberCodec<T> : MemberCodec
         if ((Access.DefaultIsZero && IsExactDefault(value) ? _zeroBytes.Value : ToBinary(writer.Codecs, value)) is not { } exact)
         {
             if (IsExactDefault(value)) return;
-            // Version 0.4.0 takes the default from the list, and later ones this value.
+            // A read prefers this value to the default that the list names.
             writer.Output.Add(_label);
             if (Property.Converter is { } converter) writer.WriteByJsonNet(value!, typeof(T), converter);
             else WriteNested(writer, target, value);

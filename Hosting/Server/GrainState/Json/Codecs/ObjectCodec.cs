@@ -4,13 +4,13 @@ using Newtonsoft.Json.Serialization;
 namespace Orleans.Raft.Server;
 
 /// <summary>The codec of a class or struct with members.</summary>
-internal class ObjectCodec : Codec
+internal sealed class ObjectCodec : Codec
 {
     private const int MostOnStack = 256;
 
     private readonly Lazy<ClassMembers> _members;
 
-    protected ObjectCodec(JsonObjectContract contract, StateCodecs codecs) : base(contract.CreatedType, codecs)
+    private ObjectCodec(JsonObjectContract contract, StateCodecs codecs) : base(contract.CreatedType, codecs)
     {
         ((StateContracts)codecs.Json.Settings.ContractResolver).Makers.TryGetValue(contract, out ObjectMaker? maker);
         (Contract, Maker) = (contract, maker!);
@@ -25,19 +25,16 @@ internal class ObjectCodec : Codec
 
     public override bool IgnoresOtherMembers => true;
 
-    /// <summary>Json.NET names a nullable struct as such. Under that name, 0.4.0 reads no private members.</summary>
+    /// <summary>Json.NET names a nullable struct as such. One with private members gets its own name.</summary>
     protected override Type NamedType =>
         Type.IsValueType && Members.All.Any(member => member.Access.IsHidden) ? Type : Contract.UnderlyingType;
 
     /// <returns>Null for a type that this codec would not bring back whole.</returns>
     public static Codec? Create(JsonContract contract, StateCodecs codecs) =>
-        contract is not JsonObjectContract { InternalConverter: null, CreatedType: { IsAbstract: false } type } members
-        || type == typeof(object) || ContractRules.IsCustomized(members) ? null
-        : ContractRules.FillsParameters(members, mayLackMember: false)
-            && ContractRules.HoldsAll(members, codecs.Binary, member => member.WasAlwaysAssigned) ? new ObjectCodec(members, codecs)
-        : MemberIds.IsOwn(type) && ContractRules.FillsParameters(members, mayLackMember: true)
-            && ContractRules.HoldsAll(members, codecs.Binary, member => member.CanAssign) ? new GuardedCodec(members, codecs)
-        : null;
+        contract is JsonObjectContract { InternalConverter: null, CreatedType: { IsAbstract: false } type } members
+        && type != typeof(object) && !ContractRules.IsCustomized(members) && BringsBack(members, codecs.Binary)
+            ? new ObjectCodec(members, codecs)
+            : null;
 
     public override void Write(StateWriter writer, object value, Codec declared)
     {
@@ -65,6 +62,13 @@ internal class ObjectCodec : Codec
     {
         for (int i = 0; i < callbacks.Count; i++) callbacks[i](target, Codecs.Json.Settings.Context);
     }
+
+    /// <summary>Only an application's own class may need more than Json.NET does by itself.</summary>
+    private static bool BringsBack(JsonObjectContract contract, BinaryValues binary) =>
+        (ContractRules.FillsParameters(contract, mayLackMember: false)
+            && ContractRules.HoldsAll(contract, binary, member => member.WasAlwaysAssigned))
+        || (MemberIds.IsOwn(contract.CreatedType) && ContractRules.FillsParameters(contract, mayLackMember: true)
+            && ContractRules.HoldsAll(contract, binary, member => member.CanAssign));
 
     private void WriteDefaults(JsonOutput output, ReadOnlySpan<bool> isDefault)
     {

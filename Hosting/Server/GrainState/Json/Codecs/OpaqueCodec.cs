@@ -40,13 +40,12 @@ internal sealed class OpaqueCodec(JsonContract contract, StateCodecs codecs) : C
         else if (trial?.Loses(mayBeBinary) != true) writer.WriteByJsonNet(value, declared.Type);
         else
         {
-            writer.WriteAndKeep(mayBeBinary ? writer.Codecs.ExactCopyOf(value) : null, isForRollback: false,
+            writer.WriteAndKeep(mayBeBinary ? writer.Codecs.ExactCopyOf(value) : null,
                 () => writer.WriteByJsonNet(value, declared.Type));
         }
     }
 
-    /// <summary>Writes a value that Json.NET cannot read. Earlier versions fail on it, and so do not erase
-    /// it.</summary>
+    /// <summary>Writes a value that Json.NET cannot read.</summary>
     /// <exception cref="ArgumentException">The binary serializer cannot keep it either.</exception>
     public static void WriteUnreadable(StateWriter writer, object value, Codec declared, string reason)
     {

@@ -66,19 +66,16 @@ internal sealed class StateCodecs
             ?? settings.Converters.FirstOrDefault(one => one.CanConvert(type)),
         Json.Settings);
 
-    /// <summary>The value in Orleans' binary format; null if that fails, or would show what the application hides.
+    /// <summary>
+    /// The value in Orleans' binary format. Null if that fails, would show what the application hides, or loses
+    /// something, such as a member without an id.
     /// </summary>
-    public byte[]? CopyOf(object value, out bool isExact)
+    public byte[]? ExactCopyOf(object value)
     {
         var comparison = new StoredComparison(this, isBinary: true);
-        byte[]? bytes = Binary.TryWrite(value, out object? copy);
-        isExact = bytes is not null && comparison.FindLostMember(value, copy) is null;
-        return comparison.MetHidden ? null : bytes;
+        return Binary.TryWrite(value, out object? copy) is { } bytes && comparison.FindLostMember(value, copy) is null
+            && !comparison.MetHidden ? bytes : null;
     }
-
-    /// <summary>Like <see cref="CopyOf"/>, but also null if the copy loses something, such as a member without an id.
-    /// </summary>
-    public byte[]? ExactCopyOf(object value) => CopyOf(value, out bool isExact) is { } bytes && isExact ? bytes : null;
 
     /// <summary>Learns what later builds call this build's classes, so that it can read the states that they write.
     /// </summary>

@@ -31,8 +31,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 
     public ReadOnlyMemory<byte> Stored => stored;
 
-    /// <summary>If set, gets the value of each <c>$json</c>, by the offset of its binary copy.</summary>
-    public Dictionary<int, object?>? Copies { get; init; }
+    /// <summary>If set, gets the offset of each binary copy that lies beside a <c>$json</c>.</summary>
+    public HashSet<int>? Copies { get; init; }
 
     public static Utf8JsonReader Open(ReadOnlySpan<byte> json)
     {

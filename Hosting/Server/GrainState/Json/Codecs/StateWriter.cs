@@ -40,12 +40,6 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>Whether this is inside a computed member, which need not read back.</summary>
     public bool IsComputed { get; set; }
 
-    /// <summary>Whether this is inside <c>$json</c>, which 0.4.0 skips.</summary>
-    public bool IsInCopy { get; set; }
-
-    /// <summary>Whether the state has a <c>$json</c> so far.</summary>
-    public bool HasCopy { get; set; }
-
     /// <inheritdoc cref="WrittenState.IsInDoubt"/>
     public bool IsInDoubt { get; set; }
 
@@ -117,14 +111,14 @@ internal sealed class StateWriter : IReferenceResolver
     public void Show(MemberCodec member, object target)
     {
         (int length, int ids, int exact) = (Output.Length, _ids.Count, _exact.Count);
-        (int, MemberCodec?, int, bool) before = (_depth, Member, MemberDepth, IsInCopy);
+        (int, MemberCodec?, int) before = (_depth, Member, MemberDepth);
         try
         {
             member.Write(this, target);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException && member.Access.KeptBy(target) is null)
         {
-            (Output.Length, IsComputed, (_depth, Member, MemberDepth, IsInCopy)) = (length, false, before);
+            (Output.Length, IsComputed, (_depth, Member, MemberDepth)) = (length, false, before);
             foreach ((object value, _) in _ids.Count > ids ? _ids.Where(one => one.Value > ids) : [])
                 _ids.Remove(value);
             foreach ((object list, _) in Lists.Where(one => one.Value.Offset >= length)) Lists.Remove(list);
@@ -183,16 +177,16 @@ internal sealed class StateWriter : IReferenceResolver
 
     /// <summary>Writes a value, and keeps a binary copy of it.</summary>
     /// <param name="copy">Null if Orleans' binary serializer cannot keep it either.</param>
-    public void WriteAndKeep(byte[]? copy, bool isForRollback, Action write)
+    public void WriteAndKeep(byte[]? copy, Action write)
     {
         (int offset, int after) = (Output.Length, _ids.Count);
         write();
         if (copy is null) IsInDoubt = true;
         else
         {
-            _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count), isForRollback)
+            _exact.Add(new(ExactKind.Value, copy, offset, 0, Output.Length, (after, _ids.Count))
             {
-                Shape = isForRollback ? null : BinaryShape.Of(Codecs, copy),
+                Shape = BinaryShape.Of(Codecs, copy),
             });
         }
     }
@@ -234,7 +228,7 @@ internal sealed class StateWriter : IReferenceResolver
 
     private void Clear()
     {
-        (Output.Length, _mustRepeat, HasCopy, IsInDoubt) = (0, false, false, false);
+        (Output.Length, _mustRepeat, IsInDoubt) = (0, false, false);
         Output.Replaced.Clear();
         _ids.Clear();
         _exact.Clear();
@@ -254,7 +248,6 @@ internal sealed class StateWriter : IReferenceResolver
     /// <summary>A binary copy would part its value from the objects that it shares with the rest of the state.</summary>
     private ExactValue[] CollectExact()
     {
-        _exact.RemoveAll(value => value.IsForRollback && SharesObject(value));
         IsInDoubt |= _exact.RemoveAll(SharesObject) > 0;
         foreach ((int offset, string text) in Output.Replaced)
         {

@@ -46,16 +46,11 @@ internal readonly record struct WrittenState(
             + "an [Id] for each member. Or give the member a converter, or [JsonIgnore] if it need not be stored.");
     }
 
-    /// <summary>Whether the JSON can take a binary copy of the whole state. With an application's own settings, 0.5.0
-    /// skips the copy. So the copy must not make a state pass whose write 0.5.0 refuses.</summary>
-    private bool HasRoom(StateCodecs codecs, object state)
-    {
-        (byte[] json, Type declared) = (Json, Declared);
-        return codecs.IsCompiled || (json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
+    /// <summary>Whether the JSON can take a binary copy of the whole state.</summary>
+    private bool HasRoom(StateCodecs codecs, object state) =>
+        codecs.IsCompiled || (Json is [(byte)'{', .., (byte)'}'] && state is not IEnumerable
             && codecs.Of(state.GetType()).IgnoresOtherMembers
-            && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore
-            && ApplicationCode.FailureOf(() => codecs.Json.ReadTrial(json, declared)) is null);
-    }
+            && codecs.Json.Settings.MissingMemberHandling == MissingMemberHandling.Ignore);
 
     /// <summary>A member that an <c>[OnDeserialized]</c> method changes is not lost if it reads back without that
     /// method.</summary>
@@ -70,13 +65,13 @@ internal readonly record struct WrittenState(
     }
 
     /// <summary>An object or a list takes <c>$exact</c> as its last member. Any other state becomes the <c>$json</c> of
-    /// an object, and so does a list that contains itself. Only 0.4.0 reads the binary copy beside that.</summary>
+    /// an object, and so does a list that contains itself.</summary>
     private byte[] Join(StateCodecs codecs, ExactValue[] exact)
     {
         if (!codecs.IsCompiled || (Json is [(byte)'{', ..] && codecs.Of(State!.GetType()).IgnoresOtherMembers
             && !exact.Any(one => one is { Kind: ExactKind.Same, SameAs: 0 }))) return ExactValues.Append(Json, exact);
         var output = new JsonOutput();
-        BytesCodec.BeginJson(output, codecs.ExactCopyOf(State!) ?? []);
+        BytesCodec.BeginJson(output);
         int shift = output.Length;
         return ExactValues.Append([.. output.Written, .. Json, (byte)'}'],
             exact.Select(one => one with { Offset = one.Offset + shift, SameAs = one.SameAs + shift }));

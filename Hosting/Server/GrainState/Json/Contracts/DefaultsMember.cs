@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// and then those which are null. Orleans' settings leave them out, so they would read back as initial values.
 /// </summary>
 /// <remarks>Writing the values themselves would not do: Orleans' converters, such as those of grain references and
-/// addresses, cannot read null, and silos of 0.2.0 must be able to read the state.</remarks>
+/// addresses, cannot read null, and Orleans' own serializer must be able to read the state.</remarks>
 internal sealed class DefaultsMember(StateMember[] members) : IValueProvider
 {
     /// <summary>Ends the zeros. The lists of 0.3.0 and 0.4.0 lack it.</summary>

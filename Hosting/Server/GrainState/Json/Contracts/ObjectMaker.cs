@@ -22,7 +22,7 @@ internal sealed partial class ObjectMaker
     private readonly bool _needsTwin, _onlyStores;
     private readonly Lazy<ConditionalWeakTable<object, List<StateMember>>?> _assigned;
 
-    /// <param name="warn">Hears of a constructor that throws. Null for a trial, where it decides, as in 0.4.0.</param>
+    /// <param name="warn">Hears of a constructor that throws. Null for a trial, which then fails.</param>
     public ObjectMaker(JsonObjectContract contract, StateMember[] members, Action<Type, Exception>? warn)
     {
         (_type, _members, _warn) = (contract.CreatedType, members, warn);

@@ -12,7 +12,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells Json.NET how to write and read a state so that every stored member gets its value back.</summary>
 /// <param name="resolver">The application's resolver, whose contracts are completed.</param>
 /// <param name="reads">Whether the contracts are for reading or for writing.</param>
-/// <param name="warn">Hears of a constructor that throws. Null for a trial, which reads as 0.4.0 does.</param>
+/// <param name="warn">Hears of a constructor that throws. Null for a trial; see <see cref="JsonNet.ReadTrial"/>.</param>
 internal sealed class StateContracts(IContractResolver resolver, JsonSerializerSettings settings, bool reads,
     Action<Type, Exception>? warn = null) : DefaultContractResolver
 {
@@ -166,7 +166,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
             contract.Properties.Remove(member.Property);
             contract.Properties.Add(member.Property);
         }
-        // With an application's resolver, 0.4.0 does not know this member.
+        // With these settings, Orleans' own serializer would refuse this member, or keep it as extension data.
         if (IsUsual || reads || (contract.ExtensionDataSetter is null
             && (contract.MissingMemberHandling ?? settings.MissingMemberHandling) == MissingMemberHandling.Ignore))
             contract.Properties.Add(DefaultsMember.Create(contract.UnderlyingType, members));

@@ -20,7 +20,7 @@ internal sealed class StateMember : IValueProvider
     private readonly bool _showsUnstored;
 
     /// <param name="isConverted">Whether a converter reads the member's value.</param>
-    /// <param name="isTrial">Whether the member is assigned as 0.4.0 does it.</param>
+    /// <param name="isTrial">Whether the member is for <see cref="JsonNet.ReadTrial"/>.</param>
     public StateMember(JsonProperty property, JsonObjectContract contract, bool isConverted, bool isTrial)
     {
         (Property, _inner, IsWanted) = (property, property.ValueProvider!, property.ShouldSerialize);
@@ -82,7 +82,7 @@ internal sealed class StateMember : IValueProvider
     /// <summary>Whether the member has an id, and is not public.</summary>
     public bool IsHidden { get; }
 
-    /// <summary>Whether earlier releases assign the member too. That decides how it is written.</summary>
+    /// <summary>Whether a trial assigns the member too. That decides how it is written.</summary>
     public bool WasAlwaysAssigned { get; }
 
     public bool CanAssign => _assign is not null;

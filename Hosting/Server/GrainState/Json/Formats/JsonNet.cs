@@ -89,7 +89,7 @@ internal sealed class JsonNet
     }
 
     /// <param name="existing">The member's initial value, if that is to be filled.</param>
-    /// <param name="isTrial">Whether a write is checked. Constructors must then work, so that 0.4.0 can read it.</param>
+    /// <param name="isTrial">See <see cref="ReadTrial"/>.</param>
     /// <inheritdoc cref="Write"/>
     public object? Read(ReadOnlySpan<byte> json, Type declared, IReferenceResolver? references = null,
         JsonConverter? converter = null, object? existing = null, bool isTrial = false)
@@ -115,7 +115,10 @@ internal sealed class JsonNet
         return holder.Value;
     }
 
-    /// <summary>Reads what was just written, as a check.</summary>
+    /// <summary>
+    /// Reads what was just written, as a check. A trial is stricter and cheaper than a read: it fails if a constructor
+    /// throws, and does not repair what a constructor or a setter has changed. Such a value gets a binary copy.
+    /// </summary>
     public object? ReadTrial(byte[] json, Type declared) => LargeStack.IfNeeded(() => Read(json, declared, isTrial: true));
 
     /// <summary>Json.NET uses the contract of a nullable type only for a member or an item.</summary>
