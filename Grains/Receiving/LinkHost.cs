@@ -6,15 +6,10 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Grains;
 
 /// <summary>Connects the direct links to this silo's node, which has the silo's name.</summary>
+/// <remarks>Requests on a link do not pass <see cref="OldSiloGuard"/>.</remarks>
 internal sealed class LinkHost(SiloNodes nodes, NodePlaces places, SiloVersions versions, IClusterMembershipService membership,
     SiloTransportClient transports, ILocalSiloDetails self, ILogger<DirectLinks> logger) : ILinkHost
 {
-    /// <summary>
-    /// The feature level of the first silos with links. No level is higher yet. With one, requests must pass
-    /// <see cref="OldSiloGuard"/> here too.
-    /// </summary>
-    private const int LinksLevel = 3;
-
     private readonly NodeName _node = new(nodes.SiloName);
 
     public NodeLoop Loop => nodes.Loop;
@@ -27,8 +22,8 @@ internal sealed class LinkHost(SiloNodes nodes, NodePlaces places, SiloVersions 
 
     public async Task<LinkInvitation?> AskForInvitationAsync(SiloAddress silo)
     {
-        // An older silo would log an error for the unknown call. One without the store has the highest level.
-        if (versions.Levels.GetValueOrDefault(silo) is < LinksLevel or int.MaxValue) return null;
+        // The silo's manifest must have arrived. A silo without the store has the highest level.
+        if (versions.Levels.GetValueOrDefault(silo) is < FeatureLevel.Floor or int.MaxValue) return null;
         using Activity? hidden = OwnTraffic.Hide();
         return await transports.Of(silo).InviteToLink(self.SiloAddress, LinkMessage.Version);
     }

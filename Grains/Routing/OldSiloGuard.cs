@@ -52,7 +52,7 @@ internal sealed class OldSiloGuard(SiloVersions versions, Router router)
                 : null;
         }
         // The sender has only just started. It repeats the request, and its manifest arrives meanwhile.
-        return ClusterLevel >= KnowsVersionsAttribute.LastImmediate && HasOldStateKeys(batch)
+        return ClusterLevel >= FeatureLevel.Ranges && HasOldStateKeys(batch)
             ? "the leader's silo does not know this silo's version yet"
             : null;
     }
