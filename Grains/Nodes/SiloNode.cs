@@ -141,6 +141,7 @@ internal sealed class SiloNode : IAsyncDisposable
 
     internal async Task OpenStoreAsync()
     {
+        _ = Task.Run(ControlJson.Prepare);
         _store = await StoreNode.StartAsync(_entrance.Complete(new StoreNodeOptions
         {
             Name = Name,

@@ -188,6 +188,7 @@ public sealed partial class EmbeddedCluster
     private async Task<StoreNode> RunNodeAsync(OpenedNode opened, IReadOnlyList<NodeName>? members)
     {
         NodeName name = opened.Name;
+        _ = Task.Run(ControlJson.Prepare);
         StoreNode node = await StoreNode.StartAsync(new StoreNodeOptions
         {
             Name = name,

@@ -41,6 +41,8 @@ public sealed class Simulation
     private readonly StateClients? _states;
     private readonly StreamWorld? _streams;
     private readonly ShippingWorld? _shipping;
+    private readonly TimeSpan _upgradeEndsAt;
+    private int _oldControlFrames, _controlRecords;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -49,6 +51,7 @@ public sealed class Simulation
         _options = options;
         _schedule = FaultSchedule.Draw(options);
         _random = new Random(unchecked((int)(options.Seed ^ 0x51a7)));
+        if (options.Has(Features.Upgrade)) _upgradeEndsAt = options.Duration * (1 + (options.Seed % 4)) / 4;
         var engines = new EngineMix(options);
         FaultPoints faults = options.Bug is { } bug ? new FaultPoints(bug) : default;
         var listed = new ListedBackups();
@@ -73,7 +76,7 @@ public sealed class Simulation
             },
             Client = new KvClientOptions { Timeout = TimeSpan.FromSeconds(1.5) },
             Controller = DrawController(),
-            PerNode = listed.GiveTo,
+            PerNode = node => listed.GiveTo(node) with { LevelLimit = FindLevelLimit },
         });
         _cluster.EngineLatency = () => engines.WaitAsync(_cluster.Time);
         _trace = new SimulationTrace(_cluster.Time, listener);
@@ -122,6 +125,7 @@ public sealed class Simulation
     {
         ReportInterval = TimeSpan.FromMilliseconds(200),
         DecisionInterval = TimeSpan.FromMilliseconds(300),
+        KeepFormatsFor = TimeSpan.Zero,
         SelfRepair = _options.Has(Features.Platform)
             ? new SelfRepairOptions { GoneAfterStop = TimeSpan.FromSeconds(3), ForgetAfter = TimeSpan.FromSeconds(15) }
             : null,
@@ -134,6 +138,9 @@ public sealed class Simulation
             ImbalanceBytesTolerated = 16 << 10,
         },
     };
+
+    private int FindLevelLimit() =>
+        _cluster.Time.Now < _upgradeEndsAt ? FeatureLevel.Floor : FeatureLevel.Highest.Number;
 
     /// <param name="listener">Is called for every event as it happens.</param>
     public static SimulationResult Run(SimulationOptions options, Action<string>? listener = null)
@@ -209,11 +216,26 @@ public sealed class Simulation
         }
     }
 
-    private void NoteSent(NodeName from, ReadOnlyMemory<byte> frame) => ReadMessages(frame, (address, message) =>
+    private void NoteSent(NodeName from, ReadOnlyMemory<byte> frame)
     {
-        _invariants.NoteSent(from, address, message);
-        _faults.NoteSent(from, message);
-    });
+        if (ControlFrame.IsControlFrame(frame.Span)) NoteControlFrame(from, frame.Span);
+        ReadMessages(frame, (address, message) =>
+        {
+            _invariants.NoteSent(from, address, message);
+            _faults.NoteSent(from, message);
+        });
+    }
+
+    private void NoteControlFrame(NodeName from, ReadOnlySpan<byte> frame)
+    {
+        if (!ControlFrame.HoldsRecord(frame))
+        {
+            _oldControlFrames++;
+            return;
+        }
+        _controlRecords++;
+        if (_cluster.Time.Now < _upgradeEndsAt) NoteViolation($"{from} sent a record that version 0.7.0 cannot read");
+    }
 
     private void NoteSentByEarlier(NodeName from, ReadOnlyMemory<byte> frame) => ReadMessages(frame,
         (address, message) => _invariants.NoteSentByEarlier(from, address, message));
@@ -354,6 +376,7 @@ public sealed class Simulation
             .. WorkOf(Features.RangeDeletes, ("range deletes", _ranges.Deletes), ("counts", _ranges.Counts)),
             .. WorkOf(Features.Views, ("view loads", _views.Loads), ("view barriers", _views.Barriers),
                 ("view changes", _views.Changes)),
+            .. WorkOf(Features.Upgrade, ("old control frames", _oldControlFrames), ("control records", _controlRecords)),
             .. WorkOf(Features.Fills, ("restores", _fills.Restores))]),
         FramesDelivered = _cluster.Network.Delivered,
         FramesDropped = _cluster.Network.Dropped,

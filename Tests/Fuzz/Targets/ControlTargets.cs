@@ -1,16 +1,23 @@
 using System.Buffers.Binary;
+using System.Text;
+using System.Text.Json.Nodes;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Fuzz;
 
 /// <summary>The frames between nodes and the cluster's controller.</summary>
-internal sealed class ControlFrameTarget : FuzzTarget
+/// <param name="isOld">Whether they have the form of <see cref="OldControlFrame"/>.</param>
+internal sealed class ControlFrameTarget(bool isOld) : FuzzTarget
 {
     private const int ChecksumAt = 4;
     private const int CheckedFrom = 8;
+    private const int HeaderBytes = CheckedFrom + 1 + (3 * 16);
 
-    public override string Name => "control-frame";
+    private static readonly string[] s_values =
+        ["null", "{}", "[]", "[null]", "[{}]", "\"\"", "-1", "99", "1e99", "true"];
+
+    public override string Name => isOld ? "old-control-frame" : "control-frame";
 
     public override bool IsChecksummed => true;
 
@@ -18,8 +25,10 @@ internal sealed class ControlFrameTarget : FuzzTarget
     {
         var address = new FrameHeader(
             new ClusterId(random.Guid()), new StoreId(random.Guid()), new StoreId(random.Guid()));
-        return ControlFrame.Encode(address, random.Below(17) switch
+        ControlMessage message = random.Below(19) switch
         {
+            18 => new SpaceNotice(random.Of(Enum.GetValues<SpaceState>())),
+            17 => new RecoveryMessage(random.Number(), random.OneIn(2), random.Bytes(40)),
             16 => new StrainNotice(random.OneIn(2), random.OneIn(2)),
             15 => new Probe(random.Number(), random.OneIn(2) ? null : new TimeSpan(random.Below(int.MaxValue))),
             14 => new ProbeEcho(random.Number(), random.OneIn(2) ? null : new TimeSpan(random.Below(int.MaxValue))),
@@ -39,7 +48,27 @@ internal sealed class ControlFrameTarget : FuzzTarget
             10 => new Newcomer(AnyNode(random), new ReplicaId(random.Number()), random.Number()),
             11 => new Introduction([.. Enumerable.Range(0, random.Below(4)).Select(_ => new FormationNode(AnyNode(random), new StoreId(random.Guid())))]),
             _ => new Redirect(random.OneIn(2) ? AnyNode(random) : null, FuzzFormation.Descriptor(random)),
-        });
+        };
+        byte[] old = OldControlFrame.Encode(address, message);
+        if (isOld) return old;
+        // A record must carry all that the old form does.
+        byte[] frame = ControlFrame.Encode(address, message);
+        if (ControlFrame.TryDecode(frame, out _, out ControlMessage? read) == FrameStatus.Ok)
+            RequireSame(old, OldControlFrame.Encode(address, read!));
+        return frame;
+    }
+
+    /// <summary>Most damage to a record is done to its text, so that the block's length still fits.</summary>
+    public override byte[] Mutate(FuzzRandom random, byte[] input, byte[] other)
+    {
+        if (isOld || random.OneIn(4)) return base.Mutate(random, input, other);
+        var reader = new ByteReader(input.AsSpan(HeaderBytes));
+        if (!reader.TryBlock(out ReadOnlySpan<byte> json) || !reader.TryBlock(out ReadOnlySpan<byte> bulk))
+            return base.Mutate(random, input, other);
+        var frame = new ByteBuffer();
+        frame.Block(random.OneIn(2) ? base.Mutate(random, json.ToArray(), other) : ReplaceValue(random, json));
+        frame.Block(bulk);
+        return [.. input[..HeaderBytes], .. frame.Written];
     }
 
     public override byte[] Repair(byte[] input)
@@ -62,11 +91,38 @@ internal sealed class ControlFrameTarget : FuzzTarget
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.Content is not (FrameHeader address, ControlMessage message)) return;
-        RequireSame(input, ControlFrame.Encode(address, message));
+        if (!ControlFrame.HoldsRecord(input))
+        {
+            RequireSame(input, OldControlFrame.Encode(address, message));
+            return;
+        }
+        // A record has many spellings, but one that was accepted must survive another trip.
+        byte[] again = ControlFrame.Encode(address, message);
+        if (ControlFrame.TryDecode(again, out _, out ControlMessage? read) != FrameStatus.Ok)
+            throw new FindingException("the input was accepted, but not after it was encoded again");
+        RequireSame(again, ControlFrame.Encode(address, read!));
+        // This encoder touches every member, so it fails at a null that the reader has let through.
+        OldControlFrame.Encode(address, message);
     }
 
     // A group takes only a few bytes in the input, but becomes a report with its own descriptor and lists.
-    public override long AllocationBound(int inputLength) => 8_000 + (80L * inputLength);
+    // The reader of records throws at bad input, and each stack trace takes some kilobytes.
+    public override long AllocationBound(int inputLength) => (isOld ? 8_000 : 64_000) + (80L * inputLength);
+
+    /// <summary>Removes one value of a JSON text, or replaces it with one of another type or range.</summary>
+    private static byte[] ReplaceValue(FuzzRandom random, ReadOnlySpan<byte> json)
+    {
+        JsonNode root = JsonNode.Parse(json)!;
+        JsonNode[] nodes = [.. Below(root)];
+        JsonNode chosen = random.Of(nodes);
+        if (chosen.Parent is JsonObject parent && random.OneIn(3)) parent.Remove(chosen.GetPropertyName());
+        else chosen.ReplaceWith(JsonNode.Parse(random.Of(s_values)));
+        return Encoding.UTF8.GetBytes(root.ToJsonString());
+
+        static IEnumerable<JsonNode> Below(JsonNode node) =>
+            (node as JsonArray ?? (node as JsonObject)?.Select(member => member.Value) ?? [])
+            .OfType<JsonNode>().SelectMany(child => Below(child).Prepend(child));
+    }
 
     private static NodeReport Report(FuzzRandom random)
     {
@@ -104,6 +160,7 @@ internal sealed class ControlFrameTarget : FuzzTarget
         {
             MergeTroubles = random.OneIn(2) ? [] : [new MergeTrouble(new MergeId(random.Number() >> 1), random.Text(9))],
             Level = random.Below(3),
+            Engine = random.OneIn(3) ? null : (StoreEngine)random.Below(2),
         };
     }
 
@@ -173,7 +230,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             12 => new FinishUpgradeRequest
             {
                 Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches, FeatureLevel.Release060,
-                    FeatureLevel.Release070),
+                    FeatureLevel.Release070, FeatureLevel.Release080),
             },
             _ => new BalanceStatusRequest { WithAges = random.OneIn(2) },
         };

@@ -8,24 +8,35 @@ public sealed class ControlFrameTests
     private static readonly FrameHeader Address = new(new ClusterId(new Guid(1, 2, 3, new byte[8])),
         new StoreId(new Guid(4, 5, 6, new byte[8])), new StoreId(new Guid(7, 8, 9, new byte[8])));
 
-    public static TheoryData<string> Kinds() => [.. Messages.Keys];
+    public static TheoryData<string, bool> Kinds()
+    {
+        var kinds = new TheoryData<string, bool>();
+        foreach (string kind in Messages.Keys)
+        {
+            kinds.Add(kind, true);
+            kinds.Add(kind, false);
+        }
+        return kinds;
+    }
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Encoded_messages_round_trip(string kind)
+    public void Encoded_messages_round_trip(string kind, bool isOld)
     {
-        byte[] frame = ControlFrame.Encode(Address, Messages[kind]);
+        byte[] frame = Encode(isOld, Messages[kind]);
         Assert.True(ControlFrame.IsControlFrame(frame));
         Assert.Equal(FrameStatus.Ok, ControlFrame.TryDecode(frame, out FrameHeader address, out ControlMessage? read));
         Assert.Equal(Address, address);
         Assert.IsType(Messages[kind].GetType(), read);
-        Assert.Equal(frame, ControlFrame.Encode(address, read!));
+        Assert.Equal(frame, Encode(isOld, read!));
     }
 
-    [Fact]
-    public void Every_field_of_every_message_is_carried()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Every_field_of_every_message_is_carried(bool isOld)
     {
-        byte[] frame = ControlFrame.Encode(Address, Messages["orders"]);
+        byte[] frame = Encode(isOld, Messages["orders"]);
         ControlFrame.TryDecode(frame, out _, out ControlMessage? read);
         var orders = (Orders)read!;
         Assert.Equal(((Orders)Messages["orders"]).Nodes, orders.Nodes);
@@ -35,7 +46,7 @@ public sealed class ControlFrameTests
         Assert.Equal(["6b", null], orders.ToDo.OfType<SplitDecision>()
             .Select(o => o.Key is null ? null : Convert.ToHexStringLower(o.Key)));
         Assert.Equal([new GroupId(7), new GroupId(8)], orders.ToDo.OfType<SplitDecision>().Select(o => o.Child));
-        ControlFrame.TryDecode(ControlFrame.Encode(Address, Messages["report"]), out _, out read);
+        ControlFrame.TryDecode(Encode(isOld, Messages["report"]), out _, out read);
         var report = (NodeReport)read!;
         GroupReport group = report.Groups[0];
         Assert.Equal((7UL, 8UL, new MapRevision(new Term(3), 9), "zone-a", true),
@@ -49,34 +60,34 @@ public sealed class ControlFrameTests
         Assert.Equal(new MergeProgress(new(3), true, new(4), new(5)), group.Merges);
         Assert.Equal([new MergeTrouble(new(9), "too large")], report.MergeTroubles);
         Assert.Equal([new MergedGroup(new GroupId(8), new GroupId(2))], orders.Merged);
-        ControlFrame.TryDecode(ControlFrame.Encode(Address, Messages["part"]), out _, out read);
+        ControlFrame.TryDecode(Encode(isOld, Messages["part"]), out _, out read);
         MergeChunk chunk = ((MergePart)read!).Chunk;
         Assert.Equal(new GroupId(4), ((MergePart)read).Target);
         Assert.Equal((new MergeId(7), Group(3), 1L, 5L, 6u),
             (chunk.Merge, chunk.Source, chunk.OffsetBytes, chunk.TotalBytes, chunk.Checksum));
         Assert.Equal([1, 2, 3], chunk.Data.ToArray());
-        ControlFrame.TryDecode(ControlFrame.Encode(Address, Messages["reply"]), out _, out read);
+        ControlFrame.TryDecode(Encode(isOld, Messages["reply"]), out _, out read);
         Assert.Equal(Messages["reply"], read);
     }
 
-    /// <summary>Version 0.1.0 refuses a message that has extra bytes after the fields it knows.</summary>
+    /// <summary>Version 0.7.0 refuses a message that has extra bytes after the fields it knows.</summary>
     [Fact]
     public void Levels_are_encoded_so_that_older_nodes_can_read_the_report()
     {
         var report = (NodeReport)Messages["report"];
-        byte[] frame = ControlFrame.Encode(Address, report with { Level = 1 });
+        byte[] frame = OldControlFrame.Encode(Address, report with { Level = 1 });
         ControlFrame.TryDecode(frame, out _, out ControlMessage? read);
         Assert.Equal((1, report.MergeTroubles.Count), (((NodeReport)read!).Level, ((NodeReport)read).MergeTroubles.Count));
         // The feature level is encoded as a MergeTrouble, so older nodes read it as a problem with an unknown merge.
-        Assert.Equal(frame, ControlFrame.Encode(Address, report with
+        Assert.Equal(frame, OldControlFrame.Encode(Address, report with
         {
             MergeTroubles = [.. report.MergeTroubles, new MergeTrouble(new(ulong.MaxValue), "1")],
         }));
         var orders = (Orders)Messages["orders"];
-        int length = ControlFrame.Encode(Address, orders).Length;
+        int length = OldControlFrame.Encode(Address, orders).Length;
         foreach (int level in new[] { -1, 0, 1 })
         {
-            frame = ControlFrame.Encode(Address, orders with { Level = level });
+            frame = OldControlFrame.Encode(Address, orders with { Level = level });
             Assert.Equal(length + 1, frame.Length);
             ControlFrame.TryDecode(frame, out _, out read);
             Assert.Equal(level, ((Orders)read!).Level);
@@ -85,9 +96,9 @@ public sealed class ControlFrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void Every_flipped_bit_is_noticed(string kind)
+    public void Every_flipped_bit_is_noticed(string kind, bool isOld)
     {
-        byte[] frame = ControlFrame.Encode(Address, Messages[kind]);
+        byte[] frame = Encode(isOld, Messages[kind]);
         for (int bit = 0; bit < frame.Length * 8; bit++)
         {
             frame[bit / 8] ^= (byte)(1 << (bit % 8));
@@ -99,22 +110,24 @@ public sealed class ControlFrameTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void A_frame_that_is_cut_short_or_followed_by_more_is_refused(string kind)
+    public void A_frame_that_is_cut_short_or_followed_by_more_is_refused(string kind, bool isOld)
     {
-        byte[] frame = ControlFrame.Encode(Address, Messages[kind]);
+        byte[] frame = Encode(isOld, Messages[kind]);
         for (int length = 0; length < frame.Length; length++)
             Assert.NotEqual(FrameStatus.Ok, ControlFrame.TryDecode(Repaired(frame[..length]), out _, out _));
         Assert.Equal(FrameStatus.Malformed, ControlFrame.TryDecode(Repaired([.. frame, 0]), out _, out _));
     }
 
-    [Fact]
-    public void An_oversized_chunk_is_refused()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_oversized_chunk_is_refused(bool isOld)
     {
         var part = (MergePart)Messages["part"];
         foreach ((int bytes, FrameStatus status) in new[] { (0, FrameStatus.Ok), (1, FrameStatus.Malformed) })
         {
             MergeChunk chunk = part.Chunk with { Data = new byte[MergeContent.MaxChunkBytes + bytes] };
-            byte[] frame = ControlFrame.Encode(Address, part with { Chunk = chunk });
+            byte[] frame = Encode(isOld, part with { Chunk = chunk });
             Assert.Equal(status, ControlFrame.TryDecode(frame, out _, out _));
         }
     }
@@ -122,10 +135,10 @@ public sealed class ControlFrameTests
     [Fact]
     public void A_newer_version_and_an_unknown_kind_are_told_apart()
     {
-        byte[] frame = ControlFrame.Encode(Address, Messages["redirect"]);
-        frame[8] += 2;
+        byte[] frame = OldControlFrame.Encode(Address, Messages["redirect"]);
+        frame[8] += 3;
         Assert.Equal(FrameStatus.UnknownVersion, ControlFrame.TryDecode(Repaired(frame), out _, out _));
-        frame[8] -= 2;
+        frame[8] -= 3;
         frame[8 + 1 + 48] = 99;
         Assert.Equal(FrameStatus.UnknownType, ControlFrame.TryDecode(Repaired(frame), out _, out _));
     }
@@ -133,7 +146,7 @@ public sealed class ControlFrameTests
     [Fact]
     public void A_count_beyond_the_input_allocates_no_memory()
     {
-        byte[] frame = ControlFrame.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
+        byte[] frame = OldControlFrame.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
         // The number of groups is followed by four empty lists.
         frame = Repaired([.. frame[..^5], 0xff, 0xff, 0xff, 0x07, 0, 0, 0, 0]);
         var status = FrameStatus.Ok;
@@ -255,6 +268,9 @@ public sealed class ControlFrameTests
         ["redirect"] = new Redirect(new NodeName("node-2"), Group(0)),
         ["redirect nowhere"] = new Redirect(null, Group(0)),
     };
+
+    private static byte[] Encode(bool isOld, ControlMessage message) =>
+        isOld ? OldControlFrame.Encode(Address, message) : ControlFrame.Encode(Address, message);
 
     private static GroupDescriptor Group(uint id) => new(new GroupId(id), [1], [2, 3], 4, 5,
         [new ReplicaPlacement(new ReplicaId(1), new("node-1")), new ReplicaPlacement(new ReplicaId(2), new("node-2"))]);

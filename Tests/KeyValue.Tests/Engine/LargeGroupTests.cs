@@ -7,21 +7,33 @@ namespace Orleans.Raft.KeyValue.Tests;
 /// <summary>Groups on disk may grow larger than those in memory, and can still be copied under load.</summary>
 public sealed class LargeGroupTests
 {
-    [Fact]
-    public void Groups_split_at_the_larger_size_only_while_no_node_keeps_its_rows_in_memory()
+    [Theory]
+    [InlineData(FeatureLevel.Floor)]
+    [InlineData(FeatureLevel.NamedMessages)]
+    public void Groups_split_at_the_larger_size_only_while_no_node_keeps_its_rows_in_memory(int level)
     {
-        var stage = new EngineStage(nodes: 3, change: options => options with { Controller = new ControllerOptions() });
-        stage.Cluster.RunFor(Seconds(1));
-        Assert.All(stage.Cluster.Nodes.Values, node => Assert.True(node.Control!.AreAllOnDisk));
+        var stage = new EngineStage(nodes: 3, change: options => options with
+        {
+            Controller = new ControllerOptions(),
+            PerNode = node => node with { KnownLevel = level },
+        });
+        Assert.True(AreAllOnDisk());
 
-        stage.Cluster.CrashNode(stage.FirstNode);
-        stage.Cluster.RunFor(Seconds(1));
-        Assert.All(stage.Cluster.Nodes.Values, node => Assert.True(node.Control!.AreAllOnDisk));
+        NodeName other = stage.Cluster.Names.First(node => node != stage.Cluster.Leader(GroupId.Meta));
+        stage.Cluster.CrashNode(other);
+        Assert.True(AreAllOnDisk());
 
         stage.Engine = StoreEngine.Memory;
-        stage.Restart(stage.FirstNode);
-        stage.Cluster.RunFor(Seconds(1));
-        Assert.All(stage.Cluster.Nodes.Values, node => Assert.False(node.Control!.AreAllOnDisk));
+        stage.Restart(other);
+        Assert.False(AreAllOnDisk());
+        Assert.NotEqual(other, stage.Cluster.Leader(GroupId.Meta));
+
+        bool AreAllOnDisk()
+        {
+            stage.Cluster.RunFor(Seconds(2));
+            ClusterController controller = stage.Cluster.Nodes[stage.Cluster.Leader(GroupId.Meta)].Control!.Controller;
+            return controller.AreAllOnDisk(controller.Registry!);
+        }
     }
 
     [Theory]

@@ -32,6 +32,9 @@ public enum Features
 
     /// <summary>Clients keep live views of keys that others write.</summary>
     Views = 1 << 8,
+
+    /// <summary>The nodes keep the formats of the previous release for a part of the run, and then switch.</summary>
+    Upgrade = 1 << 9,
 }
 
 /// <summary>Where the nodes with disks keep their rows.</summary>

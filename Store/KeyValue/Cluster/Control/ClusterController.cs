@@ -38,8 +38,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             int nodes = Math.Max(1, _registry?.Nodes.Values.Count(entry => entry.Row.Intent == NodeIntent.Member) ?? 0);
             PlacementOptions placement = options.Placement.ForNodes(nodes);
-            return !node.AreAllOnDisk ? placement
-                : _registry is not { } registry ? placement.OnDisk()
+            return _registry is not { } registry || !AreAllOnDisk(registry) ? placement
                 // A split is for good, so a store whose size is not known yet counts as a large one.
                 : registry.Groups.Values.Any(group => group.Report is null) ? placement.OnDisk(long.MaxValue, nodes)
                 : placement.OnDisk(registry.Groups.Values.Sum(group => group.Report!.Bytes), nodes);
@@ -142,6 +141,11 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (!await node.ConfirmMetaAsync()) return false;
         lock (_lock) return ActiveRegistry()?.Controller == controller;
     }
+
+    /// <summary>Whether this node keeps its rows on disk, and knows of no node that keeps them in memory.</summary>
+    internal bool AreAllOnDisk(MetaRegistry registry) => node.Engine == StoreEngine.Disk
+        && !registry.Nodes.Values.Any(one => one is { Engine: StoreEngine.Memory, Row.Intent: not NodeIntent.Removed })
+        && (registry.Level >= FeatureLevel.NamedMessages || !node.HearsRowsInMemory);
 
     private static bool HasLearner(GroupReport group) => group.Descriptor.Replicas.Any(one => one.Role == ReplicaRole.Learner);
 

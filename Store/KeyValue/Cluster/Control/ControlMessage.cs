@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -6,7 +7,34 @@ namespace Orleans.Raft.KeyValue;
 /// A message between nodes and the controller. It is never retransmitted; if it is lost, the node's next report shows
 /// that.
 /// </summary>
-internal abstract record ControlMessage;
+/// <remarks>
+/// The names of kinds and members are on the wire (<see cref="ControlJson"/>). To add a member, declare it as nullable,
+/// or with a type whose default means "not told": that is what it holds if the sender is older. A new kind of message
+/// needs a new feature level, unless an older receiver may drop it.
+/// </remarks>
+[JsonDerivedType(typeof(NodeReport), "NodeReport")]
+[JsonDerivedType(typeof(Orders), "Orders")]
+[JsonDerivedType(typeof(Redirect), "Redirect")]
+[JsonDerivedType(typeof(Dismissal), "Dismissal")]
+[JsonDerivedType(typeof(MergePart), "MergePart")]
+[JsonDerivedType(typeof(MergeChanges), "MergeChanges")]
+[JsonDerivedType(typeof(MergeReply), "MergeReply")]
+[JsonDerivedType(typeof(StepsCall), "StepsCall")]
+[JsonDerivedType(typeof(StepsReply), "StepsReply")]
+[JsonDerivedType(typeof(Introduction), "Introduction")]
+[JsonDerivedType(typeof(Newcomer), "Newcomer")]
+[JsonDerivedType(typeof(SpaceNotice), "SpaceNotice")]
+[JsonDerivedType(typeof(RecoveryMessage), "RecoveryMessage")]
+[JsonDerivedType(typeof(NodeNotice), "NodeNotice")]
+[JsonDerivedType(typeof(Outlook), "Outlook")]
+[JsonDerivedType(typeof(StrainNotice), "StrainNotice")]
+[JsonDerivedType(typeof(Probe), "Probe")]
+[JsonDerivedType(typeof(ProbeEcho), "ProbeEcho")]
+internal abstract record ControlMessage
+{
+    /// <summary>Whether a message that has arrived keeps the rules that its types cannot express.</summary>
+    public virtual bool IsValid() => true;
+}
 
 /// <summary>A node's report on itself and on the groups that it leads.</summary>
 /// <param name="Boot">Changes with every start of the node.</param>
@@ -28,6 +56,11 @@ internal sealed record NodeReport(ulong Boot, ulong Number, MapRevision Map, str
 
     /// <summary>The highest <see cref="FeatureLevel"/> that the node knows.</summary>
     public int Level { get; init; }
+
+    /// <summary>Where the node keeps its rows; null in an <see cref="OldControlFrame"/>.</summary>
+    public StoreEngine? Engine { get; init; }
+
+    public override bool IsValid() => Level >= 0 && Groups.All(group => group is { Bytes: >= 0, Keys: >= 0 });
 }
 
 internal readonly record struct MergeTrouble(MergeId Merge, string Reason);
@@ -62,10 +95,12 @@ internal sealed record Orders(Term Controller, ulong Boot, ulong Number, ulong S
     public uint NextGroup { get; init; }
 
     /// <summary>
-    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null if the node or the
-    /// controller does not support levels.
+    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null if a controller
+    /// of 0.7.0 does not know yet whether the node supports levels.
     /// </summary>
     public int? Level { get; init; }
+
+    public override bool IsValid() => Level is null or >= -1 && Nodes.All(node => Enum.IsDefined(node.Intent));
 }
 
 /// <summary>Tells a node that the sender is not the controller, and where to ask instead.</summary>
@@ -83,13 +118,20 @@ internal sealed record Dismissal(IReadOnlyList<Decision> ToDo) : ControlMessage;
 /// <summary>
 /// A chunk of a frozen source's content, sent from its leader's node to the node of the target's leader.
 /// </summary>
-internal sealed record MergePart(GroupId Target, MergeChunk Chunk) : ControlMessage;
+internal sealed record MergePart(GroupId Target, MergeChunk Chunk) : ControlMessage
+{
+    public override bool IsValid() =>
+        Chunk is { OffsetBytes: >= 0, TotalBytes: >= 0, Data.Length: <= MergeContent.MaxChunkBytes };
+}
 
-/// <summary>Goes before the first <see cref="MergePart"/>, from level 5. It has no answer.</summary>
+/// <summary>Goes before the first <see cref="MergePart"/>. It has no answer.</summary>
 /// <param name="Content">See <see cref="NoteKind.MergedChanges"/>.</param>
-internal sealed record MergeChanges(GroupId Target, MergeId Merge, ReadOnlyMemory<byte> Content) : ControlMessage;
+internal sealed record MergeChanges(GroupId Target, MergeId Merge, ReadOnlyMemory<byte> Content) : ControlMessage
+{
+    public override bool IsValid() => Content.Length <= 2 * MergeContent.MaxChunkBytes;
+}
 
-/// <summary>The target's response to a chunk. Sent as one byte.</summary>
+/// <summary>The target's response to a chunk.</summary>
 internal enum MergeReplyStatus : byte
 {
     /// <summary>The target wants the chunk at <see cref="MergeReply.NextOffsetBytes"/>.</summary>
@@ -107,4 +149,7 @@ internal enum MergeReplyStatus : byte
 
 /// <summary>The answer to a <see cref="MergePart"/>.</summary>
 internal sealed record MergeReply(MergeId Merge, MergeReplyStatus Status, long NextOffsetBytes, string Text)
-    : ControlMessage;
+    : ControlMessage
+{
+    public override bool IsValid() => Enum.IsDefined(Status) && NextOffsetBytes >= 0;
+}

@@ -16,8 +16,11 @@ internal interface IControlNode
     /// <summary>The time on the node's monotonic clock.</summary>
     TimeSpan Now { get; }
 
-    /// <summary>Whether this node keeps its rows on disk, and knows of no node that keeps them in memory.</summary>
-    bool AreAllOnDisk => false;
+    /// <summary>Where this node keeps its rows.</summary>
+    StoreEngine Engine => StoreEngine.Memory;
+
+    /// <summary>Whether another node's liveness frames say that it keeps its rows in memory.</summary>
+    bool HearsRowsInMemory => false;
 
     /// <summary>The term in which this node's replica leads the meta group; null while it does not.</summary>
     Term? MetaTerm { get; }

@@ -185,6 +185,7 @@ internal sealed partial class MetaRegistry
         node.Number = report.Number;
         node.Map = report.Map;
         node.Level = report.Level;
+        node.Engine = report.Engine;
         node.Unready = [.. report.Unready.Select(replica => replica.Group)];
         if (node.Row.Zone != report.Zone) SetNode(node.Row with { Zone = report.Zone }, now);
         if (report.IsFull)

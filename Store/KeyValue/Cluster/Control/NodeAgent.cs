@@ -232,6 +232,7 @@ internal sealed class NodeAgent
         {
             MergeTroubles = _node.MergeTroubles(),
             Level = _node.KnownLevel,
+            Engine = _node.Engine,
         };
     }
 

@@ -39,4 +39,7 @@ internal sealed class NodeEntry(NodeRow row, TimeSpan now)
 
     /// <summary>The highest <see cref="FeatureLevel"/> that the node supports.</summary>
     public int Level { get; set; }
+
+    /// <inheritdoc cref="NodeReport.Engine"/>
+    public StoreEngine? Engine { get; set; }
 }

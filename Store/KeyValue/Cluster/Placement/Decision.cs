@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -7,9 +8,18 @@ namespace Orleans.Raft.KeyValue;
 /// decision as an order. A decision that names a version of the group applies only to that version.
 /// </summary>
 /// <param name="Reason">The reason, as shown to administrators.</param>
+[JsonDerivedType(typeof(AddLearnerDecision), "AddLearner")]
+[JsonDerivedType(typeof(PromoteDecision), "Promote")]
+[JsonDerivedType(typeof(RemoveReplicaDecision), "RemoveReplica")]
+[JsonDerivedType(typeof(TransferDecision), "Transfer")]
+[JsonDerivedType(typeof(SplitDecision), "Split")]
+[JsonDerivedType(typeof(RetireDecision), "Retire")]
+[JsonDerivedType(typeof(FreezeDecision), "Freeze")]
+[JsonDerivedType(typeof(AbandonDecision), "Abandon")]
+[JsonDerivedType(typeof(ThawDecision), "Thaw")]
 internal abstract record Decision(GroupId Group, string Reason)
 {
-    /// <summary>The reason of every decoded decision, because reasons are not sent over the network.</summary>
+    /// <summary>The reason of an order that has none of its own.</summary>
     internal const string OrderedReason = "the controller ordered it";
 
     /// <summary>A description of the change, without the reason.</summary>
@@ -20,7 +30,7 @@ internal abstract record Decision(GroupId Group, string Reason)
 
 /// <summary>Adds a learner: the first step of a move.</summary>
 /// <param name="InsteadOf">
-/// The node whose replica is removed once the learner has caught up, or null. It is not sent over the network.
+/// The node whose replica is removed once the learner has caught up, or null.
 /// </param>
 internal sealed record AddLearnerDecision(
     GroupId Group, ulong ConfigVersion, NodeName Node, NodeName? InsteadOf, string Reason) : Decision(Group, Reason)
@@ -43,7 +53,7 @@ internal sealed record RemoveReplicaDecision(GroupId Group, ulong ConfigVersion,
 {
     /// <summary>
     /// The node of a learner that is removed because it did not catch up in time, which also cancels its move. Null if
-    /// the removal has another reason. It is not sent over the network.
+    /// the removal has another reason.
     /// </summary>
     public NodeName? GaveUpOn { get; init; }
 
@@ -62,9 +72,10 @@ internal sealed record SplitDecision(GroupId Group, ulong RangeVersion, byte[]? 
     : Decision(Group, Reason)
 {
     /// <summary>The new group's id. The controller sets it just before it sends the decision.</summary>
+    [JsonInclude]
     internal GroupId Child { get; init; }
 
-    /// <summary>It is not sent over the network.</summary>
+    /// <summary>Only the controller knows it.</summary>
     internal SplitCause Cause { get; init; }
 
     public override string What => (Key is null ? "split" : $"split at {Convert.ToHexStringLower(Key)}")

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Orleans.Raft.KeyValue;
@@ -13,14 +12,3 @@ namespace Orleans.Raft.KeyValue;
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, IgnoreReadOnlyProperties = true,
     RespectNullableAnnotations = true, Converters = [typeof(DescriptorConverter)])]
 internal sealed partial class RecoveryJson : JsonSerializerContext;
-
-/// <summary>Serializes a descriptor in its usual binary encoding.</summary>
-internal sealed class DescriptorConverter : JsonConverter<GroupDescriptor>
-{
-    public override GroupDescriptor Read(
-        ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        GroupDescriptor.Decode(reader.GetBytesFromBase64());
-
-    public override void Write(Utf8JsonWriter writer, GroupDescriptor value, JsonSerializerOptions options) =>
-        writer.WriteBase64StringValue(value.Encode());
-}

@@ -9,19 +9,9 @@ namespace Orleans.Raft.KeyValue;
 /// u32; little-endian</code>
 /// </summary>
 /// <param name="BootNonce">Changes with every start of the sender.</param>
-/// <param name="Sequence">
-/// Starts at <see cref="InMemorySequence"/> or <see cref="OnDiskSequence"/> with every start of the sender, and grows
-/// by one per frame.
-/// </param>
+/// <param name="Sequence">Grows by one per frame. It begins anew with every start of the sender.</param>
 internal readonly record struct LivenessFrame(FrameHeader Header, ulong BootNonce, ulong Sequence)
 {
-    /// <summary>The first sequence number of a node that keeps its rows in memory. A node of 0.7.0 takes a lower one
-    /// for that of an older version.</summary>
-    public const ulong InMemorySequence = 0b110UL << 61;
-
-    /// <summary>The first sequence number of a node that keeps its rows on disk.</summary>
-    public const ulong OnDiskSequence = 0b111UL << 61;
-
     private const uint Magic = 0x564C_524F; // "ORLV"
     private const byte Version = 1;
     private const int CoveredBytes = 4 + 1 + 16 + 16 + 16 + 8 + 8;

@@ -14,7 +14,7 @@ internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INet
     private readonly Lock _lock = new();
     private readonly HashSet<NodeName> _underWay = [];
     private TimeSpan _next;
-    private ulong _sequence = isOnDisk ? LivenessFrame.OnDiskSequence : LivenessFrame.InMemorySequence;
+    private ulong _sequence = OldSequences.First(isOnDisk);
 
     public void Update(NodeDirectory nodes) => _peers = [.. nodes.Nodes.Where(node => node.Name != self.Name)];
 

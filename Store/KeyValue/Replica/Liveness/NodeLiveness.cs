@@ -198,7 +198,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 
         public bool WasAlive => _life is not null;
 
-        public bool HasRowsInMemory => WasAlive && _sequence < LivenessFrame.OnDiskSequence;
+        public bool HasRowsInMemory => WasAlive && OldSequences.IsInMemory(_sequence);
 
         public HashSet<INodeWatcher> Watchers { get; } = [];
 

@@ -60,6 +60,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The level of 0.8.0. No call or setting of an earlier release may switch it on.</summary>
     public const int Release080 = 7;
 
+    /// <summary>Control messages as records with named members.</summary>
+    public const int NamedMessages = Release080;
+
     /// <summary>
     /// The level of the previous release, which clients and providers take for granted. A cluster rises to it as soon
     /// as no running node is older. A higher level waits, so that the upgrade can be rolled back.

@@ -3,11 +3,11 @@ using System.Buffers.Text;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>
-/// The loads of a report's groups. Like the level, they travel as the problem of an impossible merge, which older
-/// controllers ignore. Its text is Base64 of, for each group: writes, reads, two flags, the verdict, and maybe a key.
-/// The upper half of the verdict's byte is the spanning tenths. A controller of 0.5.0 ignores a verdict that has them.
+/// The loads of a report's groups. Like the level, they travel as the problem of an impossible merge.
+/// Its text is Base64 of, for each group: writes, reads, two flags, the verdict, and maybe a key.
+/// The upper half of the verdict's byte is the spanning tenths.
 /// </content>
-internal static partial class ControlFrame
+internal static partial class OldControlFrame
 {
     private static readonly MergeId LoadsTag = new(ulong.MaxValue - 1);
 

@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <content>The encoding of merge reports, and of the content that one group sends to the other.</content>
-internal static partial class ControlFrame
+internal static partial class OldControlFrame
 {
     private static readonly MergeId LevelTag = new(ulong.MaxValue);
 
@@ -57,8 +57,7 @@ internal static partial class ControlFrame
 
     /// <summary>
     /// Writes the list of merge problems, and appends the node's feature level as a fake entry with an impossible merge
-    /// id. This keeps the format compatible: older versions reject a report with extra bytes, but ignore entries for
-    /// unknown merges.
+    /// id.
     /// </summary>
     private static void WriteTroubles(ByteBuffer buffer, NodeReport report)
     {
@@ -108,14 +107,14 @@ internal static partial class ControlFrame
         if (!reader.TryGroup(out GroupId target) || !TryMerge(ref reader, out MergeId merge)
             || !reader.TryDescriptor(out GroupDescriptor? source) || !reader.TryPositive(out long offset)
             || !reader.TryPositive(out long total) || !reader.TryUInt32(out uint checksum)
-            || !reader.TryBlock(out ReadOnlySpan<byte> data) || data.Length > MergeContent.MaxChunkBytes)
+            || !reader.TryBlock(out ReadOnlySpan<byte> data))
             return null;
         return new MergePart(target, new MergeChunk(merge, source, offset, total, checksum, data.ToArray()));
     }
 
     private static MergeChanges? ReadMergeChanges(ref ByteReader reader) =>
         reader.TryGroup(out GroupId target) && TryMerge(ref reader, out MergeId merge)
-        && reader.TryBlock(out ReadOnlySpan<byte> content) && content.Length <= 2 * MergeContent.MaxChunkBytes
+        && reader.TryBlock(out ReadOnlySpan<byte> content)
             ? new MergeChanges(target, merge, content.ToArray())
             : null;
 
