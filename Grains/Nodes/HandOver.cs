@@ -33,7 +33,7 @@ internal sealed class HandOver(NodeName node, ILogger logger, CancellationToken 
         var none = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Ended = Task.WhenAll(Ended, Task.Run(() => ContinueAsync(store, none), CancellationToken.None));
         await none.Task.WaitAsync(limit).Ended();
-        return none.Task.IsCompleted ? 0 : store.Replicas.Count(replica => replica.Status.Role == "leader");
+        return none.Task.IsCompleted ? 0 : store.Replicas.Count(replica => replica.Phase == ReplicaPhase.Leader);
     }
 
     private async Task ContinueAsync(StoreNode store, TaskCompletionSource none)

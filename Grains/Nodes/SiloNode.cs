@@ -136,7 +136,7 @@ internal sealed class SiloNode : IAsyncDisposable
     /// group.
     /// </summary>
     internal bool IsFailed(Replica replica) =>
-        replica.Status.Role == "failed" && FormedStore is { } store
+        replica.Phase == ReplicaPhase.Failed && FormedStore is { } store
             && ReferenceEquals(store.Find(replica.Group), replica);
 
     internal async Task OpenStoreAsync()

@@ -32,7 +32,8 @@ internal static class ClusterView
         foreach (GroupDescriptor descriptor in NewestDescriptors(formation, byGroup))
         {
             ReplicaView[] known = [.. byGroup[descriptor.Group]];
-            ReplicaStatus? leader = known.Select(r => r.Status).Where(s => s.Role == "leader").MaxBy(s => s.Term);
+            ReplicaStatus? leader =
+                known.Select(r => r.Status).Where(s => s.Phase == ReplicaPhase.Leader).MaxBy(s => s.Term);
             if (leader is not null && !IsFollowed(leader, known, descriptor)) leader = null;
             Term term = leader?.Term ?? known.Select(r => r.Status.Term).DefaultIfEmpty().Max();
             LogIndex commit = known.Select(r => r.Status.Commit).DefaultIfEmpty().Max();
@@ -91,6 +92,7 @@ internal static class ClusterView
 
     /// <summary>A replica that opens, has failed, campaigns or is in a later term does not help the leader.</summary>
     private static bool IsFollowed(ReplicaStatus leader, ReplicaView[] known, GroupDescriptor descriptor) =>
-        descriptor.HasMajority(node => known.Any(replica => replica.Status is { Role: "leader" or "follower" } status
+        descriptor.HasMajority(node => known.Any(replica =>
+            replica.Status is { Phase: ReplicaPhase.Leader or ReplicaPhase.Follower } status
             && status.Node == node && status.Term <= leader.Term));
 }

@@ -111,7 +111,8 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         {
             // A failed replica will never open again, so a removal notice deletes it now. Any other replica must be open
             // before it is removed, because a group that was split off from it may still need its log.
-            if (message is ReplicaRemoved && live is { Status.Role: "failed" }) node.Retire(address.Group, address.To);
+            if (message is ReplicaRemoved && live is { Phase: ReplicaPhase.Failed })
+                node.Retire(address.Group, address.To);
             else KeepOrDrop(sender, address, message);
         }
         else if (address.To <= node.Storage.FindReplica(address.Group).Removed)

@@ -253,7 +253,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             // A replica that waits for its first snapshot may already have been removed from its group.
             bool isUnready = replica.StopReason is null
                 ? replica.Leader is null || replica.IsFarBehind
-                : replica.Status.Role == "failed";
+                : replica.Phase == ReplicaPhase.Failed;
             if (isUnready || isOfMerged)
                 found.Add(new ReplicaSighting(replica.Group, replica.Id, replica.Descriptor.ConfigVersion));
         }

@@ -14,8 +14,7 @@ internal sealed class NodeLifeCycle
     private readonly NodeControl _control;
     private readonly ControllerOptions _options;
     private readonly Lock _lock = new();
-    private NodeNotice _notice;
-    private volatile bool _isFilled;
+    private Stage _stage;
     private TimeSpan _tellAt;
     private TimeSpan _answeredAt;
 
@@ -28,9 +27,26 @@ internal sealed class NodeLifeCycle
         (_node, _control, _options) = (node, control, options);
         bool isFounder = node.Formation.Nodes.Contains(new FormationNode(node.Name, node.Storage.StoreId));
         // A founder has its replicas from the start. One that has none may have been removed.
-        _isFilled = isFounder && node.OwnGroups.Count > 0;
-        _notice = new NodeNotice(IsStopping: false, IsNew: !isFounder && (node.Formation.FirstNewGroup is null || node.Formation.IsUnfilled));
+        _stage = isFounder && node.OwnGroups.Count > 0 ? Stage.Filled
+            : !isFounder && (node.Formation.FirstNewGroup is null || node.Formation.IsUnfilled) ? Stage.New
+            : Stage.Returned;
         _answeredAt = node.Now;
+    }
+
+    private enum Stage
+    {
+        /// <summary>The node has joined with an empty disk, and waits for its replicas.</summary>
+        New,
+
+        /// <summary>The node was a member before this start, and waits to hear that it lacks no replica.</summary>
+        Returned,
+
+        Filled,
+
+        Stopping,
+
+        /// <summary>The node stops before it was filled.</summary>
+        StoppingUnfilled,
     }
 
     /// <inheritdoc cref="StoreNode.WhyNotFilled"/>
@@ -42,7 +58,7 @@ internal sealed class NodeLifeCycle
             bool mayServe = !HasMetaMajority() && _node.OwnGroups.Count > 0;
             lock (_lock)
             {
-                return _isFilled || (mayServe && _notice is { IsNew: false, IsStopping: false }) ? null
+                return IsFilled || (mayServe && _stage == Stage.Returned) ? null
                     : _outlook?.WhyWait ?? "the controller has not answered yet";
             }
         }
@@ -61,19 +77,26 @@ internal sealed class NodeLifeCycle
 
     private NoticeBoard Notices => _control.Controller.Notices!;
 
+    private bool IsFilled => _stage is Stage.Filled or Stage.Stopping;
+
+    private bool IsStopping => _stage is Stage.Stopping or Stage.StoppingUnfilled;
+
+    private NodeNotice Notice => new(IsStopping, IsNew: _stage == Stage.New);
+
     private bool IsUnanswered => _node.Now - _answeredAt > PatienceIntervals * _options.ReportInterval;
 
     public void Tick(TimeSpan now)
     {
         NodeNotice notice;
+        bool isFilled;
         if (now < _tellAt) return;
         lock (_lock)
         {
             // A node that waits for an answer asks more often.
             _tellAt = now + (_outlook is null && !IsUnanswered ? _options.ReportInterval / 5 : _options.ReportInterval);
-            notice = _notice;
+            (notice, isFilled) = (Notice, IsFilled);
         }
-        if (_isFilled && _node.Formation.IsUnfilled) _control.Start(_node.RecordFilledAsync);
+        if (isFilled && _node.Formation.IsUnfilled) _control.Start(_node.RecordFilledAsync);
         foreach (FormationNode other in _node.Directory.Nodes) _control.Send(other.Name, notice);
         Notices.NoteMembers(_node.Directory, now);
         Notices.Keep(name => name == _node.Name || _node.Directory.Contains(name));
@@ -86,9 +109,12 @@ internal sealed class NodeLifeCycle
             _answeredAt = _node.Now;
             if (outlook.Seen is null) return;
             _whyNotRedundant = outlook.WhyNotRedundant;
-            if (outlook.Seen != _notice) return;
+            if (outlook.Seen != Notice) return;
             _outlook = outlook;
-            if (!_notice.IsStopping && outlook.WhyWait is null) NoteFilled();
+            if (IsStopping || outlook.WhyWait is not null) return;
+            // The notice changes, so the other nodes are told at once.
+            if (_stage == Stage.New) _tellAt = default;
+            _stage = Stage.Filled;
         }
     }
 
@@ -98,8 +124,8 @@ internal sealed class NodeLifeCycle
         TimeSpan end = _node.Now + limit;
         lock (_lock)
         {
-            if (!_notice.IsStopping) (_outlook, _tellAt) = (null, default);
-            _notice = new NodeNotice(IsStopping: true, IsNew: false);
+            if (!IsStopping) (_outlook, _tellAt) = (null, default);
+            _stage = IsFilled ? Stage.Stopping : Stage.StoppingUnfilled;
         }
         Tick(_node.Now);
         while (true)
@@ -114,13 +140,6 @@ internal sealed class NodeLifeCycle
             }
             await Task.Delay(_options.ReportInterval / 50, time, CancellationToken.None);
         }
-    }
-
-    // The caller holds the lock.
-    private void NoteFilled()
-    {
-        _isFilled = true;
-        if (_notice.IsNew) (_notice, _tellAt) = (_notice with { IsNew = false }, default);
     }
 
     private bool HasMetaMajority() =>

@@ -235,7 +235,7 @@ internal sealed partial class OwnReplicas(
         lock (nodeLock)
         {
             return _own.TryGetValue(group, out OwnReplica? own) && (_damaged.GetValueOrDefault(group) == own.Id
-                || (_open.Find(group) is { Status.Role: "failed" } open && open.Id == own.Id));
+                || (_open.Find(group) is { Phase: ReplicaPhase.Failed } open && open.Id == own.Id));
         }
     }
 

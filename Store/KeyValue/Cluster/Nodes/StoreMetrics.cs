@@ -62,7 +62,7 @@ internal sealed class StoreMetrics : IDisposable
     private void AddReplicaGauges()
     {
         Gauge("raft.replicas", "{replica}", static replicas => replicas.Count, "Replicas that are open.");
-        Gauge("raft.led_groups", "{group}", static replicas => replicas.Count(r => r.Status.Role == "leader"),
+        Gauge("raft.led_groups", "{group}", static all => all.Count(r => r.Phase == ReplicaPhase.Leader),
             "Groups that are led here.");
         Gauge("raft.leaderless_replicas", "{replica}",
             replicas => replicas.Count(r => r.StopReason is null && !_node.HasWorkingLeader(r)),

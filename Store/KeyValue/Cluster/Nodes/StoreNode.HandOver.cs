@@ -26,7 +26,7 @@ internal sealed partial class StoreNode
         int left = 0;
         foreach (Replica replica in Replicas)
         {
-            if (replica.StopReason is not null || replica.Status.Role != "leader") continue;
+            if (replica.Phase != ReplicaPhase.Leader) continue;
             if (!replica.Descriptor.Replicas.Any(place => MayLead(place, leaves))) continue;
             left++;
             if (_handedOver.TryGetValue(replica.Group, out TimeSpan until) && Now < until) continue;

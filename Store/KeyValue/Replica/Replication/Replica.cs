@@ -193,17 +193,12 @@ internal sealed partial class Replica : IPersistenceObserver, INodeWatcher
         get
         {
             ReplicaSummary summary = _summary;
-            string role = _stop.HasFailed ? "failed" : StopReason is not null ? "stopped" : summary.Role switch
-            {
-                Role.Leader => "leader",
-                Role.Candidate => "candidate",
-                Role.PreCandidate => "pre-candidate",
-                _ => "follower",
-            };
-            return new ReplicaStatus(Group, Host.Name, role, summary.Term, summary.Commit, summary.Applied,
-                _stop.HasFailed ? StopReason : null);
+            return new ReplicaStatus(Group, Host.Name, PhaseOf(summary).Name, summary.Term, summary.Commit,
+                summary.Applied, _stop.HasFailed ? StopReason : null);
         }
     }
+
+    internal ReplicaPhase Phase => PhaseOf(_summary);
 
     /// <summary>
     /// Drives the replica's timers. Call it at least a few times per heartbeat interval, unless the replica is silent
@@ -361,6 +356,16 @@ internal sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     /// <summary>Lets the simulator check <see cref="UpdateSummary"/> while no turn runs.</summary>
     internal bool HasCurrentSummary => _summary == Summarize();
+
+    private ReplicaPhase PhaseOf(ReplicaSummary summary) => summary.Role switch
+    {
+        _ when _stop.HasFailed => ReplicaPhase.Failed,
+        _ when StopReason is not null => ReplicaPhase.Stopped,
+        Role.Leader => ReplicaPhase.Leader,
+        Role.Candidate => ReplicaPhase.Candidate,
+        Role.PreCandidate => ReplicaPhase.PreCandidate,
+        _ => ReplicaPhase.Follower,
+    };
 
     private ReplicaSummary Summarize() => new(Core.Role, Core.Term, Core.CommitIndex, Core.LastApplied, LeaderNode,
         State.Descriptor, State.MemoryBytes, State.KeyValueBytes, Core.LogBytes,
