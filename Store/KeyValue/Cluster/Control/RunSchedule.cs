@@ -6,7 +6,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class RunSchedule(TimeSpan interval)
 {
-    private const int MostDoublings = 6;
+    private const int MaxPauseIntervals = 64;
 
     private static readonly TimeSpan LeastInterval = TimeSpan.FromMilliseconds(100);
 
@@ -39,7 +39,7 @@ internal sealed class RunSchedule(TimeSpan interval)
     public void NoteFailure(TimeSpan now, string reason)
     {
         LastFailure = reason;
-        _retryAt = now + interval * Math.Pow(2, Math.Min(_failuresInARow++, MostDoublings));
+        _retryAt = now + new Backoff(interval, MaxPauseIntervals * interval).After(++_failuresInARow);
     }
 
     public void End() => _isRunning = false;

@@ -109,7 +109,7 @@ internal sealed record FormationDecided(NodeName From, StoreId Store, byte[] Rec
 /// <summary>"You cannot join this cluster, for this reason."</summary>
 internal sealed record FormationRefused(NodeName From, StoreId Store, string Reason) : FormationMessage(From, Store);
 
-/// <summary>"Your directory is not admitted yet, for this reason." Nodes before version 0.3.0 drop this.</summary>
+/// <summary>"Your directory is not admitted yet, for this reason."</summary>
 /// <param name="IsFinal">Another directory has taken its place, so it never will be.</param>
 internal sealed record FormationDelayed(NodeName From, StoreId Store, StoreId About, string Reason, bool IsFinal)
     : FormationMessage(From, Store);

@@ -17,7 +17,7 @@ internal enum SpaceState : byte
     /// <summary>Writes are accepted, but balancing moves no further replicas to this node.</summary>
     Tight = 3,
 
-    /// <summary>The data has reached its limit in memory. Writes fail. New in 0.3.0, as are the rest.</summary>
+    /// <summary>The data has reached its limit in memory. Writes fail.</summary>
     MemoryFull = 4,
 
     /// <summary>Like <see cref="Full"/>, and the reserve is used up too.</summary>
