@@ -42,10 +42,10 @@ public interface IGrainStates
 
 /// <summary>Finds states by their values. A query sees every write that has returned before it.</summary>
 /// <remarks>
-/// A state with one value that matches throughout a query comes exactly once, unless the query resumes after a place or
-/// the cluster keeps the formats of 0.3.0. If its value changes meanwhile, it may come last. A query that cannot keep
-/// this promise throws <c>UnavailableException</c>, as all queries do until the index is built. A value of another type
-/// than the index holds causes an <see cref="ArgumentException"/>.
+/// A state with one value that matches throughout a query comes exactly once, unless the query resumes after a place.
+/// If its value changes meanwhile, it may come last. A query that cannot keep this promise throws
+/// <c>UnavailableException</c>, as all queries do until the index is built. A value of another type than the index
+/// holds causes an <see cref="ArgumentException"/>.
 /// </remarks>
 public interface IStateIndex<TState>
 {
