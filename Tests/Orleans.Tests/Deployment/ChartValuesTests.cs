@@ -93,6 +93,21 @@ public sealed class ChartValuesTests : IDisposable
         }
     }
 
+    /// <summary>Such an upgrade could delete the generated secrets, which were in the old manifest.</summary>
+    [ProgramFact("helm")]
+    public async Task A_release_whose_chart_is_too_old_is_refused_with_the_step_to_take()
+    {
+        // Without a cluster Helm looks nothing up, so a copy of the chart gets a StatefulSet without our annotations.
+        CopyTo(_work.FullName);
+        string checks = $"{_work}/templates/_changes.tpl";
+        await File.WriteAllTextAsync(checks, (await File.ReadAllTextAsync(checks)).Replace(
+            """(lookup "apps/v1" "StatefulSet" .Release.Namespace "").items""",
+            """list (dict "metadata" (dict "name" "shop"))""", StringComparison.Ordinal));
+        (int code, _, string errors) = await HelmAsync("template", "shop", _work.FullName, "--set", Image);
+        Assert.NotEqual(0, code);
+        Assert.Contains("the chart and the silos of 0.7.0 first", errors, StringComparison.Ordinal);
+    }
+
     [ProgramFact("helm")]
     public async Task A_variable_of_env_replaces_the_charts_own_and_leaves_the_seeds_alone()
     {

@@ -8,9 +8,11 @@ no cluster, and so gets none of these checks.
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- $facts := .metadata.annotations | default dict }}
 {{- if eq .metadata.name $name }}
+{{- if not (hasKey $facts "orleans-raft/chart") }}
+{{- fail "This release has the chart of 0.6.0. Upgrade it to the chart and the silos of 0.7.0 first." }}
+{{- end }}
 {{- include "raft.checkSilos" (dict "root" $root "live" .) }}
 {{- include "raft.checkClaims" (dict "root" $root "live" .) }}
-{{- if not (hasKey $facts "orleans-raft/chart") }}{{ include "raft.checkOldSecrets" $root }}{{ end }}
 {{- else if and (hasKey (.spec.template.metadata.labels | default dict) "orleans-raft/cluster")
     (eq (get $facts "meta.helm.sh/release-name") $root.Release.Name)
     (eq (get $facts "orleans-raft/chart" | default "orleans-raft") $root.Chart.Name) }}
@@ -28,46 +30,14 @@ no cluster, and so gets none of these checks.
 {{- fail (printf "Remove one silo at a time: set silos=%d, and %s" (sub .live.spec.replicas 1)
     "continue when `kv nodes` shows no replicas on the removed silo. 0 stops the cluster.") }}
 {{- end }}
-{{- $env := dict }}
-{{- range (first .live.spec.template.spec.containers).env }}
-{{- if hasKey $env .name }}
-{{- fail (join "\n" (list
-    (printf "The chart of 0.6.0 gave the pods %s twice, and this upgrade would remove both." .name)
-    "Run this command, and then repeat this upgrade. The silos keep running." (include "raft.orphan" $.live))) }}
-{{- end }}
-{{- $_ := set $env .name (.value | default "") }}
-{{- end }}
-{{- /* The chart of 0.6.0 wrote no annotations. */}}
-{{- $facts := .live.metadata.annotations | default dict }}
-{{- $copies := get $facts "orleans-raft/copies" | default (len (splitList "," (get $env "OrleansRaft__Seeds"))) }}
-{{- if ne (int $copies) (int $v.copies) }}
+{{- $facts := .live.metadata.annotations }}
+{{- if ne (int (get $facts "orleans-raft/copies")) (int $v.copies) }}
 {{- fail "copies cannot be changed, because the cluster has formed with that many seeds." }}
 {{- end }}
-{{- $siloName := get $facts "orleans-raft/silo-name" | default (get $env "OrleansRaft__TlsSiloNames") }}
+{{- $siloName := get $facts "orleans-raft/silo-name" }}
 {{- if and (eq $v.tls.source "generated") (ne $v.tls.siloName $siloName)
     (lookup "v1" "Secret" .root.Release.Namespace (include "raft.tlsSecret" .root)) }}
 {{- fail (printf "tls.siloName cannot be changed, because the generated certificate is for %s." $siloName) }}
-{{- end }}
-{{- end }}
-
-{{/*
-The manifest of 0.6.0 has the generated secrets, and ours does not. So Helm deletes them unless they are marked "keep".
-That mark is missing if somebody has created a secret anew, for example to replace a token.
-*/}}
-{{- define "raft.checkOldSecrets" -}}
-{{- $generated := list }}
-{{- if eq .Values.tls.source "generated" }}
-{{- $generated = list (include "raft.tlsSecret" .) (printf "%s-client" (include "raft.name" .)) }}
-{{- end }}
-{{- if not .Values.tokens.secretName }}{{ $generated = append $generated (include "raft.tokensSecret" .) }}{{ end }}
-{{- range $secret := $generated }}
-{{- with lookup "v1" "Secret" $.Release.Namespace $secret }}
-{{- if ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep" }}
-{{- fail (join "\n" (list
-    (printf "This upgrade would delete the secret %s. Run this command, and then repeat this upgrade." $secret)
-    (printf "    kubectl -n %s annotate secret %s helm.sh/resource-policy=keep" $.Release.Namespace $secret))) }}
-{{- end }}
-{{- end }}
 {{- end }}
 {{- end }}
 

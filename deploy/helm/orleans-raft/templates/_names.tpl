@@ -1,6 +1,6 @@
 {{/*
-`helm upgrade --reuse-values` ignores a newer values.yaml. So every value that came after 0.6.0 may be absent, and
-must then mean its default.
+`helm upgrade --reuse-values` ignores a newer values.yaml. It hands the defaults of a release's first chart on to
+all later ones. So every value that came after 0.6.0 may be absent, and must then mean its default.
 */}}
 
 {{/* The name of the StatefulSet, and the beginning of all other names. */}}
