@@ -33,6 +33,8 @@ public sealed class OldApplicationTests : IAsyncLifetime
     public async Task A_data_directory_of_the_second_release_opens_intact_and_its_watch_token_resumes()
     {
         IHost silo = await StartAsync("a");
+        // The start has given the states their new keys.
+        Assert.Equal(0, await silo.Get<IKeyValueStore>().CountAsync(KeyRange.Prefix("~orleans/state/")));
         Assert.Equal("old", silo.Get<ILocalSiloDetails>().Name);
         Assert.Contains((await silo.Get<IMembershipTable>().ReadAllAsync()).Members, row =>
             row.Item1 is { SiloName: "old", Status: SiloStatus.Dead, ProxyPort: 47102, SiloAddress.Generation: 157409451 });
