@@ -53,18 +53,18 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
     /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
     /// </summary>
-    [Alias("DeleteRange"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
+    [Alias("DeleteRange"), CheckedCall, ResponseTimeout("00:05:00")]
     Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default);
 
     /// <summary>Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot.</summary>
-    [Alias("Count"), NeedsUpgradedSilo(Version = "0.3.0"), ResponseTimeout("00:05:00")]
+    [Alias("Count"), CheckedCall, ResponseTimeout("00:05:00")]
     Task<long> Count(KvRange range, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>
     /// The value of a key with its version and its remaining time to live; null if the key is missing.
     /// </summary>
-    [Alias("Read"), NeedsUpgradedSilo]
+    [Alias("Read"), CheckedCall]
     Task<KvVersionedValue?> Read(byte[] key, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
@@ -74,7 +74,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// </summary>
     /// <param name="keys">At most 10,000 keys. Their values must not exceed 16 MiB in total.</param>
     /// <returns>One item for each key, in the same order; null for a missing key.</returns>
-    [Alias("ReadMany"), NeedsUpgradedSilo]
+    [Alias("ReadMany"), CheckedCall]
     Task<KvVersionedValue?[]> ReadMany(byte[][] keys, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
@@ -83,7 +83,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// effect at one moment between call and answer.
     /// </summary>
     /// <param name="transaction">At least one condition or write, and at most 4 MiB.</param>
-    [Alias("Commit"), NeedsUpgradedSilo]
+    [Alias("Commit"), CheckedCall]
     Task<KvTransactionResult> Commit(KvTransaction transaction);
 
     /// <summary>
@@ -91,7 +91,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// following changes. A failed call can safely be retried. <see cref="KvGrainExtensions.Watch"/> handles the paging
     /// and the retries for you.
     /// </summary>
-    [Alias("GetChanges"), NeedsUpgradedSilo, ResponseTimeout("00:00:08")]
+    [Alias("GetChanges"), CheckedCall, ResponseTimeout("00:00:08")]
     Task<KvChangePage> GetChanges(KvWatch watch);
 
     // This method cannot move to a separate interface: Orleans identifies a method by its interface and name, and

@@ -84,11 +84,6 @@ public sealed class KvTransaction
     internal KvTransaction PutKeepingTimeToLive(byte[] key, byte[] value, TimeSpan? timeToLive, KvFamily family) =>
         Add(_writes, new KvTransactionWrite([], CopyValue(value), timeToLive, family) { DerivedKey = Copy(key) });
 
-    /// <summary>Whether only an older silo would find an empty key here.</summary>
-    internal bool HasOnlyStandInsForEmptyKeys() =>
-        _conditions.TrueForAll(condition => condition.Stamp is not null || condition.Key is [_, ..])
-        && _writes.TrueForAll(write => write.Key is [_, ..]);
-
     internal KvTransaction RequireUnchanged(string stamp, bool isRead) => Add(_conditions, new KvCondition([], 0, null, default)
     {
         Stamp = stamp ?? throw new KvGrainException("BadArgument", "The stamp is null; nothing was sent. Scan with WithStamp."),

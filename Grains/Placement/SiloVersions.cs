@@ -67,8 +67,7 @@ internal sealed class SiloVersions(
         MajorMinorVersion Version, Dictionary<SiloAddress, int> Levels, Dictionary<IdSpan, int> BySender);
 }
 
-/// <summary>Marks a grain class in the manifest that Orleans shows to other silos. Silos of 0.1.0 lack the
-/// attribute.</summary>
+/// <summary>Marks a grain class in the manifest that Orleans shows to other silos.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
@@ -76,9 +75,6 @@ internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProvid
 
     /// <summary>The highest feature level that this program knows.</summary>
     public const int Level = FeatureLevel.Release080;
-
-    /// <summary>The level of version 0.3.0. It is switched on as soon as all nodes know it.</summary>
-    public const int LastImmediate = 2;
 
     public void Populate(
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
