@@ -3,28 +3,10 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Fuzz;
 
 /// <summary>The file that names the space of a state on disk.</summary>
-internal sealed class CheckpointFileTarget : FuzzTarget
+internal sealed class CheckpointFileTarget() : RoundTripTarget<ulong, InvalidDataException>(
+    "checkpoint-file", input => CheckpointFile.Decode(input), CheckpointFile.Encode)
 {
-    public override string Name => "checkpoint-file";
-
     public override byte[] Generate(FuzzRandom random) => CheckpointFile.Encode((ulong)random.Below(int.MaxValue));
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, CheckpointFile.Decode(input));
-        }
-        catch (InvalidDataException)
-        {
-            return Reading.Refused;
-        }
-    }
-
-    public override void Check(byte[] input, Reading reading)
-    {
-        if (reading.Content is ulong space) RequireSame(input, CheckpointFile.Encode(space));
-    }
 
     public override long AllocationBound(int inputLength) => 8_000;
 }

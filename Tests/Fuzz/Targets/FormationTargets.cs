@@ -88,87 +88,40 @@ internal static class FuzzFormation
 }
 
 /// <summary>The frames that nodes exchange before there is a cluster.</summary>
-internal sealed class FormationMessageTarget : FuzzTarget
+internal sealed class FormationMessageTarget() : RoundTripTarget<FormationMessage, FormationException>(
+    "formation-message", input => FormationMessage.Decode(input), message => message.Encode(), oneForm: false)
 {
-    public override string Name => "formation-message";
-
     public override bool IsChecksummed => true;
 
     public override byte[] Generate(FuzzRandom random) => FuzzFormation.Message(random);
 
     public override byte[] Repair(byte[] input) => FuzzFormation.Repair(input, at: 0);
 
-    public override Reading Read(byte[] input)
-    {
-        if (!FormationMessage.IsFormationFrame(input)) return Reading.Refused;
-        try
-        {
-            return new Reading(true, FormationMessage.Decode(input));
-        }
-        catch (FormationException)
-        {
-            return Reading.Refused;
-        }
-    }
-
-    public override void Check(byte[] input, Reading reading)
-    {
-        if (reading.IsAccepted) RequireSame(input, ((FormationMessage)reading.Content!).Encode(), oneForm: false);
-    }
+    public override Reading Read(byte[] input) =>
+        FormationMessage.IsFormationFrame(input) ? base.Read(input) : Reading.Refused;
 
     // Text takes two bytes per character in memory, and exception messages repeat it.
     public override long AllocationBound(int inputLength) => 8_000 + (16L * inputLength);
 }
 
 /// <summary>The record that a formed node keeps on its disk and sends to clients.</summary>
-internal sealed class FormationRecordTarget : FuzzTarget
+internal sealed class FormationRecordTarget() : RoundTripTarget<FormationRecord, FormationException>(
+    "formation-record", input => FormationRecord.Decode(input), record => record.Encode(), oneForm: false)
 {
-    public override string Name => "formation-record";
-
     public override byte[] Generate(FuzzRandom random) => FuzzFormation.AnyRecord(random).Encode();
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, FormationRecord.Decode(input));
-        }
-        catch (FormationException)
-        {
-            return Reading.Refused;
-        }
-    }
-
-    public override void Check(byte[] input, Reading reading)
-    {
-        if (reading.IsAccepted) RequireSame(input, ((FormationRecord)reading.Content!).Encode(), oneForm: false);
-    }
 
     public override long AllocationBound(int inputLength) => 8_000 + (64L * inputLength);
 }
 
 /// <summary>The note beside that record: the lives of folders, a refusal, and the mark of an unfilled node.</summary>
-internal sealed class FolderMemoryTarget : FuzzTarget
+internal sealed class FolderMemoryTarget() : RoundTripTarget<FormationRecord, FormationException>(
+    "folder-memory", input => FormationRecord.Decode(input), record => record.Encode())
 {
-    public override string Name => "folder-memory";
-
     public override byte[] Generate(FuzzRandom random)
     {
         FolderLife[] lives = [.. Enumerable.Range(0, random.Below(4)).Select(_ => new FolderLife(random.Number(), random.Number()))];
         var others = FuzzFormation.Nodes.Zip(lives).ToDictionary(one => FuzzFormation.StoreOf(one.First), one => one.Second);
         return new FolderMemory(lives, random.OneIn(4) ? random.Text(20) : "", others).Encode(FuzzFormation.Record with { IsUnfilled = random.OneIn(2) });
-    }
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, FormationRecord.Decode(input));
-        }
-        catch (FormationException)
-        {
-            return Reading.Refused;
-        }
     }
 
     public override void Check(byte[] input, Reading reading)
@@ -182,28 +135,15 @@ internal sealed class FolderMemoryTarget : FuzzTarget
 }
 
 /// <summary>The plan that a node is configured with and sends to other nodes.</summary>
-internal sealed class FormationPlanTarget : FuzzTarget
+internal sealed class FormationPlanTarget() : RoundTripTarget<FormationPlan, FormationException>(
+    "formation-plan", input => FormationPlan.Decode(input), plan => plan.Encode(), oneForm: false)
 {
-    public override string Name => "formation-plan";
-
     public override byte[] Generate(FuzzRandom random) => FuzzFormation.AnyPlan(random).Encode();
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, FormationPlan.Decode(input));
-        }
-        catch (FormationException)
-        {
-            return Reading.Refused;
-        }
-    }
 
     public override void Check(byte[] input, Reading reading)
     {
+        base.Check(input, reading);
         if (reading.Content is not FormationPlan plan) return;
-        RequireSame(input, plan.Encode(), oneForm: false);
         // Describing the difference between any two plans must not throw.
         plan.DifferenceTo(FuzzFormation.Plan);
         FuzzFormation.Plan.DifferenceTo(plan);
@@ -213,28 +153,10 @@ internal sealed class FormationPlanTarget : FuzzTarget
 }
 
 /// <summary>A group's range and replicas.</summary>
-internal sealed class DescriptorTarget : FuzzTarget
+internal sealed class DescriptorTarget() : RoundTripTarget<GroupDescriptor, InvalidDataException>(
+    "descriptor", input => GroupDescriptor.Decode(input), descriptor => descriptor.Encode())
 {
-    public override string Name => "descriptor";
-
     public override byte[] Generate(FuzzRandom random) => FuzzFormation.Descriptor(random).Encode();
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, GroupDescriptor.Decode(input));
-        }
-        catch (InvalidDataException)
-        {
-            return Reading.Refused;
-        }
-    }
-
-    public override void Check(byte[] input, Reading reading)
-    {
-        if (reading.IsAccepted) RequireSame(input, ((GroupDescriptor)reading.Content!).Encode());
-    }
 
     // A replica that is encoded in two bytes takes sixteen bytes in memory, plus its node's name.
     public override long AllocationBound(int inputLength) => 3_000 + (40L * inputLength);
@@ -267,28 +189,10 @@ internal sealed class ConfigurationTarget : FuzzTarget
 }
 
 /// <summary>The limits of a store.</summary>
-internal sealed class LimitsTarget : FuzzTarget
+internal sealed class LimitsTarget() : RoundTripTarget<StoreLimits, InvalidDataException>(
+    "limits", input => StoreLimits.Decode(input), limits => limits.Encode())
 {
-    public override string Name => "limits";
-
     public override byte[] Generate(FuzzRandom random) => FuzzFormation.Limits(random).Encode();
-
-    public override Reading Read(byte[] input)
-    {
-        try
-        {
-            return new Reading(true, StoreLimits.Decode(input));
-        }
-        catch (InvalidDataException)
-        {
-            return Reading.Refused;
-        }
-    }
-
-    public override void Check(byte[] input, Reading reading)
-    {
-        if (reading.IsAccepted) RequireSame(input, ((StoreLimits)reading.Content!).Encode());
-    }
 
     public override long AllocationBound(int inputLength) => 8_000;
 }
