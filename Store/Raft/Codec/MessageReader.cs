@@ -13,13 +13,12 @@ internal static class MessageReader
         if (!reader.IsSound) return FrameStatus.Malformed;
         if (type is < MessageType.PreVote or > MessageType.SnapshotIndex) return FrameStatus.UnknownType;
         if (!IsKnown(type, version)) return FrameStatus.UnknownVersion;
-        ulong group = reader.ReadVarint();
+        GroupId group = reader.ReadGroup();
         var from = new ReplicaId(reader.ReadVarint());
         var to = new ReplicaId(reader.ReadVarint());
         RaftMessage? read = ReadFields(ref reader, type, version, reader.ReadTerm());
-        if (read is null || !reader.IsSound || reader.Remaining > 0 || group > uint.MaxValue)
-            return FrameStatus.Malformed;
-        address = new MessageAddress(new GroupId((uint)group), from, to);
+        if (read is null || !reader.IsComplete) return FrameStatus.Malformed;
+        address = new MessageAddress(group, from, to);
         message = read;
         return FrameStatus.Ok;
     }
@@ -66,10 +65,7 @@ internal static class MessageReader
         bool hasConfiguration = false;
         EntryId previous = reader.ReadEntryId();
         LogIndex commit = reader.ReadIndex();
-        ulong count = reader.ReadVarint();
-
-        // Do not allocate for more entries than the remaining bytes can hold.
-        if (!reader.IsSound || count > (ulong)(reader.Remaining / FrameFormat.EntryBytesMin)) return null;
+        int count = reader.ReadCount(FrameFormat.EntryBytesMin);
         LogEntry[] entries = count == 0 ? [] : new LogEntry[count];
         EntryId last = previous;
         for (int i = 0; i < entries.Length; i++)

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Unicode;
 
 namespace Orleans.Raft.Core;
 
@@ -48,9 +47,7 @@ internal static class ConfigurationCodec
         bool isKnown = format is FormatVersion or VersionWithHighest;
         version = reader.ReadVarint();
         for (int list = 0; isKnown && list < lists.Length; list++)
-        {
-            if (!TryReadMembers(ref reader, out lists[list])) return false;
-        }
+            lists[list] = reader.ReadList(ReadMember, MemberBytesMin);
 
         if (isKnown && format == VersionWithHighest)
         {
@@ -58,26 +55,11 @@ internal static class ConfigurationCodec
             isKnown = !highest.IsNone;
         }
 
-        return isKnown && reader.IsSound && reader.Remaining == 0;
+        return isKnown && reader.IsComplete;
     }
 
-    private static bool TryReadMembers(ref FieldReader reader, out Member[] members)
-    {
-        ulong count = reader.ReadVarint();
-        members = [];
-        // Do not allocate for more members than the remaining bytes can hold.
-        if (!reader.IsSound || count > (ulong)(reader.Remaining / MemberBytesMin)) return false;
-        members = new Member[count];
-        for (int i = 0; i < members.Length; i++)
-        {
-            var id = new ReplicaId(reader.ReadVarint());
-            ReadOnlySpan<byte> name = reader.ReadBytes();
-            if (!reader.IsSound || !Utf8.IsValid(name)) return false;
-            members[i] = new Member(id, new NodeName(Encoding.UTF8.GetString(name)));
-        }
-
-        return true;
-    }
+    private static Member ReadMember(ref FieldReader reader) =>
+        new(new ReplicaId(reader.ReadVarint()), new NodeName(reader.ReadText()));
 
     private static void WriteVarint(List<byte> bytes, ulong value)
     {

@@ -49,11 +49,10 @@ internal static class AdministrationCodec
     public static bool TryDecodeRequest(ReadOnlySpan<byte> bytes, out AdministrationRequest request)
     {
         request = new BalanceStatusRequest();
-        var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte version) || version != Version || !reader.TryFlag(out bool isRepeat)
-            || !reader.TryByte(out byte kind) || ReadRequest((Kind)kind, ref reader) is not { } read
-            || !reader.IsAtEnd)
-            return false;
+        var reader = new FieldReader(bytes);
+        reader.Require(reader.ReadByte() == Version);
+        bool isRepeat = reader.ReadBool();
+        if (ReadRequest(ref reader) is not { } read || !reader.IsComplete) return false;
         request = read with { IsRepeat = isRepeat };
         return true;
     }
@@ -99,25 +98,18 @@ internal static class AdministrationCodec
     /// <summary>Decodes an answer; false if the bytes are malformed or have another format version.</summary>
     public static bool TryDecodeAnswer(ReadOnlySpan<byte> bytes, out AdministrationAnswer answer)
     {
-        answer = new AdministrationAnswer(AdministrationStatus.Refused, "");
-        var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte version) || version != Version || !reader.TryByte(out byte status)
-            || status > (byte)AdministrationStatus.Refused || !reader.TryText(out string text)
-            || !TryReadGroups(ref reader, out GroupOverview[] groups)
-            || !TryReadNodes(ref reader, out NodeOverview[] nodes)
-            || !TryReadBalance(ref reader, out BalanceOverview? balance))
-            return false;
-        answer = new AdministrationAnswer((AdministrationStatus)status, text)
+        var reader = new FieldReader(bytes);
+        reader.Require(reader.ReadByte() == Version);
+        var status = (AdministrationStatus)reader.ReadByte(max: (byte)AdministrationStatus.Refused);
+        var read = new AdministrationAnswer(status, reader.ReadText())
         {
-            Groups = groups,
-            Nodes = nodes,
-            Balance = balance,
+            Groups = reader.ReadList(ReadGroupOverview),
+            Nodes = reader.ReadList(ReadNodeOverview),
+            Balance = ReadBalance(ref reader),
+            Recovery = reader.Remaining > 0 ? ReadPlan(ref reader) : null,
         };
-        if (reader.IsAtEnd) return true;
-        if (!reader.TryTexts(out string[] lines) || !reader.TryText(out string consent)
-            || !reader.TryTexts(out string[] lost)) return false;
-        answer = answer with { Recovery = new RecoveryPlan(lines, consent, [.. lost.Select(n => new NodeName(n))]) };
-        return reader.IsAtEnd;
+        answer = reader.IsComplete ? read : new AdministrationAnswer(AdministrationStatus.Refused, "");
+        return reader.IsComplete;
     }
 
     private static Kind KindOf(AdministrationRequest request) => request switch
@@ -179,84 +171,39 @@ internal static class AdministrationCodec
         }
     }
 
-    private static bool TryReadBalance(ref ByteReader reader, out BalanceOverview? balance)
+    private static AdministrationRequest? ReadRequest(ref FieldReader reader) => (Kind)reader.ReadByte() switch
     {
-        balance = null;
-        if (!reader.TryByte(out byte form) || form > BalanceWithAges) return false;
-        if (form == 0) return true;
-        if (!reader.TryFlag(out bool isOn) || !reader.TryTexts(out string[] underWay) || !reader.TryTexts(out string[] recent)) return false;
-        balance = new BalanceOverview(isOn, underWay, recent);
-        if (form != BalanceWithAges) return true;
-        if (!reader.TryPositive(out long count) || count > recent.Length) return false;
-        List<TimeSpan> ages = [];
-        while (ages.Count < count && reader.TryUInt32(out uint seconds)) ages.Add(TimeSpan.FromSeconds(seconds));
-        balance = balance with { Ages = ages };
-        return ages.Count == count;
-    }
+        Kind.ListGroups => new ListGroupsRequest(),
+        Kind.ListNodes => new ListNodesRequest(),
+        Kind.BalanceStatus when reader.Remaining == 0 => new BalanceStatusRequest(),
+        Kind.BalanceStatus when reader.ReadByte() == BalanceWithAges => new BalanceStatusRequest { WithAges = true },
+        Kind.UpgradeStatus => new UpgradeStatusRequest(),
+        Kind.FinishUpgrade => ReadFinish(ref reader),
+        Kind.Split => new SplitRequest(reader.ReadBytes().ToArray()),
+        Kind.MergeGroups => new MergeGroupsRequest(reader.ReadGroup(), reader.ReadGroup()),
+        Kind.GrowGroups => new GrowGroupsRequest(reader.ReadInt()),
+        Kind.MoveReplica => new MoveReplicaRequest(reader.ReadGroup(), reader.ReadName(), reader.ReadName()),
+        Kind.TransferLeader => new TransferLeaderRequest(reader.ReadGroup(), reader.ReadName()),
+        Kind.DrainNode => new DrainNodeRequest(reader.ReadName(), reader.ReadBool()),
+        Kind.RemoveNode => new RemoveNodeRequest(reader.ReadName()),
+        Kind.ReplaceNode => new ReplaceNodeRequest(reader.ReadName())
+        {
+            Store = reader.Remaining > 0 ? new StoreId(reader.ReadGuid()) : null,
+        },
+        Kind.SwitchBalance => new SwitchBalanceRequest(reader.ReadBool()),
+        Kind.Recover => new RecoverRequest(reader.ReadBool() ? reader.ReadGroup() : null)
+        {
+            Consent = reader.Remaining > 0 ? reader.ReadText() : null,
+        },
+        _ => null,
+    };
 
     /// <summary>Version 0.4.0 names no level, and means its own.</summary>
-    private static FinishUpgradeRequest? ReadFinish(ref ByteReader reader) =>
-        !reader.TryByte(out byte level) ? new() { Level = FeatureLevel.Release040 }
-        : level > FeatureLevel.Release040 && level <= FeatureLevel.Highest.Number ? new() { Level = level }
-        : null;
-
-    private static AdministrationRequest? ReadRequest(Kind kind, ref ByteReader reader)
+    private static FinishUpgradeRequest? ReadFinish(ref FieldReader reader)
     {
-        switch (kind)
-        {
-            case Kind.ListGroups: return new ListGroupsRequest();
-            case Kind.ListNodes: return new ListNodesRequest();
-            case Kind.BalanceStatus: return new BalanceStatusRequest { WithAges = reader.Rest is [BalanceWithAges] && reader.TryByte(out _) };
-            case Kind.UpgradeStatus: return new UpgradeStatusRequest();
-            case Kind.FinishUpgrade: return ReadFinish(ref reader);
-            case Kind.Split:
-                return reader.TryBlock(out ReadOnlySpan<byte> key) ? new SplitRequest(key.ToArray()) : null;
-            case Kind.MergeGroups:
-                return reader.TryGroup(out GroupId left) && reader.TryGroup(out GroupId right)
-                    ? new MergeGroupsRequest(left, right)
-                    : null;
-            case Kind.GrowGroups:
-                return reader.TryVarint(out ulong target) && target <= int.MaxValue
-                    ? new GrowGroupsRequest((int)target)
-                    : null;
-            case Kind.MoveReplica:
-                return reader.TryGroup(out GroupId moved) && reader.TryName(out NodeName from)
-                    && reader.TryName(out NodeName to)
-                    ? new MoveReplicaRequest(moved, from, to)
-                    : null;
-            case Kind.TransferLeader:
-                return reader.TryGroup(out GroupId led) && reader.TryName(out NodeName leader)
-                    ? new TransferLeaderRequest(led, leader)
-                    : null;
-            case Kind.DrainNode:
-                return reader.TryName(out NodeName drained) && reader.TryFlag(out bool undo)
-                    ? new DrainNodeRequest(drained, undo)
-                    : null;
-            case Kind.RemoveNode:
-                return reader.TryName(out NodeName removed) ? new RemoveNodeRequest(removed) : null;
-            case Kind.ReplaceNode:
-                return ReadReplace(ref reader);
-            case Kind.SwitchBalance:
-                return reader.TryFlag(out bool on) ? new SwitchBalanceRequest(on) : null;
-            case Kind.Recover: return ReadRecover(ref reader);
-            default: return null;
-        }
-    }
-
-    private static ReplaceNodeRequest? ReadReplace(ref ByteReader reader)
-    {
-        if (!reader.TryName(out NodeName node)) return null;
-        if (reader.IsAtEnd) return new ReplaceNodeRequest(node);
-        return reader.TryGuid(out Guid store) ? new ReplaceNodeRequest(node) { Store = new StoreId(store) } : null;
-    }
-
-    private static RecoverRequest? ReadRecover(ref ByteReader reader)
-    {
-        GroupId group = default;
-        if (!reader.TryFlag(out bool hasGroup) || (hasGroup && !reader.TryGroup(out group))) return null;
-        var request = new RecoverRequest(hasGroup ? group : null);
-        if (reader.IsAtEnd) return request;
-        return reader.TryText(out string consent) ? request with { Consent = consent } : null;
+        if (reader.Remaining == 0) return new() { Level = FeatureLevel.Release040 };
+        int level = reader.ReadByte();
+        return level > FeatureLevel.Release040 && level <= FeatureLevel.Highest.Number ? new() { Level = level } : null;
     }
 
     private static void Write(ByteBuffer buffer, GroupOverview group)
@@ -271,52 +218,25 @@ internal static class AdministrationCodec
         if (group.Operation is { } operation) buffer.Text(operation);
     }
 
-    private static bool TryReadGroups(ref ByteReader reader, out GroupOverview[] groups)
+    private static GroupOverview ReadGroupOverview(ref FieldReader reader) => new(
+        reader.ReadDescriptor(), reader.ReadLong(), reader.ReadLong(), reader.ReadBool() ? reader.ReadName() : null,
+        BitConverter.UInt64BitsToDouble(reader.ReadUInt64()), reader.ReadBool() ? reader.ReadText() : null);
+
+    private static NodeOverview ReadNodeOverview(ref FieldReader reader) => new(
+        reader.ReadName(), reader.ReadText(), (NodeState)reader.ReadByte(max: (byte)NodeState.Removed),
+        reader.ReadInt(), reader.ReadInt(), reader.ReadLong());
+
+    private static BalanceOverview? ReadBalance(ref FieldReader reader)
     {
-        groups = [];
-        if (!reader.TryCount(out int count)) return false;
-        var read = new GroupOverview[count];
-        for (int i = 0; i < count; i++)
-        {
-            if (!reader.TryDescriptor(out GroupDescriptor? descriptor) || !reader.TryPositive(out long bytes)
-                || !reader.TryPositive(out long keys) || !reader.TryFlag(out bool hasLeader))
-                return false;
-            NodeName? leader = null;
-            if (hasLeader)
-            {
-                if (!reader.TryName(out NodeName name)) return false;
-                leader = name;
-            }
-            if (!reader.TryUInt64(out ulong rate) || !reader.TryFlag(out bool isChanging)) return false;
-            string? operation = null;
-            if (isChanging)
-            {
-                if (!reader.TryText(out string text)) return false;
-                operation = text;
-            }
-            read[i] = new GroupOverview(
-                descriptor, bytes, keys, leader, BitConverter.Int64BitsToDouble((long)rate), operation);
-        }
-        groups = read;
-        return true;
+        byte form = reader.ReadByte(max: BalanceWithAges);
+        if (form == 0) return null;
+        var balance = new BalanceOverview(reader.ReadBool(), reader.ReadTexts(), reader.ReadTexts());
+        if (form != BalanceWithAges) return balance;
+        TimeSpan[] ages = reader.ReadList((ref FieldReader age) => TimeSpan.FromSeconds(age.ReadUInt32()));
+        reader.Require(ages.Length <= balance.Recent.Count);
+        return balance with { Ages = ages };
     }
 
-    private static bool TryReadNodes(ref ByteReader reader, out NodeOverview[] nodes)
-    {
-        nodes = [];
-        if (!reader.TryCount(out int count)) return false;
-        var read = new NodeOverview[count];
-        for (int i = 0; i < count; i++)
-        {
-            if (!reader.TryName(out NodeName name) || !reader.TryText(out string zone)
-                || !reader.TryByte(out byte state) || state > (byte)NodeState.Removed
-                || !reader.TryVarint(out ulong replicas) || replicas > int.MaxValue
-                || !reader.TryVarint(out ulong leaders) || leaders > int.MaxValue
-                || !reader.TryPositive(out long bytes))
-                return false;
-            read[i] = new NodeOverview(name, zone, (NodeState)state, (int)replicas, (int)leaders, bytes);
-        }
-        nodes = read;
-        return true;
-    }
+    private static RecoveryPlan ReadPlan(ref FieldReader reader) =>
+        new(reader.ReadTexts(), reader.ReadText(), [.. reader.ReadTexts().Select(name => new NodeName(name))]);
 }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -99,8 +101,9 @@ public sealed record StoreLimits
     /// <exception cref="InvalidDataException">The bytes are invalid or have an unknown version.</exception>
     public static StoreLimits Decode(ReadOnlySpan<byte> bytes)
     {
-        var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte version)) throw new InvalidDataException("The store's limits are missing.");
+        if (bytes.IsEmpty) throw new InvalidDataException("The store's limits are missing.");
+        var reader = new FieldReader(bytes);
+        byte version = reader.ReadByte();
         if (version != Version)
         {
             throw new InvalidDataException(
@@ -109,17 +112,17 @@ public sealed record StoreLimits
         }
         var limits = new StoreLimits
         {
-            MaxKeyBytes = Int(ref reader),
-            MaxValueBytes = Int(ref reader),
-            MaxBatchBytes = Int(ref reader),
-            SessionWindow = Int(ref reader),
-            SessionAnswerBytes = Int(ref reader),
-            MaxSessions = Int(ref reader),
-            ScanPageBytes = Int(ref reader),
-            SessionTimeoutMilliseconds = Long(ref reader),
+            MaxKeyBytes = reader.ReadInt(),
+            MaxValueBytes = reader.ReadInt(),
+            MaxBatchBytes = reader.ReadInt(),
+            SessionWindow = reader.ReadInt(),
+            SessionAnswerBytes = reader.ReadInt(),
+            MaxSessions = reader.ReadInt(),
+            ScanPageBytes = reader.ReadInt(),
+            SessionTimeoutMilliseconds = reader.ReadLong(),
         };
-        if (!reader.IsAtEnd)
-            throw new InvalidDataException("The store's encoded limits have unexpected trailing bytes.");
+        if (!reader.IsComplete)
+            throw new InvalidDataException("The store's limits have the wrong length, or hold an invalid number.");
         IReadOnlyList<string> problems = limits.Validate();
         if (problems.Count > 0)
             throw new InvalidDataException($"The store's limits are invalid: {string.Join(' ', problems)}");
@@ -134,16 +137,4 @@ public sealed record StoreLimits
         (nameof(MaxSessions), MaxSessions), (nameof(ScanPageBytes), ScanPageBytes),
         (nameof(SessionTimeoutMilliseconds), SessionTimeoutMilliseconds),
     ];
-
-    private static long Long(ref ByteReader reader) => reader.TryPositive(out long value)
-        ? value
-        : throw new InvalidDataException("The store's limits are cut short or malformed.");
-
-    private static int Int(ref ByteReader reader)
-    {
-        long value = Long(ref reader);
-        return value <= int.MaxValue
-            ? (int)value
-            : throw new InvalidDataException($"The store's limits hold {value}, which is too large.");
-    }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
@@ -32,17 +33,16 @@ internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
     public static bool TryDecode(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out WatchRequest? request)
     {
         request = null;
-        var reader = new ByteReader(bytes);
-        if (!reader.TryByte(out byte kind) || kind > CatchUp || !reader.TryPositive(out long after)) return false;
-        var ranges = new List<KeyRange>();
-        do
+        var reader = new FieldReader(bytes);
+        byte kind = reader.ReadByte(max: CatchUp);
+        long after = reader.ReadLong();
+        List<KeyRange> ranges = [reader.ReadRange()];
+        while (reader.Remaining > 0)
         {
-            if (!reader.TryBlock(out ReadOnlySpan<byte> start) || !reader.TryBlock(out ReadOnlySpan<byte> end))
-                return false;
-            if (ranges.Count > 0 && start.SequenceCompareTo(ranges[^1].Start.Span) < 0) return false;
-            ranges.Add(new KeyRange(start.ToArray(), end.ToArray()));
+            ranges.Add(reader.ReadRange());
+            reader.Require(ranges[^1].Start.Span.SequenceCompareTo(ranges[^2].Start.Span) >= 0);
         }
-        while (!reader.IsAtEnd);
+        if (!reader.IsSound) return false;
         request =
             new WatchRequest(new WatchedRanges(ranges), kind == Start ? null : after) { CatchesUp = kind == CatchUp };
         return true;

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Unicode;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
@@ -138,42 +137,29 @@ public sealed record GroupDescriptor(GroupId Group, byte[] Start, byte[] End, ul
     /// <exception cref="InvalidDataException">The bytes are invalid or have an unknown version.</exception>
     public static GroupDescriptor Decode(ReadOnlySpan<byte> bytes)
     {
-        var reader = new ByteReader(bytes);
-        bool read = reader.TryByte(out byte version) && version is >= Version and <= VersionWithHighest;
-        if (!read)
-        {
-            throw Malformed(bytes.IsEmpty
-                ? "it is empty"
-                : $"it has version {bytes[0]}, not {Version} to {VersionWithHighest}");
-        }
-        read = reader.TryVarint(out ulong group) && group <= uint.MaxValue;
-        read &= reader.TryBlock(out ReadOnlySpan<byte> start);
-        read &= reader.TryBlock(out ReadOnlySpan<byte> end);
-        read &= reader.TryVarint(out ulong rangeVersion);
-        read &= reader.TryVarint(out ulong configVersion);
-        // Each replica takes at least two bytes, so the count cannot exceed the remaining length.
-        read &= reader.TryVarint(out ulong count) && count <= (ulong)reader.Rest.Length;
-        if (!read) throw Malformed("it is cut short or holds a number out of bounds");
-        var replicas = new ReplicaPlacement[(int)count];
+        if (bytes.IsEmpty) throw Malformed("it is empty");
+        var reader = new FieldReader(bytes);
+        byte version = reader.ReadByte();
+        if (version is < Version or > VersionWithHighest)
+            throw Malformed($"it has version {version}, not {Version} to {VersionWithHighest}");
+        GroupId group = reader.ReadGroup();
+        byte[] start = reader.ReadBytes().ToArray(), end = reader.ReadBytes().ToArray();
+        ulong rangeVersion = reader.ReadVarint(), configVersion = reader.ReadVarint();
+        var replicas = new ReplicaPlacement[reader.ReadCount()];
         for (int i = 0; i < replicas.Length; i++)
         {
-            if (!reader.TryVarint(out ulong id) || !reader.TryBlock(out ReadOnlySpan<byte> name) || !Utf8.IsValid(name))
-                throw Malformed("a replica is cut short or its node's name is not UTF-8");
-            byte role = 0;
-            if (version >= VersionWithRoles && !(reader.TryByte(out role) && role <= (byte)ReplicaRole.Outgoing))
-                throw Malformed("a replica has no role, or none that this program knows");
-            replicas[i] = new ReplicaPlacement(
-                new ReplicaId(id), new NodeName(Encoding.UTF8.GetString(name)), (ReplicaRole)role);
+            replicas[i] = new ReplicaPlacement(new ReplicaId(reader.ReadVarint()), new NodeName(reader.ReadText()),
+                version >= VersionWithRoles ? (ReplicaRole)reader.ReadByte() : ReplicaRole.Voter);
+            if (replicas[i].Role > ReplicaRole.Outgoing)
+                throw Malformed("a replica has no role that this program knows");
         }
-        ulong highest = 0;
-        if (version == VersionWithHighest && !reader.TryVarint(out highest)) throw Malformed("it is cut short");
-        if (!reader.IsAtEnd) throw Malformed("bytes follow its end");
+        var highest = new ReplicaId(version == VersionWithHighest ? reader.ReadVarint() : 0);
+        if (!reader.IsComplete) throw Malformed("it has the wrong length, or holds an invalid number or name");
         if (version == VersionWithRoles && Array.TrueForAll(replicas, replica => replica.Role == ReplicaRole.Voter))
             throw Malformed("it lists roles although all its replicas vote");
-        var descriptor = new GroupDescriptor(
-            new GroupId((uint)group), start.ToArray(), end.ToArray(), rangeVersion, configVersion, replicas)
+        var descriptor = new GroupDescriptor(group, start, end, rangeVersion, configVersion, replicas)
         {
-            HighestReplica = new ReplicaId(highest),
+            HighestReplica = highest,
         };
         return version != VersionWithHighest || descriptor.RemembersHighest()
             ? descriptor

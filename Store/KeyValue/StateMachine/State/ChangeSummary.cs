@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a group knows of its changes between an earlier image and a later one.</summary>
@@ -13,19 +15,13 @@ internal sealed record ChangeSummary(long KeyValueBytes, long? PassedMillisecond
     /// <exception cref="InvalidDataException">The bytes are malformed.</exception>
     public static ChangeSummary Decode(ReadOnlySpan<byte> bytes)
     {
-        var reader = new ByteReader(bytes);
-        if (!reader.TryPositive(out long size) || !reader.TryPositive(out long passed)
-            || !reader.TryPositive(out long keys)) throw Malformed();
+        var reader = new FieldReader(bytes);
+        long size = reader.ReadLong(), passed = reader.ReadLong(), keys = reader.ReadLong();
         List<KeyRange> ranges = [];
-        while (!reader.IsAtEnd)
-        {
-            if (!reader.TryBlock(out ReadOnlySpan<byte> start) || !reader.TryBlock(out ReadOnlySpan<byte> end))
-                throw Malformed();
-            ranges.Add(new KeyRange(start.ToArray(), end.ToArray()));
-        }
-        return new ChangeSummary(size, passed == 0 ? null : passed - 1, keys, [.. ranges]);
-
-        static InvalidDataException Malformed() => new("A group's description of its changes is malformed.");
+        while (reader.Remaining > 0) ranges.Add(reader.ReadRange());
+        return reader.IsSound
+            ? new ChangeSummary(size, passed == 0 ? null : passed - 1, keys, [.. ranges])
+            : throw new InvalidDataException("A group's description of its changes is malformed.");
     }
 
     public byte[] Encode()

@@ -14,41 +14,30 @@ internal sealed partial class GroupStateDecoder
 
     private Part AfterIncoming => _sessionsLeft > 0 ? Part.Session : Part.Family;
 
-    private MergeState ReadMerges(ref ByteReader reader)
+    private MergeState ReadMerges(ref FieldReader reader)
     {
-        bool read = reader.TryUInt64(out ulong last);
-        read &= reader.TryByte(out byte outcome) && outcome <= (byte)MergeOutcome.Abandoned;
-        read &= (last == 0) == (outcome == (byte)MergeOutcome.None);
-        FrozenMerge? frozen = null;
-        IncomingMerge? incoming = null;
-        read &= reader.TryByte(out byte isFrozen) && isFrozen <= 1;
-        if (read && isFrozen == 1) read = TryReadFrozen(ref reader, last, out frozen);
-        read = reader.TryByte(out byte isIncoming) && read && isIncoming <= 1 && isFrozen + isIncoming <= 1;
-        if (read && isIncoming == 1) read = TryReadIncomingHead(ref reader, last, out incoming);
-        if (!read) throw Malformed("its merge state is cut short or invalid");
-        return new MergeState(new MergeId(last), (MergeOutcome)outcome, frozen, incoming);
+        var last = new MergeId(reader.ReadUInt64());
+        var outcome = (MergeOutcome)reader.ReadByte(max: (byte)MergeOutcome.Abandoned);
+        reader.Require((last.Value == 0) == (outcome == MergeOutcome.None));
+        FrozenMerge? frozen =
+            reader.ReadBool() ? new(new MergeId(reader.ReadUInt64()), new GroupId(reader.ReadUInt32())) : null;
+        IncomingMerge? incoming = reader.ReadBool() ? ReadIncomingHead(ref reader) : null;
+        reader.Require(frozen is null || (frozen.Merge > last && frozen.Target.Value > 0 && incoming is null));
+        reader.Require(incoming is null || incoming.Merge > last);
+        return reader.IsSound
+            ? new MergeState(last, outcome, frozen, incoming)
+            : throw Malformed("its merge state is cut short or invalid");
     }
 
-    private static bool TryReadFrozen(ref ByteReader reader, ulong last, out FrozenMerge? frozen)
+    private IncomingMerge ReadIncomingHead(ref FieldReader reader)
     {
-        bool read = reader.TryUInt64(out ulong merge) & reader.TryUInt32(out uint target);
-        frozen = new FrozenMerge(new MergeId(merge), new GroupId(target));
-        return read && merge > last && target > 0;
-    }
-
-    private bool TryReadIncomingHead(ref ByteReader reader, ulong last, out IncomingMerge? incoming)
-    {
-        incoming = null;
-        bool read = reader.TryUInt64(out ulong merge);
-        read &= reader.TryBlock(out ReadOnlySpan<byte> source);
-        read &= reader.TryUInt32(out uint total);
-        read &= reader.TryUInt32(out uint checksum);
-        read &= reader.TryUInt32(out _partsLeft);
-        if (!read || merge <= last || total > MergeContent.MaxBytes || _partsLeft == 0 || _partsLeft > total)
-            return false;
-        GroupDescriptor descriptor = GroupDescriptor.Decode(source);
-        incoming = new IncomingMerge(new MergeId(merge), descriptor, total, checksum, []);
-        return descriptor.IsUnknown && descriptor.Group != GroupId.Meta;
+        var merge = new MergeId(reader.ReadUInt64());
+        GroupDescriptor source = reader.ReadDescriptor();
+        uint total = reader.ReadUInt32(), checksum = reader.ReadUInt32();
+        _partsLeft = reader.ReadUInt32();
+        reader.Require(source.IsUnknown && source.Group != GroupId.Meta);
+        reader.Require(total <= MergeContent.MaxBytes && _partsLeft > 0 && _partsLeft <= total);
+        return new IncomingMerge(merge, source, total, checksum, []);
     }
 
     private bool TryReadIncoming(ReadOnlySpan<byte> bytes, out int count)

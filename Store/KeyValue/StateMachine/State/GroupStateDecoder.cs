@@ -120,25 +120,24 @@ internal sealed partial class GroupStateDecoder
 
     private void ReadHead(ReadOnlySpan<byte> head)
     {
-        var reader = new ByteReader(head);
-        bool read = reader.TryBlock(out ReadOnlySpan<byte> descriptor);
-        read &= reader.TryBlock(out ReadOnlySpan<byte> limits);
-        read &= reader.TryUInt64(out ulong term);
-        read &= reader.TryUInt64(out ulong index);
-        read &= reader.TryUInt64(out ulong time);
-        read &= reader.TryUInt32(out uint nextSession);
-        read &= reader.TryUInt32(out _sessionsLeft);
+        var reader = new FieldReader(head);
+        ReadOnlySpan<byte> descriptor = reader.ReadBytes(), limits = reader.ReadBytes();
+        var last = new EntryId(new Term(reader.ReadUInt64()), new LogIndex(reader.ReadUInt64()));
+        ulong time = reader.ReadUInt64();
+        uint nextSession = reader.ReadUInt32();
+        _sessionsLeft = reader.ReadUInt32();
         List<(GroupId Group, uint Newest)> forgotten = ReadForgotten(ref reader);
         MergeState merges = ReadMerges(ref reader);
         (FeatureLevel level, ulong lastVersion) = ReadLevel(ref reader);
-        bool isSealed = _format.HasVersions && reader.Rest is [SnapshotFormat.Sealed];
-        if (!read || !(reader.IsAtEnd || isSealed)) throw Malformed("its header has the wrong length");
+        bool isSealed = _format.HasVersions && reader.Remaining > 0;
+        if (isSealed) reader.Require(reader.ReadByte() == SnapshotFormat.Sealed);
+        if (!reader.IsComplete) throw Malformed("its header has the wrong length");
         if (StoreLimits.Decode(limits) != _limits)
             throw Malformed("its limits differ from this cluster's");
         if (time > long.MaxValue || nextSession == 0 || _sessionsLeft > (uint)_limits.MaxSessions)
             throw Malformed("a number in its header is out of bounds");
-        _state = new GroupState.Restoration(GroupDescriptor.Decode(descriptor), _limits,
-            new EntryId(new Term(term), new LogIndex(index)), (long)time, nextSession, _rows, Faults);
+        _state = new GroupState.Restoration(
+            GroupDescriptor.Decode(descriptor), _limits, last, (long)time, nextSession, _rows, Faults);
         foreach ((GroupId group, uint newest) in forgotten) _state.Forget(group, newest);
         _state.SetLevel(level, lastVersion);
         if (isSealed) _state.Seal();
@@ -146,25 +145,25 @@ internal sealed partial class GroupStateDecoder
         _part = _partsLeft > 0 ? Part.Incoming : AfterIncoming;
     }
 
-    private (FeatureLevel Level, ulong LastVersion) ReadLevel(ref ByteReader reader)
+    private (FeatureLevel Level, ulong LastVersion) ReadLevel(ref FieldReader reader)
     {
         if (!_format.HasVersions) return (FeatureLevel.First, 0);
-        bool read = reader.TryBlock(out ReadOnlySpan<byte> bytes) & reader.TryUInt64(out ulong lastVersion);
-        if (!read || FeatureLevel.Decode(bytes) is not { } level || lastVersion is 0 or > long.MaxValue)
+        var level = FeatureLevel.Decode(reader.ReadBytes());
+        ulong lastVersion = reader.ReadUInt64();
+        if (level is null || lastVersion is 0 or > long.MaxValue)
             throw Malformed("its level or last version is cut short or invalid");
         return level.WhyUnknown is { } why
             ? throw new InvalidDataException($"The snapshot {why}")
             : (level, lastVersion);
     }
 
-    private static List<(GroupId Group, uint Newest)> ReadForgotten(ref ByteReader reader)
+    private static List<(GroupId Group, uint Newest)> ReadForgotten(ref FieldReader reader)
     {
         var forgotten = new List<(GroupId Group, uint Newest)>();
-        reader.TryUInt32(out uint count);
-        for (; count > 0; count--)
+        for (uint count = reader.ReadUInt32(); count > 0; count--)
         {
-            if (!reader.TryUInt32(out uint group) || !reader.TryUInt32(out uint newest)
-                || (forgotten.Count > 0 && group <= forgotten[^1].Group.Value) || newest == 0)
+            uint group = reader.ReadUInt32(), newest = reader.ReadUInt32();
+            if (newest == 0 || (forgotten.Count > 0 && group <= forgotten[^1].Group.Value))
                 throw Malformed("its list of expired sessions is invalid");
             forgotten.Add((new GroupId(group), newest));
         }

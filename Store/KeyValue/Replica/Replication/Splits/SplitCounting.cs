@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -69,15 +71,10 @@ internal static class SplitCounting
 
     internal static RowTotals[]? Decode(ReadOnlySpan<byte> bytes)
     {
-        var reader = new ByteReader(bytes);
+        var reader = new FieldReader(bytes);
         var families = new RowTotals[IRows.Families];
         for (int i = 0; i < families.Length; i++)
-        {
-            if (!reader.TryPositive(out long count) || !reader.TryPositive(out long size)
-                || !reader.TryPositive(out long deadlines))
-                return null;
-            families[i] = new RowTotals(count, size, deadlines);
-        }
-        return reader.IsAtEnd ? families : null;
+            families[i] = new RowTotals(reader.ReadLong(), reader.ReadLong(), reader.ReadLong());
+        return reader.IsComplete ? families : null;
     }
 }
