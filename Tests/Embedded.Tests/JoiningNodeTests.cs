@@ -27,8 +27,7 @@ public sealed class JoiningNodeTests : IAsyncLifetime
         await cluster.KillAsync(First[1]);
         using var stop = new CancellationTokenSource();
         Task adding = cluster.AddAsync(Joining, stop.Token);
-        using var deadline = new CancellationTokenSource(Deadline);
-        while (cluster.Find(Joining) is null) await Task.Delay(TimeSpan.FromMilliseconds(10), deadline.Token);
+        await Wait.UntilAsync(() => cluster.Find(Joining) is not null);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => adding);
         Assert.Null(cluster.Find(Joining));

@@ -47,8 +47,8 @@ public sealed class LostNodeTests : IAsyncLifetime
         await cluster.CompleteAsync(new ReplaceNodeRequest(Lost), TimeProvider.System, cancellationToken: deadline.Token);
         if (problem.Contains("move away what is in", StringComparison.Ordinal))
             Directory.Move(FolderOf(Lost), Path.Combine(_temporary.Directory, "away"));
-        while (new[] { "node-1", "node-3" }.Any(node => cluster.Find(new(node))!.Directory.Contains(Lost)))
-            await Task.Delay(TimeSpan.FromMilliseconds(20), deadline.Token);
+        await Wait.UntilAsync(
+            () => !new[] { "node-1", "node-3" }.Any(node => cluster.Find(new(node))!.Directory.Contains(Lost)));
         await cluster.AddAsync(Lost, deadline.Token);
         await RequireWholeAsync(cluster, deadline.Token);
         Assert.All((await cluster.GetStatusAsync()).Nodes, node => Assert.Null(node.Problem));
@@ -134,12 +134,8 @@ public sealed class LostNodeTests : IAsyncLifetime
     /// <summary>Waits until three nodes run and each group has a voter on each of them.</summary>
     private static async Task RequireWholeAsync(EmbeddedCluster cluster, CancellationToken deadline)
     {
-        while (true)
-        {
-            AdministrationAnswer groups = await cluster.AdministerAsync(new ListGroupsRequest(), deadline);
-            if (groups.Groups.All(group => group.Descriptor.Replicas.Count(r => r.Role == ReplicaRole.Voter) == 3)) break;
-            await Task.Delay(TimeSpan.FromMilliseconds(20), deadline);
-        }
+        await Wait.UntilAsync(async () => (await cluster.AdministerAsync(new ListGroupsRequest(), deadline)).Groups
+            .All(group => group.Descriptor.Replicas.Count(r => r.Role == ReplicaRole.Voter) == 3));
         Assert.Equal([true, true, true], (await cluster.GetStatusAsync(deadline)).Nodes.Select(node => node.IsUp));
     }
 

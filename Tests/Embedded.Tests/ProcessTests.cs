@@ -48,11 +48,11 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         try
         {
             string last = Path.Combine(_directory, "node-3");
-            await WaitUntilAsync("the ledger's store runs", () => Directory.Exists(last) && !IsFree());
+            await Wait.UntilAsync("the ledger's store runs", () => Directory.Exists(last) && !IsFree());
             // The ledger itself does not read standard input. The LifeLine hook does, and exits when it is closed.
             process.StandardInput.Close();
             await process.WaitForExitAsync().WaitAsync(Deadline);
-            await WaitUntilAsync("the store's process has ended", IsFree);
+            await Wait.UntilAsync("the store's process has ended", IsFree);
         }
         finally
         {
@@ -60,16 +60,6 @@ public sealed class ProcessTests(ITestOutputHelper output) : IDisposable
         }
 
         bool IsFree() => Run("exit\n").ExitCode == 0;
-    }
-
-    private static async Task WaitUntilAsync(string what, Func<bool> condition)
-    {
-        var watch = Stopwatch.StartNew();
-        while (!condition())
-        {
-            Assert.True(watch.Elapsed < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
-            await Task.Delay(TimeSpan.FromMilliseconds(50));
-        }
     }
 
     [Theory]

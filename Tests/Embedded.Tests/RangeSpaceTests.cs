@@ -30,9 +30,9 @@ public sealed class RangeSpaceTests
 
         // First a small share of the group, and then nearly all of it.
         Assert.Equal(2400, await cluster.Client.DeleteRangeAsync(new KeyRange(KeyOf(100), KeyOf(2500))));
-        await WaitAsync(() => BytesOfRows(temporary.Directory) < 0.9 * Rows * RowBytes);
+        await Wait.UntilAsync(() => BytesOfRows(temporary.Directory) < 0.9 * Rows * RowBytes);
         Assert.Equal(Rows - 2600, await cluster.Client.DeleteRangeAsync(new KeyRange(KeyOf(100), KeyOf(Rows - 100))));
-        await WaitAsync(() => BytesOfRows(temporary.Directory) < 0.1 * Rows * RowBytes);
+        await Wait.UntilAsync(() => BytesOfRows(temporary.Directory) < 0.1 * Rows * RowBytes);
 
         cluster = await StartAsync();
         Assert.Equal(200, await cluster.Client.CountAsync(KeyRange.All));
@@ -51,10 +51,4 @@ public sealed class RangeSpaceTests
     // A file may be deleted after it was listed.
     private static long BytesOfRows(string directory) => Directory.GetDirectories(directory, "rows", SearchOption.AllDirectories)
         .SelectMany(Directory.GetFiles).Select(path => new FileInfo(path)).Sum(file => file.Exists ? file.Length : 0);
-
-    private static async Task WaitAsync(Func<bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        while (!condition()) await Task.Delay(50, deadline.Token);
-    }
 }

@@ -51,8 +51,7 @@ public sealed class RemovedNodeTests : IAsyncLifetime
         await cluster.CompleteAsync(new RemoveNodeRequest(Removed), TimeProvider.System,
             cancellationToken: deadline.Token);
         NodeName[] others = [new("node-1"), new("node-2"), new("node-3")];
-        while (others.Any(node => cluster.Find(node)!.Directory.Contains(Removed)))
-            await Task.Delay(TimeSpan.FromMilliseconds(20), deadline.Token);
+        await Wait.UntilAsync(() => !others.Any(node => cluster.Find(node)!.Directory.Contains(Removed)));
         return cluster;
     }
 }

@@ -42,9 +42,8 @@ public sealed class RepairTests : IAsyncLifetime
             await RunAsync("get a\nstart node-1", exitCode: 1));
         foreach (string node in Lost) Directory.Delete(FolderOf(node), recursive: true);
         await RunAsync("node add node-1\nnode add node-2");
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        while ((await _temporary.Cluster.AdministerAsync(new ListGroupsRequest())).Groups[0].Descriptor.Replicas
-            .Count(replica => replica.Role == ReplicaRole.Voter) < 3) await Task.Delay(20, deadline.Token);
+        await Wait.UntilAsync(async () => (await _temporary.Cluster.AdministerAsync(new ListGroupsRequest()))
+            .Groups[0].Descriptor.Replicas.Count(replica => replica.Role == ReplicaRole.Voter) >= 3);
         Assert.Equal("OK\nnew\nkept\n", await RunAsync("kill node-3\nget a\nget b"));
         // The controller may still report the repair, for example that of the meta group.
         string health = await RunAsync("status --health");

@@ -36,7 +36,7 @@ static async Task<int> ExecuteAsync(Func<CancellationToken, Task<bool>> run)
         Console.WriteLine("interrupted: everything that was started has been ended; no verdict");
         return Interrupted;
     }
-    catch (ChaosException failure)
+    catch (Exception failure) when (failure is ChaosException or TimeoutException)
     {
         Console.WriteLine($"FAILED: {failure.Message}");
         return 1;

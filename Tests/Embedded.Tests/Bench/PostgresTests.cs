@@ -63,10 +63,10 @@ public sealed class PostgresTests
         LoadPlan plan = s_plan with { Clients = 4, Duration = TimeSpan.FromMilliseconds(Effort.Scaled(1_000)) };
         await using (PostgresLoad load = await PostgresLoad.StartAsync(data.Path, groups: 2, plan, default))
         {
-            await PostgresServer.WaitUntilAsync("puts are measured", async () =>
+            await Wait.UntilAsync("puts are measured", async () =>
                 await load.RunAsync(LoadKind.Put, plan, default) is
                     { Load: { FirstError: null, PerSecond: > 0 }, FlushesPerSecond: > 0 });
-            await PostgresServer.WaitUntilAsync("gets are measured", async () =>
+            await Wait.UntilAsync("gets are measured", async () =>
                 await load.RunAsync(LoadKind.Get, plan, default) is { Load: { FirstError: null, PerSecond: > 0 } });
             Assert.True((await load.RunPgbenchAsync(PgbenchProtocol.Prepared, plan, default)).PerSecond > 0);
         }

@@ -67,7 +67,7 @@ public sealed class RivalTests
 
         await using PostgresServer standby = await primary.StartStandbyAsync();
         await primary.SetAsync("synchronous_standby_names", "*");
-        await PostgresServer.WaitUntilAsync("the standby is synchronous", async () => await primary.QueryAsync(
+        await Wait.UntilAsync("the standby is synchronous", async () => await primary.QueryAsync(
             "postgres", "select count(*) from pg_stat_replication where sync_state = 'sync'") == "1");
         await rival.PrepareAsync(s_plan, default);
         Assert.Equal("257", await primary.QueryAsync("bench", "select count(*) from pair where length(value) = 3"));

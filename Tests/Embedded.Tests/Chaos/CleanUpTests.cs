@@ -10,7 +10,6 @@ namespace Orleans.Raft.Chaos.Tests;
 public sealed class CleanUpTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("clean-up-").FullName;
     private Process? _run;
@@ -48,7 +47,7 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "started");
         HashSet<int> before = [.. ProcessesOfTheRun().Select(process => process.Id)];
         await ReadUntilAsync(run, "kill: the whole process");
-        await WaitUntilAsync("the store is being started",
+        await Wait.UntilAsync("the store is being started",
             () => ProcessesOfTheRun().Any(process => !before.Contains(process.Id)));
         using (Process kill = Process.Start("sh", ["-c", $"kill -TERM {run.Id}"])) await kill.WaitForExitAsync();
         await ReadUntilAsync(run, "interrupted");
@@ -65,12 +64,8 @@ public sealed class CleanUpTests : IDisposable
         await ReadUntilAsync(run, "stop: the whole process");
         run.Kill();
         await run.WaitForExitAsync().WaitAsync(Deadline);
-        var watch = Stopwatch.StartNew();
-        while (ProcessesOfTheRun() is { Count: > 0 } left)
-        {
-            Assert.True(watch.Elapsed < Deadline, $"still there: {string.Join("; ", left)}");
-            await Task.Delay(Poll);
-        }
+        await Wait.UntilSolvedAsync(() => Task.FromResult(
+            ProcessesOfTheRun() is { Count: > 0 } left ? $"still there: {string.Join("; ", left)}" : null));
     }
 
     [SmallDiskFact]
@@ -119,7 +114,7 @@ public sealed class CleanUpTests : IDisposable
             RedirectStandardOutput = true,
         })!;
         cat.StandardInput.AutoFlush = true;
-        using (PausedProcess.Stop(cat.Id)) await WaitUntilAsync("cat is stopped", () => StateOf(cat.Id) == 'T');
+        using (PausedProcess.Stop(cat.Id)) await Wait.UntilAsync("cat is stopped", () => StateOf(cat.Id) == 'T');
         cat.StandardInput.WriteLine("still there");
         Assert.Equal("still there", cat.StandardOutput.ReadLine());
         cat.StandardInput.Close();
@@ -198,16 +193,6 @@ public sealed class CleanUpTests : IDisposable
     {
         string stat = File.ReadAllText($"/proc/{process}/stat");
         return stat[stat.LastIndexOf(')') + 2];
-    }
-
-    private static async Task WaitUntilAsync(string what, Func<bool> condition)
-    {
-        var watch = Stopwatch.StartNew();
-        while (!condition())
-        {
-            Assert.True(watch.Elapsed < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
-            await Task.Delay(Poll);
-        }
     }
 
     private sealed class SmallDiskFactAttribute : ProbingFactAttribute

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using Orleans.Raft.Chaos;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
@@ -16,23 +15,21 @@ namespace Orleans.Raft.Hosts;
 internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] minority,
     Func<Task<IReadOnlyList<string>>> findProblemsAsync, Action<string> say, CancellationToken cancellation)
 {
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
-
     /// <summary>Waits until every silo has a slot, so that a cut of any silo moves a slot.</summary>
-    public static Task EvenAsync(SlotLayout layout, int count, CancellationToken cancellation) => UntilAsync(
-        "not every silo has a slot",
-        async () => (await layout.HoldersAsync()).Values.Distinct().Count() == count ? null : "", cancellation);
+    public static Task EvenAsync(SlotLayout layout, int count, CancellationToken cancellation) => Wait.UntilSolvedAsync(
+        async () => (await layout.HoldersAsync()).Values.Distinct().Count() == count ? null : "a silo has no slot",
+        cancellation: cancellation);
 
     /// <summary>
     /// Waits until the majority's silos have taken over the slots, and all replicas of all groups work on those silos.
     /// </summary>
     public async Task AwayAsync(long cutAt)
     {
-        await UntilAsync("not all slots of the cut-off silos are working on other silos", async () =>
+        await Wait.UntilSolvedAsync(async () =>
         {
             IReadOnlyDictionary<string, string> holders = await layout.HoldersAsync();
             string[] left = [.. minority.Select(SiloCluster.NameOf).Intersect(holders.Values)];
-            if (left.Length > 0) return $"slots on {string.Join(", ", left)}";
+            if (left.Length > 0) return $"the cut-off silos {string.Join(", ", left)} still have slots";
             try
             {
                 IReadOnlyList<string> problems = await findProblemsAsync();
@@ -43,7 +40,7 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
                 // The client may have asked a silo that is cut off.
                 return failure.Message;
             }
-        }, cancellation);
+        }, cancellation: cancellation);
         say(string.Create(CultureInfo.InvariantCulture, $"time slots: all replicas of all groups live among the others "
             + $"{Stopwatch.GetElapsedTime(cutAt).TotalMilliseconds:0} ms after the cut"));
     }
@@ -54,23 +51,11 @@ internal sealed class SlotMoves(SlotLayout layout, SiloCluster silos, int[] mino
     /// </summary>
     public async Task BackAsync()
     {
-        await UntilAsync("a silo that was declared dead is still running",
-            () => Task.FromResult(Array.Exists(minority, silos.IsRunning) ? "" : null), cancellation);
+        await Wait.UntilSolvedAsync(
+            () => Task.FromResult(Array.Exists(minority, silos.IsRunning) ? "a silo declared dead still runs" : null),
+            cancellation: cancellation);
         silos.StartMissing();
         await silos.ReadyAsync(cancellation);
         say("the silos that were cut off had ended, and were started anew");
-    }
-
-    /// <param name="whyNotAsync">Says why the condition does not hold yet; null once it holds.</param>
-    private static async Task UntilAsync(string failure, Func<Task<string?>> whyNotAsync,
-        CancellationToken cancellation)
-    {
-        long start = Stopwatch.GetTimestamp();
-        while (await whyNotAsync() is { } reason)
-        {
-            if (Stopwatch.GetElapsedTime(start) > CutTrial.Deadline)
-                throw new ChaosException($"{failure} after {CutTrial.Deadline.TotalSeconds:0} s: {reason}");
-            await Task.Delay(Poll, cancellation);
-        }
     }
 }

@@ -71,11 +71,8 @@ internal sealed class GatewayTrial(string fault, TimeSpan duration, string direc
         _network.Dispose();
     }
 
-    private static async Task UntilAsync(string failure, Func<Task<bool>> holdsAsync, CancellationToken cancellation)
-    {
-        for (long start = Stopwatch.GetTimestamp(); !await holdsAsync(); await Task.Delay(Pause, cancellation))
-            if (Stopwatch.GetElapsedTime(start) > CutTrial.Deadline) throw new ChaosException(failure);
-    }
+    private static Task UntilAsync(string failure, Func<Task<bool>> holdsAsync, CancellationToken cancellation) =>
+        Wait.UntilSolvedAsync(async () => await holdsAsync() ? null : failure, cancellation: cancellation);
 
     /// <summary>On a busy machine, a status can lack the leader's silo.</summary>
     private async Task<string> FindLeaderAsync(CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orleans.Raft.KeyValue.RocksDb;
+using Orleans.Raft.Processes;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.Tests;
@@ -98,7 +99,7 @@ public sealed class RocksDbTests : IAsyncLifetime
     {
         foreach (string path in NextFiles) File.CreateSymbolicLink(path, "/dev/full");
         Task write = FillAsync();
-        await WaitAsync(() => write.IsCompleted || _engine.Status.Wait is { IsForSpace: true });
+        await Wait.UntilAsync(() => write.IsCompleted || _engine.Status.Wait is { IsForSpace: true });
         foreach (string path in NextFiles.Where(path => new FileInfo(path).LinkTarget is not null)) File.Delete(path);
         await write.WaitAsync(TimeSpan.FromMinutes(1));
         await _engine.DisposeAsync();
@@ -158,7 +159,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         // A merge of files meets the damage too, and stops the writes.
         await WriteAsync(batch => batch.Put(KeyOf(0), []), batch => batch.Put(KeyOf(Rows), []));
         _engine.Reclaim([0], [255]);
-        await WaitAsync(() => _engine.Status.Failure is not null);
+        await Wait.UntilAsync(() => _engine.Status.Failure is not null);
         Assert.True(EngineDamage.IsIn(_engine.Status.Failure));
     }
 
@@ -191,14 +192,14 @@ public sealed class RocksDbTests : IAsyncLifetime
     {
         await FillAsync();
         await ReopenAsync();
-        await WaitAsync(() => _engine.Status.DiskBytes > 200 * Rows);
+        await Wait.UntilAsync(() => _engine.Status.DiskBytes > 200 * Rows);
         using (IEngineReader snapshot = _engine.Snapshot())
         {
             await WriteAsync(batch => batch.DeleteRange(KeyOf(10), [255]));
             Assert.Equal((Rows, 10), (Count(snapshot), Count(_engine.Latest)));
         }
         _engine.Reclaim([0], [255]);
-        await WaitAsync(() => _engine.Status.DiskBytes < 20 * Rows);
+        await Wait.UntilAsync(() => _engine.Status.DiskBytes < 20 * Rows);
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -213,7 +214,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         await WriteAsync();
         await File.WriteAllBytesAsync(Path.Combine(Folder, "reclaim-by-a-stranger"), []);
         await ReopenAsync();
-        await WaitAsync(() => _engine.Status.DiskBytes is > 0 and < 20 * Rows
+        await Wait.UntilAsync(() => _engine.Status.DiskBytes is > 0 and < 20 * Rows
             && Directory.GetFiles(Folder, "reclaim-*").Length == 1);
         Assert.Equal(10, Count(_engine.Latest));
     }
@@ -228,7 +229,7 @@ public sealed class RocksDbTests : IAsyncLifetime
         _engine = new RocksRowEngine(database, flushes: false);
         SetOption(database, "level0_stop_writes_trigger", "1");
         Task write = WriteAsync(batch => batch.Put(KeyOf(Rows), [1]));
-        await WaitAsync(() => write.IsCompleted || _engine.Status is { SlowsWrites: true, Wait: not null });
+        await Wait.UntilAsync(() => write.IsCompleted || _engine.Status is { SlowsWrites: true, Wait: not null });
         Assert.False(write.IsCompleted);
 
         SetOption(database, "level0_stop_writes_trigger", "36");
@@ -249,7 +250,7 @@ public sealed class RocksDbTests : IAsyncLifetime
             Assert.False(database.TryReopen());
             Assert.Equal(Rows + 1, Count(snapshot));
         }
-        await WaitAsync(database.TryReopen);
+        await Wait.UntilAsync(database.TryReopen);
         await WriteAsync(batch => batch.Delete(KeyOf(0)));
         Assert.Equal(Rows, Count(_engine.Latest));
     }
@@ -287,7 +288,7 @@ public sealed class RocksDbTests : IAsyncLifetime
                 writer.Write(batch, isDurable: true);
             }
         });
-        await WaitAsync(() => writing.IsCompleted || writer.Present?.What == "RocksDB to be opened again");
+        await Wait.UntilAsync(() => writing.IsCompleted || writer.Present?.What == "RocksDB to be opened again");
         held.ForEach(file => file.Dispose());
         await writing;
         Assert.Equal(6 * Rows, Count(_engine.Latest));
@@ -331,12 +332,6 @@ public sealed class RocksDbTests : IAsyncLifetime
         using IEngineCursor cursor = reader.Cursor([0], [255]);
         for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext()) count++;
         return count;
-    }
-
-    private static async Task WaitAsync(Func<bool> condition)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        while (!condition()) await Task.Delay(20, deadline.Token);
     }
 
     private byte[] Get(byte[] key)

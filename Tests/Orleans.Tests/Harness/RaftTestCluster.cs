@@ -18,13 +18,12 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class RaftTestCluster : IAsyncLifetime
 {
     /// <summary>How long to wait for something that must happen, even on a very slow machine.</summary>
-    public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(3);
+    public static readonly TimeSpan Deadline = Processes.Wait.Deadline;
 
     /// <summary>Options for calls that must succeed.</summary>
     internal static readonly KvClientOptions Patient = new() { Timeout = TimeSpan.FromMinutes(1) };
 
     private static readonly TimeSpan StopDeadline = Deadline;
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("orleans-").FullName;
     private readonly ConcurrentDictionary<NodeName, InProcessSiloHandle> _restarted = [];
@@ -155,12 +154,7 @@ public sealed class RaftTestCluster : IAsyncLifetime
     public static async Task<TimeSpan> WaitAsync(string what, Func<Task<bool>> condition)
     {
         long start = Stopwatch.GetTimestamp();
-        while (!await condition())
-        {
-            Assert.True(Stopwatch.GetElapsedTime(start) < Deadline, $"not within {Deadline.TotalSeconds} s: {what}");
-            // Many conditions ask all silos, so a long wait asks less often.
-            await Task.Delay(Poll * Math.Clamp(4 * Stopwatch.GetElapsedTime(start).TotalSeconds, 1, 10));
-        }
+        await Processes.Wait.UntilAsync(what, condition);
         return Stopwatch.GetElapsedTime(start);
     }
 

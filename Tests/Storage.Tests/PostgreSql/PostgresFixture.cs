@@ -139,7 +139,7 @@ internal sealed class PostgresMachine : StorageMachine
     }
 
     public static void WaitUntil(string what, Func<bool> condition) =>
-        PostgresServer.WaitUntilAsync(what, () => Task.FromResult(condition())).GetAwaiter().GetResult();
+        Wait.UntilAsync(what, condition).GetAwaiter().GetResult();
 
     /// <summary>Waits until all that a replica submitted is acknowledged.</summary>
     public static void RequireDurable(Replica replica, string what)

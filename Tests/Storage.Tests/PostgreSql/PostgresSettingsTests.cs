@@ -59,10 +59,10 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
             await machine.Server.RequireStandbysAsync("nobody");
             replica.Submit(Entries(2, 1));
             Task<bool> confirmation = ConfirmAsync(machine);
-            await PostgresServer.WaitUntilAsync("both wait, or one of them ends", async () =>
+            await Wait.UntilAsync("both wait, or one of them ends", async () =>
                 await machine.Server.QueryAsync("postgres", $"select count(*) from pg_stat_activity where {Waiting}") == "2"
                     || replica.Observer.Durable > 1 || confirmation.IsCompleted);
-            await PostgresServer.WaitUntilAsync("both were cancelled, or one of them ended", async () =>
+            await Wait.UntilAsync("both were cancelled, or one of them ended", async () =>
             {
                 await machine.Server.QueryAsync("postgres",
                     $"select count(pg_cancel_backend(pid)) from pg_stat_activity where {Waiting}");
@@ -98,7 +98,7 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
             await server.RequireStandbysAsync("*");
             replica.Submit(Entries(index + 1, 1));
             Task<bool> confirmation = ConfirmAsync(machine);
-            await PostgresServer.WaitUntilAsync("both wait, or one of them ends", async () =>
+            await Wait.UntilAsync("both wait, or one of them ends", async () =>
                 await server.QueryAsync("postgres", $"select count(*) from pg_stat_activity where {Waiting}") == "2"
                     || replica.Observer.Durable > index || confirmation.IsCompleted);
             Assert.Equal((index, false), (replica.Observer.Durable, confirmation.IsCompleted));
@@ -190,7 +190,7 @@ public sealed class PostgresSettingsTests(PostgresFixture fixture) : IClassFixtu
                     $"{where.Replace("{0}", machine.Database, StringComparison.Ordinal)} {name} = '{value}'",
                     "select pg_reload_conf()");
             }
-            await PostgresServer.WaitUntilAsync($"{name} is {value}", async () =>
+            await Wait.UntilAsync($"{name} is {value}", async () =>
             {
                 await using var connection = new NpgsqlConnection(machine.Options.ConnectionString);
                 await connection.OpenAsync();

@@ -60,7 +60,7 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
             await using (var command = new Npgsql.NpgsqlCommand(
                 "select from \"slot-1\".opening for update", blocker)) await command.ExecuteNonQueryAsync();
             replica.Submit(Entries(3, 2));
-            await PostgresServer.WaitUntilAsync("the flush waits for the row", async () =>
+            await Wait.UntilAsync("the flush waits for the row", async () =>
                 await machine.Server.EndBackendsAsync($"datname = '{machine.Database}' and wait_event_type = 'Lock'")
                     == 1);
             await transaction.RollbackAsync();
@@ -86,13 +86,13 @@ public sealed class PostgresSlotTests(PostgresFixture fixture) : IClassFixture<P
         await server.RequireStandbysAsync("nobody");
         const string Waiting = "wait_event = 'SyncRep'";
         replica.Submit(Entries(1, 3));
-        await PostgresServer.WaitUntilAsync("the flush waits for the standby",
+        await Wait.UntilAsync("the flush waits for the standby",
             async () => await server.EndBackendsAsync(Waiting) == 1);
-        await PostgresServer.WaitUntilAsync("it is committed",
+        await Wait.UntilAsync("it is committed",
             async () => await server.QueryAsync(machine.Database, "select count(*) from \"slot-1\".entry") == "3");
         Assert.Equal(0ul, replica.Observer.Durable);
         // The server answers a cancelled wait as a success, but with a warning.
-        await PostgresServer.WaitUntilAsync("the second one waits too, and the warning is noticed", async () =>
+        await Wait.UntilAsync("the second one waits too, and the warning is noticed", async () =>
         {
             await server.QueryAsync("postgres", $"select pg_cancel_backend(pid) from pg_stat_activity where {Waiting}");
             return machine.Slot.Trouble?.Contains("warned", StringComparison.Ordinal) == true;

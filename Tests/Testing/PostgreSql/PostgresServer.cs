@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Npgsql;
+using Orleans.Raft.Processes;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.PostgreSql;
@@ -144,7 +145,7 @@ public sealed class PostgresServer : IAsyncDisposable
             RedirectStandardInput = true, WorkingDirectory = "/",
         };
         _keeper = Process.Start(keeper)!;
-        await WaitUntilAsync("the server takes connections", async () =>
+        await Wait.UntilAsync("the server takes connections", async () =>
         {
             try
             {
@@ -227,7 +228,7 @@ public sealed class PostgresServer : IAsyncDisposable
     public async Task SetAsync(string setting, string value)
     {
         await ExecuteAsync($"alter system set {setting} = '{value}'", "select pg_reload_conf()");
-        await WaitUntilAsync($"{setting} is {value}",
+        await Wait.UntilAsync($"{setting} is {value}",
             async () => await QueryAsync("postgres", $"show {setting}") == value);
     }
 
@@ -240,7 +241,7 @@ public sealed class PostgresServer : IAsyncDisposable
         const string Setting = "synchronous_standby_names";
         await SetAsync(Setting, "nobody");
         Task commit = Task.CompletedTask;
-        await WaitUntilAsync("a commit waits for a standby", async () =>
+        await Wait.UntilAsync("a commit waits for a standby", async () =>
         {
             if (commit.IsCompleted)
             {
@@ -271,7 +272,7 @@ public sealed class PostgresServer : IAsyncDisposable
     public async Task PromoteAsync()
     {
         await ExecuteAsync("select pg_promote(true, 60)");
-        await WaitUntilAsync("the standby is promoted",
+        await Wait.UntilAsync("the standby is promoted",
             async () => await QueryAsync("postgres", "select pg_is_in_recovery()") == "False");
     }
 
@@ -283,18 +284,7 @@ public sealed class PostgresServer : IAsyncDisposable
         return folder;
     }
 
-    /// <summary>Waits for a condition; throws after three minutes.</summary>
-    public static async Task WaitUntilAsync(string what, Func<Task<bool>> condition)
-    {
-        long start = Stopwatch.GetTimestamp();
-        while (!await condition())
-        {
-            if (Stopwatch.GetElapsedTime(start) > TimeSpan.FromMinutes(3))
-                throw new TimeoutException($"Waited for three minutes until {what}.");
-            // Most conditions open a connection, which starts a process. So a long wait asks less often.
-            await Task.Delay((int)Math.Clamp(Stopwatch.GetElapsedTime(start).TotalMilliseconds / 4, 20, 200));
-        }
-    }
+    public static Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Wait.UntilAsync(what, condition);
 
     public async ValueTask DisposeAsync()
     {
