@@ -63,6 +63,9 @@ internal sealed class SiloNode : IAsyncDisposable
             if ((store.Refusal ?? store.WhyReplaced ?? store.DescribeStall()) is { } trouble) return trouble;
             if (Peers.Opening is { Count: > 0 } opening)
                 return $"{Name} is still opening its replicas of {string.Join(", ", opening)}";
+            // A rolling upgrade that has begun from older formats must stop at its first silo.
+            if (store.Ranges.Level is >= 0 and < FeatureLevel.Floor)
+                return $"{Name} needs the formats of {FeatureLevel.Of(FeatureLevel.Floor).Program}; its log says more";
             GroupId[] without = [.. store.OwnGroups.Where(group => !store.HasWorkingLeader(store.Find(group)))];
             return without.Length > 0 ? $"{Name} knows no leader for {string.Join(", ", without)}"
                 : _serving.Task.IsCompletedSuccessfully ? store.WhyNotFilled : $"{Name} starts";
