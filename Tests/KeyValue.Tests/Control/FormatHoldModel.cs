@@ -3,8 +3,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
 /// <summary>
-/// Upgrades three nodes of the previous release among crashes, rollbacks, new controllers and wrong clocks. The model knows for how
-/// long all nodes have really run the new version since the last rollback.
+/// Upgrades three nodes of the previous release among crashes, rollbacks, new controllers and wrong clocks. The model
+/// knows for how long all nodes have really run the new version since the last rollback.
 /// </summary>
 internal sealed class FormatHoldModel(int seed, FaultPoints faults = default)
 {

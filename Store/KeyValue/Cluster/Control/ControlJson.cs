@@ -49,7 +49,7 @@ internal static partial class ControlJson
             new DescriptorConverter(),
             new NameConverter(),
             new IdConverter<GroupId>(
-                number => number <= uint.MaxValue ? new((uint)number) : throw new JsonException("No group has that id."),
+                number => number <= uint.MaxValue ? new((uint)number) : throw new JsonException("The id is too high."),
                 id => id.Value),
             new IdConverter<ReplicaId>(number => new(number), id => id.Value),
             new IdConverter<MergeId>(number => new(number), id => id.Value),
@@ -57,7 +57,7 @@ internal static partial class ControlJson
         },
     };
 
-    /// <summary>The serializer checks annotations only for members that are present, and not for items of lists.</summary>
+    /// <summary>The serializer checks annotations neither for missing members nor for items of lists.</summary>
     private static void RefuseNulls(JsonTypeInfo type)
     {
         if (type.Kind == JsonTypeInfoKind.Enumerable)

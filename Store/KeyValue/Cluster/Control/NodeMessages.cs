@@ -9,7 +9,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed record Introduction(IReadOnlyList<FormationNode> Nodes) : ControlMessage;
 
-/// <summary>"I joined while you were away, and hold this replica of the meta group." See <see cref="MissedJoins"/>.</summary>
+/// <summary>
+/// "I joined while you were away, and hold this replica of the meta group." See <see cref="MissedJoins"/>.
+/// </summary>
 /// <param name="ExpelledCount">How many nodes the sender knows to be expelled by recoveries.</param>
 internal sealed record Newcomer(NodeName Name, ReplicaId Replica, ulong ExpelledCount) : ControlMessage
 {
@@ -83,7 +85,9 @@ internal sealed record Probe(ulong Number, TimeSpan? Lag) : ControlMessage
     public override bool IsValid() => IsLag(Lag);
 }
 
-/// <param name="Lag">How late the sender's echoes are for both nodes that probe it; null until both have told it.</param>
+/// <param name="Lag">
+/// How late the sender's echoes are for both nodes that probe it; null until both have told it.
+/// </param>
 internal sealed record ProbeEcho(ulong Number, TimeSpan? Lag) : ControlMessage
 {
     public override bool IsValid() => Probe.IsLag(Lag);

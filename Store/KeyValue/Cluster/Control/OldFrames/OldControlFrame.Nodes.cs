@@ -136,7 +136,8 @@ internal static partial class OldControlFrame
 
     private static ControlMessage? ReadProbe(ref ByteReader reader, Kind kind)
     {
-        if (!reader.TryVarint(out ulong number) || !reader.TryVarint(out ulong ticks) || ticks > TimeSpan.TicksPerDay) return null;
+        if (!reader.TryVarint(out ulong number) || !reader.TryVarint(out ulong ticks) || ticks > TimeSpan.TicksPerDay)
+            return null;
         TimeSpan? lag = ticks == 0 ? null : new TimeSpan((long)ticks - 1);
         return kind == Kind.Probe ? new Probe(number, lag) : new ProbeEcho(number, lag);
     }

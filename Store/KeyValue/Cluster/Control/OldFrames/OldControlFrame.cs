@@ -4,7 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The body of a <see cref="ControlFrame"/> as version 0.7.0 reads and writes it: kind u8, fields. Integers are varints.
+/// The body of a <see cref="ControlFrame"/> as version 0.7.0 reads and writes it: kind u8, fields.
+/// Integers are varints.
 /// </summary>
 /// <remarks>
 /// Its reader refuses unknown bytes, so never add a field. Delete this folder when <see cref="FeatureLevel.Floor"/>
