@@ -65,7 +65,7 @@ public sealed class PackageFeed : IAsyncLifetime
         return output;
     }
 
-    private async Task PackAsync()
+    internal async Task PackAsync()
     {
         string configuration =
             typeof(PackageFeed).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
@@ -99,8 +99,15 @@ public sealed class PackageFeed : IAsyncLifetime
     internal async Task BuildAsync(params PackageUser[] applications)
     {
         foreach (PackageUser application in applications) await CreateAsync(application);
-        string solution = Path.Combine(Applications, "All.slnx");
-        IEnumerable<string> projects = applications.Select(one => $"<Project Path=\"{one.Name}/{one.Name}.csproj\" />");
+        await BuildProjectsAsync(
+            applications.Select(one => Path.Combine(Applications, one.Name, $"{one.Name}.csproj")));
+    }
+
+    /// <summary>Builds projects that refer to the packages. They must build without a warning.</summary>
+    internal async Task BuildProjectsAsync(IEnumerable<string> files)
+    {
+        string solution = Path.Combine(Folder, "All.slnx");
+        IEnumerable<string> projects = files.Select(file => $"<Project Path=\"{file}\" />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // Third-party packages are read from the machine's cache, but nothing is written to it.
         string cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(':', 2)[1].Trim();
