@@ -663,6 +663,11 @@ internal enum FaultPoint
     ExpiryByFormerRule,
 
     /// <summary>
+    /// A state goes when a wall clock shows its deadline. Breaks: no wall clock makes a state expire early.
+    /// </summary>
+    ExpiryTrustsWallClock,
+
+    /// <summary>
     /// The sweep removes chunks whose marker has gone meanwhile. Breaks: a state's chunks live as long as it does.
     /// </summary>
     SweepIgnoresMarker,

@@ -136,6 +136,11 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddHours(2), default);
         Assert.Equal("stays", await KeysAsync(Index("team").FindAllAsync(_name)));
         await expiry.SweepAsync(DateTimeOffset.UtcNow.AddDays(2), default);
+        Assert.NotNull(await Grain("stays").Read());
+        // This stands for the end of the timer's time to live.
+        StateAddress stays = states.AddressOf("Default", new StateRecord(Grain("stays").GetGrainId(), "profile"));
+        await Store.DeleteAsync(ExpiryTimer.KeyOf(stays), ExpiryTimer.Family);
+        await expiry.SweepAsync(DateTimeOffset.UtcNow.AddDays(2), default);
         Assert.Equal((null, _name), (await Grain("stays").Read(), (await Grain("goes").Read())!.Email));
         Assert.Equal(0, await Store.CountAsync(KeyRange.Prefix($"{StateDeadline.QueueOf(states.Rows.Service)}0")));
     }

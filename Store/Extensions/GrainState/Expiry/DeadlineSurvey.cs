@@ -30,11 +30,14 @@ internal sealed class DeadlineSurvey(StateRows rows)
         DateTimeOffset at = StateDeadline.After(now, left);
         StateDeadline deadline = old?.By(left, now) ?? new(at, at, stamp, keepsRow) { WrittenAt = now };
         Note(deadline.At);
-        if (old?.WrittenAt is not null) return;
-        ties.SetDeadline(deadline);
         // If a write comes between, that one decides.
-        await ties.AddTo(new WritePlan().RequireVersion(address.RowKey, state.Version.Number, Reason.Record))
-            .CommitAsync(rows.Store, token);
+        WritePlan plan = new WritePlan().RequireVersion(address.RowKey, state.Version.Number, Reason.Record);
+        if (old?.WrittenAt is null) ties.SetDeadline(deadline);
+        // A silo of 0.7.0 sets a deadline without a timer.
+        else if (old.At > now && !await ExpiryTimer.IsRunningAsync(rows.Store, address, old, token))
+            ExpiryTimer.Start(plan, address, old, old.At - now);
+        else return;
+        await ties.AddTo(plan).CommitAsync(rows.Store, token);
     }
 
     private void Note(DateTimeOffset at)

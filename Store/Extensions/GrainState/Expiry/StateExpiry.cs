@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Removes the states that have expired. Any number of silos may do so at once.</summary>
 /// <remarks>
 /// A deadline only says when to look at a state. The rule that set it may have been a mistake, so the state goes only if
-/// the present rule says so too.
+/// the present rule says so too, and if its <see cref="ExpiryTimer"/> has run out.
 /// </remarks>
 internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
 {
@@ -49,7 +49,8 @@ internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
             head is not null && RecordHead.StampOf(head.Value.Span) == ties.Ties.Deadline?.Stamp
                 ? ties.Ties.Deadline
                 : null;
-        if (deadline?.At <= now && !rows.Runtime.Faults.Has(FaultPoint.ExpiryByFormerRule))
+        bool wasDue = deadline?.At <= now;
+        if (deadline is not null && wasDue && !rows.Runtime.Faults.Has(FaultPoint.ExpiryByFormerRule))
         {
             ReadOnlyMemory<byte> value = default;
             if (rule.ReadsState)
@@ -60,7 +61,11 @@ internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
             }
             deadline = deadline.By(rule.TimeToLive(value), now);
         }
-        if (deadline?.At <= now)
+        // A longer rule waits too, because its timer counts from the end of this one.
+        if (wasDue && deadline is not null && !rows.Runtime.Faults.Has(FaultPoint.ExpiryTrustsWallClock)
+            && await ExpiryTimer.IsRunningAsync(rows.Store, address, deadline, token)) return false;
+        bool isPutOff = deadline?.At - ties.Ties.Deadline?.At > ExpiryTimer.Resolution;
+        if (deadline?.At <= now && !isPutOff)
         {
             await RemoveAsync(address, head!, deadline, queued, token);
             return true;

@@ -69,6 +69,7 @@ internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row
             if (deadline is not null)
                 _writes.Put(StateDeadline.QueueKey(address, deadline.QueuedAt), address.RowKey, Reason.Deadline);
         }
+        ExpiryTimer.Plan(_writes, address, Ties.Deadline, deadline);
         Ties = Ties with { Deadline = deadline };
     }
 
