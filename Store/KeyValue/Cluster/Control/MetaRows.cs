@@ -161,143 +161,77 @@ internal static class MetaRows
         buffer.Byte((byte)node.Intent);
     }
 
-    public static bool TryRead(ref ByteReader reader, [NotNullWhen(true)] out NodeRow? node)
-    {
-        node = null;
-        if (!reader.TryName(out NodeName name) || !reader.TryGuid(out Guid store) || !reader.TryText(out string zone)
-            || !reader.TryByte(out byte intent) || intent > (byte)NodeIntent.Removed)
-            return false;
-        node = new NodeRow(name, new StoreId(store), zone, (NodeIntent)intent);
-        return true;
-    }
+    public static bool TryRead(ref ByteReader reader, [NotNullWhen(true)] out NodeRow? node) =>
+        reader.TryRead(ReadNode, out node);
 
     /// <summary>Adds a row's content to the state.</summary>
-    /// <exception cref="InvalidDataException">This version cannot read the row.</exception>
+    /// <exception cref="InvalidDataException">This version cannot read the row. The state is then unusable.</exception>
     public static void Load(MetaState state, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (!TryLoad(state, key, value))
+        string name = Encoding.UTF8.GetString(key);
+        var reader = new FieldReader(value);
+        reader.Require(reader.ReadByte() == Version);
+        if (name is [_, '/', .. var suffix]) LoadItem(state, name[..2], suffix, ref reader);
+        else LoadClusterValue(state, name, ref reader);
+        if (!reader.IsComplete)
             throw new InvalidDataException($"The meta group holds a row that cannot be read "
-                + $"({Encoding.UTF8.GetString(key)}): a newer program wrote it. Run that version on every node.");
+                + $"({name}): a newer program wrote it. Run that version on every node.");
     }
 
-    private static bool TryLoad(MetaState state, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Reads one of the rows that exist for each node, group or merge.</summary>
+    private static void LoadItem(MetaState state, string prefix, string suffix, ref FieldReader reader)
     {
-        var reader = new ByteReader(value);
-        if (!reader.TryByte(out byte version) || version != Version) return false;
-        string name = Encoding.UTF8.GetString(key);
-        if (name.StartsWith(NodePrefix, StringComparison.Ordinal))
+        bool hasId = ulong.TryParse(suffix, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id);
+        GroupId? named = hasId && id <= uint.MaxValue ? new GroupId((uint)id) : null;
+        switch (prefix, named)
         {
-            if (!TryRead(ref reader, out NodeRow? node)) return false;
-            state.Nodes[node.Name] = node;
+            case (NodePrefix, _):
+                NodeRow node = ReadNode(ref reader);
+                state.Nodes[node.Name] = node;
+                break;
+            case (GroupPrefix, _):
+                GroupDescriptor descriptor = reader.ReadDescriptor();
+                state.Groups[descriptor.Group] = descriptor;
+                break;
+            case (MergePrefix, _) when hasId: state.Merges[new MergeId(id)] = ReadMerge(id, ref reader); break;
+            case (MovePrefix, { } group): state.Moves[group] = ReadMove(ref reader); break;
+            case (MergedPrefix, { } group): state.Merged[group] = reader.ReadGroup(); break;
+            case (SplitPrefix, { } child): state.Splits[child] = reader.ReadGroup(); break;
+            case (LoadBoundaryPrefix or SizeBoundaryPrefix, { } group):
+                SplitCause cause = prefix == LoadBoundaryPrefix ? SplitCause.Load : SplitCause.Size;
+                state.Boundaries[group] = new Boundary(cause, reader.ReadBytes().ToArray());
+                break;
+            default: reader.Fail(); break;
         }
-        else if (name.StartsWith(GroupPrefix, StringComparison.Ordinal))
-        {
-            if (!reader.TryDescriptor(out GroupDescriptor? group)) return false;
-            state.Groups[group.Group] = group;
-        }
-        else if (name.StartsWith(MovePrefix, StringComparison.Ordinal))
-        {
-            if (!TryParse(name, MovePrefix, out GroupId group) || !TryReadMove(ref reader, out PlannedMove? move))
-                return false;
-            state.Moves[group] = move;
-        }
-        else if (name.StartsWith(MergePrefix, StringComparison.Ordinal))
-        {
-            bool read = ulong.TryParse(name.AsSpan(MergePrefix.Length), NumberStyles.HexNumber,
-                CultureInfo.InvariantCulture, out ulong id);
-            if (!read || !TryReadMerge(new MergeId(id), ref reader, out PlannedMerge? merge)) return false;
-            state.Merges[merge.Id] = merge;
-        }
-        else if (name.StartsWith(MergedPrefix, StringComparison.Ordinal))
-        {
-            if (!TryParse(name, MergedPrefix, out GroupId group) || !reader.TryGroup(out GroupId into)) return false;
-            state.Merged[group] = into;
-        }
-        else if (name.StartsWith(SplitPrefix, StringComparison.Ordinal))
-        {
-            if (!TryParse(name, SplitPrefix, out GroupId child) || !reader.TryGroup(out GroupId parent)) return false;
-            state.Splits[child] = parent;
-        }
-        else if (name.Length > 2 && name[..2] is (LoadBoundaryPrefix or SizeBoundaryPrefix) and var prefix)
-        {
-            if (!TryParse(name, prefix, out GroupId group) || !reader.TryBlock(out ReadOnlySpan<byte> start)) return false;
-            state.Boundaries[group] = new Boundary(prefix == LoadBoundaryPrefix ? SplitCause.Load : SplitCause.Size, start.ToArray());
-        }
-        else if (!TryLoadClusterValue(state, name, ref reader)) return false;
-        return reader.IsAtEnd;
     }
 
     /// <summary>Reads one of the rows that exist once per cluster.</summary>
-    private static bool TryLoadClusterValue(MetaState state, string name, ref ByteReader reader)
+    private static void LoadClusterValue(MetaState state, string name, ref FieldReader reader)
     {
-        if (name == NextMergeKey)
+        switch (name)
         {
-            if (!reader.TryVarint(out ulong next)) return false;
-            state.NextMerge = next;
+            case NextMergeKey: state.NextMerge = reader.ReadVarint(); break;
+            case NextGroupKey: state.NextGroup = reader.ReadGroup().Value; break;
+            case BalanceKey: state.IsBalanceOn = reader.ReadBool(); break;
+            case LevelKey: state.Level = reader.ReadInt(FeatureLevel.Highest.Number); break;
+            case HoldKey:
+                state.Hold = new HoldRow(reader.ReadInt(), new TimeSpan(reader.ReadLong()),
+                    new DateTimeOffset(reader.ReadLong(DateTimeOffset.MaxValue.UtcTicks), TimeSpan.Zero));
+                break;
+            default: reader.Fail(); break;
         }
-        else if (name == NextGroupKey)
-        {
-            if (!reader.TryGroup(out GroupId next)) return false;
-            state.NextGroup = next.Value;
-        }
-        else if (name == BalanceKey)
-        {
-            if (!reader.TryFlag(out bool isOn)) return false;
-            state.IsBalanceOn = isOn;
-        }
-        else if (name == LevelKey)
-        {
-            if (!reader.TryVarint(out ulong level) || level > (ulong)FeatureLevel.Highest.Number) return false;
-            state.Level = (int)level;
-        }
-        else return name == HoldKey && TryLoadHold(state, ref reader);
-        return true;
     }
 
-    private static bool TryLoadHold(MetaState state, ref ByteReader reader)
-    {
-        if (!reader.TryVarint(out ulong level) || level > int.MaxValue || !reader.TryPositive(out long passed)
-            || !reader.TryPositive(out long at) || at > DateTimeOffset.MaxValue.UtcTicks)
-            return false;
-        state.Hold = new HoldRow((int)level, new TimeSpan(passed), new DateTimeOffset(at, TimeSpan.Zero));
-        return true;
-    }
+    private static NodeRow ReadNode(ref FieldReader reader) => new(
+        reader.ReadName(), new StoreId(reader.ReadGuid()), reader.ReadText(),
+        (NodeIntent)reader.ReadByte(max: (byte)NodeIntent.Removed));
 
-    private static bool TryReadMove(ref ByteReader reader, [NotNullWhen(true)] out PlannedMove? move)
-    {
-        move = null;
-        if (!reader.TryFlag(out bool hasFrom)) return false;
-        NodeName? from = null;
-        if (hasFrom)
-        {
-            if (!reader.TryName(out NodeName name)) return false;
-            from = name;
-        }
-        if (!reader.TryName(out NodeName to) || !reader.TryFlag(out bool isAsked) || !reader.TryText(out string reason))
-            return false;
-        move = new PlannedMove(from, to, isAsked, reason);
-        return true;
-    }
+    private static PlannedMove ReadMove(ref FieldReader reader) =>
+        new(reader.ReadBool() ? reader.ReadName() : null, reader.ReadName(), reader.ReadBool(), reader.ReadText());
 
-    private static bool TryReadMerge(MergeId id, ref ByteReader reader, [NotNullWhen(true)] out PlannedMerge? merge)
-    {
-        merge = null;
-        if (!reader.TryGroup(out GroupId source) || !reader.TryGroup(out GroupId target)
-            || !reader.TryVarint(out ulong range) || !reader.TryFlag(out bool isAsked)
-            || !reader.TryText(out string reason) || !reader.TryByte(out byte phase)
-            || phase > (byte)MergePhase.Abandoned || !reader.TryText(out string problem))
-            return false;
-        merge = new PlannedMerge(id, source, target, range, isAsked, reason, (MergePhase)phase, problem);
-        return true;
-    }
-
-    private static bool TryParse(string name, string prefix, out GroupId group)
-    {
-        bool read = uint.TryParse(name.AsSpan(prefix.Length), NumberStyles.HexNumber, CultureInfo.InvariantCulture,
-            out uint number);
-        group = new GroupId(number);
-        return read;
-    }
+    private static PlannedMerge ReadMerge(ulong id, ref FieldReader reader) => new(
+        new MergeId(id), reader.ReadGroup(), reader.ReadGroup(), reader.ReadVarint(), reader.ReadBool(),
+        reader.ReadText(), (MergePhase)reader.ReadByte(max: (byte)MergePhase.Abandoned), reader.ReadText());
 
     private static ByteBuffer Begin()
     {
