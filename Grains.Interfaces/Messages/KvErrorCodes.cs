@@ -18,5 +18,4 @@ public static class KvErrorCodes
     public const string NotANumber = nameof(NotANumber);
     public const string Overflow = nameof(Overflow);
     public const string UpgradeNeeded = nameof(UpgradeNeeded);
-    public const string CrossGroup = nameof(CrossGroup);
 }

@@ -40,7 +40,6 @@ public sealed class FixedNameTests
     [InlineData("Orleans.Raft.KeyValue.AdministrationRefusedException, Orleans.Raft.KeyValue")]
     [InlineData("Orleans.Raft.KeyValue.ConflictException, Orleans.Raft.KeyValue")]
     [InlineData("Orleans.Raft.KeyValue.CounterException, Orleans.Raft.KeyValue")]
-    [InlineData("Orleans.Raft.KeyValue.CrossGroupException, Orleans.Raft.KeyValue")]
     [InlineData("Orleans.Raft.KeyValue.DiskFullException, Orleans.Raft.KeyValue")]
     [InlineData("Orleans.Raft.KeyValue.FormationException, Orleans.Raft.KeyValue")]
     [InlineData("Orleans.Raft.KeyValue.KeyValueArgumentException, Orleans.Raft.KeyValue")]

@@ -13,10 +13,8 @@ namespace Orleans.Raft.Server;
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false);
 
 /// <summary>A silo's data directory: the file <c>silo.state</c>, and the folders <c>seed</c> and <c>store</c>.</summary>
-/// <remarks>
-/// Version 0.2.0 named the file <c>silo.json</c>, and web and worker projects publish every JSON file below them. Such a
-/// file is therefore renamed if it lies below a project. Elsewhere it keeps its name, so that 0.2.0 can run there again.
-/// </remarks>
+/// <remarks>Version 0.2.0 named the file <c>silo.json</c>. Such a file is renamed, because web and worker projects
+/// publish every JSON file below them.</remarks>
 internal sealed class SiloFolder
 {
     private const int Version = 1;
@@ -97,15 +95,12 @@ internal sealed class SiloFolder
         _memory = next;
     }
 
-    private static bool IsBelowProject(DirectoryInfo? directory) => directory is not null
-        && (directory.EnumerateFiles("*.??proj", new EnumerationOptions()).Any() || IsBelowProject(directory.Parent));
-
     /// <summary>Creates the directory, and keeps its files from being committed or published.</summary>
     private async Task PrepareAsync(LocalDisk disk)
     {
         await disk.CreateDirectoryAsync("");
         GitIgnore.TryAdd(_path, OwnFiles);
-        if (_fileName != OldFileName || !IsBelowProject(new DirectoryInfo(_path))) return;
+        if (_fileName != OldFileName) return;
         await disk.RenameAsync(OldFileName, FileName);
         await disk.FlushDirectoryAsync("");
         _fileName = FileName;

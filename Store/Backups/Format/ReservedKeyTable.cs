@@ -62,7 +62,7 @@ internal static class ReservedKeyTable
     public static bool IsReserved(ReadOnlySpan<byte> key) => key.StartsWith(Root);
 
     /// <summary>Whether backups have a row.</summary>
-    public static bool IsExported(ColumnFamily family, ReadOnlySpan<byte> key) =>
+    public static bool IsBackedUp(ColumnFamily family, ReadOnlySpan<byte> key) =>
         family != ColumnFamily.Default || OwnerOf(key) != Owner.Store;
 
     /// <summary>Whether a restore, an export or an import copies a row of the default column family.</summary>

@@ -185,10 +185,5 @@ public class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
         Assert.Null(await Kv.Read(Low));
     }
 
-    [Fact]
-    public void A_class_that_implements_the_interface_of_the_first_version_needs_no_further_method() => Assert.Equal(
-        ["Append", "Batch", "CompareAndSet", "Delete", "Execute", "Get", "Put", "Scan"],
-        typeof(IKvGrain).GetMethods().Where(method => method.IsAbstract).Select(method => method.Name).Order());
-
     private static string Describe(KvChange change) => $"{change.Kind} {Encoding.UTF8.GetString(change.Key)}";
 }

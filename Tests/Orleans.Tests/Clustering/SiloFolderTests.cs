@@ -19,16 +19,13 @@ public sealed class SiloFolderTests : IDisposable
         Assert.Equal("first", new SiloFolder(Data).ChooseName(null));
     }
 
-    [Theory]
-    [InlineData("App.csproj", "silo.state")]
-    [InlineData("App.dll", "silo.json")]
-    public async Task The_file_of_the_last_release_is_renamed_only_below_a_project(string neighbour, string name)
+    [Fact]
+    public async Task The_file_of_the_second_release_is_renamed()
     {
         Directory.CreateDirectory(Data);
-        await File.WriteAllTextAsync(Path.Combine(_root, neighbour), "");
         await File.WriteAllTextAsync(Path.Combine(Data, "silo.json"), """{"Version":1,"Name":"first"}""");
         await new SiloFolder(Data).RememberAsync("first", memory => memory with { HasStore = true });
-        Assert.Equal([".gitignore", name], Files());
+        Assert.Equal([".gitignore", "silo.state"], Files());
         Assert.True(new SiloFolder(Data).HasStore);
     }
 

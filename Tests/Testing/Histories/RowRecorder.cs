@@ -20,7 +20,7 @@ internal sealed class RowRecorder(TimeProvider time)
     /// accept transactions yet: all its nodes must first report their version, and faults can delay that.
     /// </summary>
     public static bool IsRefusal(Exception failure) =>
-        failure is UnavailableException or ObjectDisposedException or UpgradeNeededException or CrossGroupException;
+        failure is UnavailableException or ObjectDisposedException or UpgradeNeededException;
 
     /// <summary>Whether a write got no answer. An inner exception would mean a bug in the client.</summary>
     public static bool IsUnknown(Exception failure) => failure is OutcomeUnknownException { InnerException: null };

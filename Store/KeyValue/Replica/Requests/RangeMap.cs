@@ -28,10 +28,7 @@ internal sealed class RangeMap
     /// <summary>In key order.</summary>
     public IReadOnlyList<GroupDescriptor> Groups => _groups;
 
-    /// <summary>
-    /// The cluster's feature level: 0 if some node still runs version 0.1.0, 1 if all know versions and transactions,
-    /// 2 if all know range deletes too. It is -1 while unknown. It never falls.
-    /// </summary>
+    /// <summary>The cluster's <see cref="FeatureLevel"/>, or -1 while it is unknown. It never falls.</summary>
     public int Level { get; init; } = -1;
 
     /// <summary>Returns this map with the given level, unless its level is already as high.</summary>

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal static class AdministrationCodec
 {
-    /// <summary>Marks a request for the ages of decisions, and an answer with them. Programs before 0.6.0 read neither.</summary>
+    /// <summary>Marks a request for the ages of decisions, and an answer with them.</summary>
     private const byte BalanceWithAges = 2;
 
     private const byte Version = 1;
@@ -85,7 +85,6 @@ internal static class AdministrationCodec
             if (balance.Ages is { } ages) buffer.Varint((ulong)ages.Count);
             foreach (TimeSpan age in balance.Ages ?? []) buffer.UInt32((uint)Math.Clamp(age.TotalSeconds, 0, uint.MaxValue));
         }
-        // Programs of version 0.1.0 never ask for a plan, so they never get these bytes.
         if (answer.Recovery is { } plan)
         {
             buffer.Texts(plan.Lines);

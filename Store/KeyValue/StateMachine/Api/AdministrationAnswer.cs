@@ -78,7 +78,7 @@ public sealed record BalanceOverview(bool IsOn, IReadOnlyList<string> UnderWay, 
 {
     /// <summary>
     /// How long ago each decision was made. They are the last items of <see cref="Recent"/>; those before them name busy
-    /// groups that no split can relieve. Null unless it was asked of a controller of version 0.6.0 or later.
+    /// groups that no split can relieve. Null unless it was asked for.
     /// </summary>
     public IReadOnlyList<TimeSpan>? Ages { get; init; }
 }

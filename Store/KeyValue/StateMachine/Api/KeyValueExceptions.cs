@@ -15,10 +15,6 @@ public abstract class KeyValueException : Exception
 /// <c>ValueTooLarge</c>, <c>BatchTooLarge</c>, <c>RangeTooLarge</c>, <c>BadArgument</c>.</summary>
 public sealed class KeyValueArgumentException(string code, string message) : KeyValueException(code, message);
 
-/// <summary>The keys of a batch lie in several groups, and some node still runs version 0.1.0, which cannot apply such
-/// a batch. Nothing was applied.</summary>
-public sealed class CrossGroupException(string message) : KeyValueException("CrossGroup", message);
-
 /// <summary>The store could not serve the call before its deadline. Nothing was applied.</summary>
 public class UnavailableException : KeyValueException
 {

@@ -1,10 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The health figures of a running node. A node of version 0.1.0 reports only its version.</summary>
-/// <param name="Version">
-/// The version of the store that the node runs. Empty if the status came through a gateway of version 0.1.0, because
-/// such a gateway forwards no health figures.
-/// </param>
+/// <summary>The health figures of a running node.</summary>
+/// <param name="Version">The version of the store that the node runs.</param>
 public sealed record NodeHealth(string Version)
 {
     /// <summary>The space left on the node's disk, or in a slot's quota; null if it is unknown.</summary>
@@ -43,7 +40,7 @@ public sealed record NodeHealth(string Version)
 
     /// <summary>
     /// The nodes that this one reaches on a direct link; it reaches the others by Orleans' messages. Null unless the node
-    /// is a silo of version 0.4.0 or later.
+    /// is a silo.
     /// </summary>
     public IReadOnlyList<string>? DirectLinks { get; init; }
 

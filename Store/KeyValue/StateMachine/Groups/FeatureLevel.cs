@@ -33,22 +33,16 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The marks and the seal of continuous backups.</summary>
     public const int Shipping = 3;
 
-    /// <summary>
-    /// The level that the calls and settings of 0.4.0 switch on. They must not go further, because that would end a
-    /// rollback to 0.4.0.
-    /// </summary>
+    /// <summary>The level of 0.4.0.</summary>
     public const int Release040 = 3;
 
     /// <summary>Writes whose values the replicas build from rows that they have.</summary>
     public const int Patches = 4;
 
-    /// <summary>
-    /// The level of 0.6.0: increments, kept and renewed deadlines, and conditions on ranges. No call or setting of an
-    /// earlier release may switch it on, because that would end a rollback to 0.5.0.
-    /// </summary>
+    /// <summary>The level of 0.6.0: increments, kept and renewed deadlines, and conditions on ranges.</summary>
     public const int Release060 = 5;
 
-    /// <summary>The level of 0.7.0. No call or setting of an earlier release may switch it on.</summary>
+    /// <summary>The level of 0.7.0.</summary>
     public const int Release070 = 6;
 
     /// <summary>Prepares that yield to waiting writes, and that share the locks on keys which they only read.</summary>
