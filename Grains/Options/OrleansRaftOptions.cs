@@ -66,11 +66,6 @@ public sealed class OrleansRaftOptions
     /// <summary>The size of one file of the silo's log. Default 32 MiB.</summary>
     public int LogSegmentBytes { get; set; } = StoreNodeOptions.DefaultLogSegmentBytes;
 
-    /// <summary>
-    /// Has no effect. A group's leader joins the batches of different clients, within the limits of its own queue.
-    /// </summary>
-    internal RequestJoinerOptions Joiner { get; set; } = new();
-
     /// <summary>How <see cref="Interfaces.IKvGrain"/>'s calls for applications behave on this silo.</summary>
     public KvClientOptions Client { get; set; } = new();
 

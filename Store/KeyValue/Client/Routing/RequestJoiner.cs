@@ -1,4 +1,0 @@
-namespace Orleans.Raft.KeyValue;
-
-/// <summary>Has no effect.</summary>
-internal sealed record RequestJoinerOptions;
