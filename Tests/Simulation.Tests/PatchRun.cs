@@ -8,7 +8,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Simulation.Tests;
 
 /// <summary>
-/// Two activations of a grain edit one large state, through an upgrade, lost answers, crashes, edits by hand, restores and
+/// Two activations of a grain edit one large state, through lost answers, crashes, edits by hand, restores and
 /// damaged replicas. After each step every replica must have the model's bytes.
 /// </summary>
 internal sealed class PatchRun
@@ -23,9 +23,8 @@ internal sealed class PatchRun
     private readonly KvClient _operator, _restorer;
     private readonly Activation[] _activations;
     private readonly bool _hasHistory;
-    private int _knownLevel = FeatureLevel.Release040;
     private double _lostAnswers;
-    private int _sentBytes, _patches;
+    private int _sentBytes;
     private Replica? _damaged;
     private (long Version, byte[] Value) _model;
 
@@ -39,7 +38,6 @@ internal sealed class PatchRun
             Controller = new ControllerOptions(),
             Replica = new ReplicaOptions { SnapshotLogBytes = 8 << 10 },
             Engine = _ => seed % 3 == 0 ? StoreEngine.Memory : StoreEngine.Disk,
-            PerNode = options => options with { KnownLevel = _knownLevel },
         });
         var runtime = new ProviderRuntime(_cluster.Time, _cluster.Scheduler, _random.NextInt64);
         _operator = _cluster.CreateClient();
@@ -61,7 +59,7 @@ internal sealed class PatchRun
     {
         var run = new PatchRun(seed, faults);
         run._cluster.Run(run.PrepareAsync);
-        run.Upgrade();
+        run.TakeOver(run._activations[0]);
         Action<Activation>[] steps =
         [
             run.Write, run.Write, run.LoseAnswers, run.LoseAllAnswers, run.EditByHand, run.Restore, run.RestoreDuringWrite,
@@ -84,21 +82,6 @@ internal sealed class PatchRun
         if (!_hasHistory) return;
         await new RecorderKeeper(_activations[0].Rows)
             .AddAsync([new("Document", Feed: null) { Keep = TimeSpan.FromDays(1) }], [s_state.Kind.Prefix], default);
-    }
-
-    private void Upgrade()
-    {
-        _knownLevel = FeatureLevel.Highest.Number;
-        foreach (NodeName node in _cluster.Names)
-        {
-            TakeOver(_activations[0]);
-            Assert.Equal(0, _patches);
-            _cluster.CrashNode(node);
-            _cluster.StartNode(node);
-            _cluster.RunFor(TimeSpan.FromSeconds(3));
-        }
-        _cluster.Complete(new FinishUpgradeRequest());
-        foreach (Activation activation in _activations) _cluster.Run(() => activation.Rows.Records.Client!.GetFormatsAsync());
     }
 
     private void Write(Activation activation) => Write(activation, meanwhile: null);
@@ -246,7 +229,6 @@ internal sealed class PatchRun
         if (request.Kind != RequestKind.Write || reply.Status != GroupReplyStatus.Answered) return reply;
         _sentBytes += request.Batch.Length;
         if (!BatchNeeds.Of(request.Batch.Span, new StoreLimits()).Verdicts) return reply;
-        _patches++;
         return _random.NextDouble() < _lostAnswers ? GroupReply.Of(GroupReplyStatus.Unknown) : reply;
     }
 

@@ -51,7 +51,7 @@ internal sealed class StateRows
     public Func<CancellationToken, ValueTask<bool>>? HaveArrived { get; init; }
 
     /// <summary>A store that repeats commits sends no patches: after a refused one, an earlier attempt could still be applied.</summary>
-    private bool CanPatch => Records is { Client.CanPatch: true, AwaitsOutcomes: false };
+    private bool CanPatch => Records is { Client: not null, AwaitsOutcomes: false };
 
     private bool HasNewKeys => Layout.Known == LayoutStage.Moved;
 

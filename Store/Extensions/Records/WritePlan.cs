@@ -112,7 +112,7 @@ internal sealed class WritePlan
         ColumnFamily family = default) =>
         Write(new WriteOperation(key, value, family) { TimeToLive = timeToLive }, reason);
 
-    /// <summary>Puts the result of a patch, whose base this plan requires. Ask <see cref="KvClient.CanPatch"/> first.</summary>
+    /// <summary>Puts the result of a patch, whose base this plan requires.</summary>
     public void PutPatch(byte[] key, byte[] patch, Reason reason, TimeSpan timeToLive, ColumnFamily family) =>
         Write(new WriteOperation(key, patch, family) { TimeToLive = timeToLive, IsPatch = true }, reason);
 

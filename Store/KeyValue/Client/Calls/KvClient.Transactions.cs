@@ -11,9 +11,6 @@ public sealed partial class KvClient
 
     internal TransactionCoordinator Coordinator { get; }
 
-    /// <summary>Whether a transaction may have a <see cref="RowPatch"/>. Asking does not end the wait after an upgrade.</summary>
-    internal bool CanPatch => Routes?.Ranges.Level >= FeatureLevel.Patches;
-
     /// <summary>
     /// Waits, for a second at most, until this client's answered transactions have unlocked their keys. A host calls it
     /// before it closes the connection; otherwise the keys stay locked until the groups notice that the client is gone.

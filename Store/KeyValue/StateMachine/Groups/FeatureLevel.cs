@@ -18,9 +18,6 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Range deletes, counts, scans without values, and ordered appends.</summary>
     public const int Ranges = 2;
 
-    /// <summary>Requests for the changes of a range up to now, which exact queries need.</summary>
-    public const int CatchUp = 3;
-
     /// <summary>Transactions that add rows to queues.</summary>
     public const int EnqueueInTransaction = 3;
 
@@ -29,9 +26,6 @@ internal sealed record FeatureLevel(int Number, string Program)
 
     /// <summary>Fills from a backup.</summary>
     public const int Bulk = 3;
-
-    /// <summary>The marks and the seal of continuous backups.</summary>
-    public const int Shipping = 3;
 
     /// <summary>The level of 0.4.0.</summary>
     public const int Release040 = 3;
@@ -91,7 +85,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     public static FeatureLevel Of(int number) => s_known[number];
 
     /// <summary>The error text for a feature that needs a higher level than the cluster has reached.</summary>
-    public static string Refusal(string what, int level = Versions) =>
+    public static string Refusal(string what, int level) =>
         $"{what} needs all nodes to run version {Of(level).Program} or later";
 
     /// <summary>The payload of an <see cref="Core.EntryKind.Level"/> entry; also part of snapshots.</summary>
