@@ -51,7 +51,7 @@ internal sealed partial class AdministrationServer
         var weighed = groups.Select(group =>
         {
             GroupLoad load = group.Load.Current;
-            bool counts = allLoad >= RoundLoads.Busy && (load.IsUnknown || load.Advice.SplitKey is not null);
+            bool counts = allLoad >= PassLoads.Busy && (load.IsUnknown || load.Advice.SplitKey is not null);
             double ofLoad = counts ? load.Total / allLoad : 0;
             // Fewer rows may all have the same key.
             double ofBytes = group.Report is { Keys: > IRows.Families } report ? report.Bytes / allBytes : 0;

@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Answers an administrator's request from the registry's current state. All checks come before any change.
 /// </summary>
-/// <param name="splits">Splits to be ordered in the next round.</param>
-/// <param name="transfers">Transfers to be ordered in the next round.</param>
+/// <param name="splits">Splits to be ordered in the next pass.</param>
+/// <param name="transfers">Transfers to be ordered in the next pass.</param>
 internal sealed partial class AdministrationServer(MetaRegistry registry, PlacementOptions options, TimeSpan now,
     Dictionary<GroupId, byte[]?> splits, Dictionary<GroupId, NodeName> transfers, IReadOnlyList<string> recent)
 {
@@ -256,12 +256,12 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
 
     private BalanceOverview Balance()
     {
-        var round = new PlacementRound(_model, options);
+        var pass = new PlacementPass(_model, options);
         return new(registry.IsBalanceOn,
         [
             .. registry.Groups.Values.Where(g => g.Move is not null).Select(g => Describe(g, g.Move!)),
             .. registry.Merges.Values.Select(merge => merge.Describe()),
-        ], [.. new LoadSplits(round).DescribeUseless(), .. new SmallMerges(round).DescribeEmpty(), .. recent]);
+        ], [.. new LoadSplits(pass).DescribeUseless(), .. new SmallMerges(pass).DescribeEmpty(), .. recent]);
     }
 
     private static string Describe(GroupEntry group, PlannedMove move)

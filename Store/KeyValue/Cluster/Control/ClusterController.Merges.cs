@@ -5,21 +5,21 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Driving merges to their end.</content>
 internal sealed partial class ClusterController
 {
-    /// <summary>Plans a merge; the next round orders it.</summary>
-    private void Begin(MetaRegistry registry, MergeDecision decision, TimeSpan now, HashSet<string> round)
+    /// <summary>Plans a merge; the next pass orders it.</summary>
+    private void Begin(MetaRegistry registry, MergeDecision decision, TimeSpan now, HashSet<string> pass)
     {
         bool isFree =
             !registry.Splitting(now).Contains(decision.Group) && !registry.Splitting(now).Contains(decision.Into)
             && !_askedSplits.ContainsKey(decision.Group) && !_askedSplits.ContainsKey(decision.Into);
         if (!isFree) return;
-        Note(decision.ToString(), round);
+        Note(decision.ToString(), pass);
         registry.BeginMerge(decision.Group, decision.Into, isAsked: false, decision.Reason);
         _runs.NoteNews();
     }
 
     /// <summary>Advances one merge at a time, so that no group is frozen while waiting for another merge.</summary>
     private void AdvanceMerges(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Decision>> orders,
-        HashSet<string> round)
+        HashSet<string> pass)
     {
         MergeEntry? running = null;
         foreach (MergeEntry merge in registry.Merges.Values.ToArray())
@@ -33,7 +33,7 @@ internal sealed partial class ClusterController
                 }
                 running = merge;
             }
-            Advance(registry, merge, now, orders, round);
+            Advance(registry, merge, now, orders, pass);
         }
     }
 
@@ -41,7 +41,7 @@ internal sealed partial class ClusterController
     /// Takes the steps that a merge is ready for. Their row changes are durable before any of the orders is sent.
     /// </summary>
     private void Advance(MetaRegistry registry, MergeEntry merge, TimeSpan now,
-        SortedDictionary<NodeName, List<Decision>> orders, HashSet<string> round)
+        SortedDictionary<NodeName, List<Decision>> orders, HashSet<string> pass)
     {
         bool goesOn = true;
         while (goesOn)
@@ -52,7 +52,7 @@ internal sealed partial class ClusterController
             if (merge.Row.Phase == MergePhase.Abandoned && registry.MergedInto(merge.Row.Source) is not null)
                 step = new MergeStep(MergeAction.End, $"a recovery has replaced {merge.Row.Source}");
             merge.WaitsFor = step.Action == MergeAction.Wait ? step.Text : null;
-            Note(Describe(merge.Row, step), round);
+            Note(Describe(merge.Row, step), pass);
             goesOn = Take(registry, merge, step, now);
             if (OrderFor(merge.Row, step.Action, view) is var (to, order)) Add(orders, to, order);
         }

@@ -58,15 +58,15 @@ internal sealed partial class ClusterController
         && registry.Nodes.Keys.Any(name => !Notices!.IsUnheard(name) && !Notices.Stays(name));
 
     /// <summary>Removes the nodes that have been gone for long enough, and that every group has removed.</summary>
-    private void Forget(MetaRegistry registry, ClusterModel model, TimeSpan now, HashSet<string> round)
+    private void Forget(MetaRegistry registry, ClusterModel model, TimeSpan now, HashSet<string> pass)
     {
         foreach (ModelNode gone in model.Nodes.Where(known => known.Intent == NodeIntent.Member
             && known.SilentFor >= known.ForgetAfter && known.StateBy(options.Placement) == NodeState.Gone))
         {
-            if (model.Groups.Any(group => PlacementRound.HasMemberOn(group, gone.Name) || group.Move?.To == gone.Name)
+            if (model.Groups.Any(group => PlacementPass.HasMemberOn(group, gone.Name) || group.Move?.To == gone.Name)
                 || !registry.CoversAllKeys()) continue;
             registry.SetNode(registry.Nodes[gone.Name].Row with { Intent = NodeIntent.Removed }, now);
-            Note($"{gone.Name}: forget it, because it is gone and no group needs it", round, LogLevel.Information);
+            Note($"{gone.Name}: forget it, because it is gone and no group needs it", pass, LogLevel.Information);
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
     private readonly Dictionary<GroupId, NodeName> _askedTransfers = [];
     private readonly LinkedList<(string Text, TimeSpan At)> _recent = [];
     private readonly HashSet<(FormationNode, string)> _refusals = [];
-    private HashSet<string> _lastRound = [];
+    private HashSet<string> _lastPass = [];
     private Task<bool> _lastWrite = Task.FromResult(true);
     private ulong _lastRevision;
     private MetaRegistry? _registry;
@@ -171,7 +171,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (admission.ReplacesDisk(joining, node.Now))
         {
             registry.SetNode(registry.Nodes[joining.Name].Row with { Intent = NodeIntent.Removed }, node.Now);
-            Note($"{joining.Name}: refill it, because it has come back with an empty disk", round: [], LogLevel.Information);
+            Note($"{joining.Name}: refill it, because it has come back with an empty disk", pass: [], LogLevel.Information);
         }
         if (admission.RefusalOf(joining, node.Now) is { } refusal)
         {
@@ -262,11 +262,11 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 
     private void Decide(MetaRegistry registry, TimeSpan now, SortedDictionary<NodeName, List<Decision>> orders)
     {
-        var round = new HashSet<string>();
-        AdvanceMerges(registry, now, orders, round);
+        var pass = new HashSet<string>();
+        AdvanceMerges(registry, now, orders, pass);
         ClusterModel model = registry.Model(now);
         _repair.Note(model, Placement, now);
-        Forget(registry, model, now, round);
+        Forget(registry, model, now, pass);
         if (MustHurry(registry)) _runs.NoteNews();
         foreach (Decision decision in PlacementController.Decide(model, Placement))
         {
@@ -275,11 +275,11 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (_askedSplits.ContainsKey(decision.Group) && decision is SplitDecision or TransferDecision) continue;
             if (decision is MergeDecision merge)
             {
-                Begin(registry, merge, now, round);
+                Begin(registry, merge, now, pass);
                 continue;
             }
             if (decision is SplitDecision && registry.Splitting(now).Contains(decision.Group)) continue;
-            Note(decision.ToString(), round);
+            Note(decision.ToString(), pass);
             if (decision is EndMoveDecision) EndMove(registry, decision.Group);
             if (decision is RemoveReplicaDecision { GaveUpOn: { } slow }) registry.GiveUp(decision.Group, slow);
             if (decision is AddLearnerDecision { InsteadOf: var from } add && group.Move is null)
@@ -291,7 +291,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         {
             if (!registry.Groups.TryGetValue(id, out GroupEntry? group)) continue;
             if (registry.MergeOf(id) is not null || registry.LeaderOf(group, now) is not { } leader) continue;
-            Note($"{id}: split, because {AskedReason}", round);
+            Note($"{id}: split, because {AskedReason}", pass);
             var asked = new SplitDecision(id, group.Descriptor.RangeVersion, key, AskedReason);
             Add(orders, leader, WithChild(registry, asked, now));
         }
@@ -300,13 +300,13 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             if (!registry.Groups.TryGetValue(id, out GroupEntry? group)) continue;
             if (registry.LeaderOf(group, now) is not { } leader || leader == to) continue;
             var asked = new TransferDecision(id, to, AskedReason);
-            Note(asked.ToString(), round);
+            Note(asked.ToString(), pass);
             Add(orders, leader, asked);
         }
         // If these orders are lost, the administrator's next retry requests them again.
         _askedSplits.Clear();
         _askedTransfers.Clear();
-        _lastRound = round;
+        _lastPass = pass;
     }
 
     /// <summary>Reserves the id of the group that a split creates.</summary>
@@ -327,12 +327,12 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         list.Add(order);
     }
 
-    /// <summary>Logs a decision, unless the previous round made the same one.</summary>
+    /// <summary>Logs a decision, unless the previous pass made the same one.</summary>
     /// <param name="level">A failure moves every group of a node, so decisions on single groups are for debugging.</param>
-    private void Note(string decision, HashSet<string> round, LogLevel level = LogLevel.Debug)
+    private void Note(string decision, HashSet<string> pass, LogLevel level = LogLevel.Debug)
     {
-        round.Add(decision);
-        if (_lastRound.Contains(decision)) return;
+        pass.Add(decision);
+        if (_lastPass.Contains(decision)) return;
         ControlLog.Decided(logger, level, node.Name, decision);
         _recent.AddFirst((decision, node.Now));
         if (_recent.Count > KeptDecisions) _recent.RemoveLast();
@@ -399,7 +399,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         (_registry, _repair) = (null, new());
         _askedSplits.Clear();
         _askedTransfers.Clear();
-        _lastRound = [];
+        _lastPass = [];
         Levels.Reset();
         _refusals.Clear();
         _repairs = null;

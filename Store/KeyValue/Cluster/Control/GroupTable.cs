@@ -44,7 +44,7 @@ internal sealed class GroupTable
         TimeSpan passed = now - (_loadsAt ?? now);
         _loadsAt = now;
         foreach (GroupEntry entry in _entries.Values) entry.Load.Advance(passed, isLost(entry));
-        bool isBusy = _entries.Values.Sum(entry => entry.Load.Latest.Total) >= RoundLoads.Busy;
+        bool isBusy = _entries.Values.Sum(entry => entry.Load.Latest.Total) >= PassLoads.Busy;
         _busySeconds = Math.Clamp(_busySeconds + (passed.TotalSeconds * (isBusy ? 1 : -0.5)), 0, 2 * BurstSeconds);
         HasLastingLoad = isBusy && _busySeconds >= BurstSeconds;
     }

@@ -339,7 +339,7 @@ internal sealed partial class MetaRegistry
 
     private static void NoteLearner(GroupEntry entry, TimeSpan now)
     {
-        ReplicaId learner = PlacementRound.FirstLearner(entry.Descriptor)?.Id ?? ReplicaId.None;
+        ReplicaId learner = PlacementPass.FirstLearner(entry.Descriptor)?.Id ?? ReplicaId.None;
         if (entry.Learner.Id != learner) entry.Learner = (learner, now);
     }
 

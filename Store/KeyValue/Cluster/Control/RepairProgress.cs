@@ -20,7 +20,7 @@ internal sealed class RepairProgress
     /// <summary>Null while no replica is copied. Any thread may read this.</summary>
     public WorkProgress[]? Current => _meters.All;
 
-    /// <summary>Called for each round of decisions.</summary>
+    /// <summary>Called for each pass of decisions.</summary>
     public void Note(ClusterModel model, PlacementOptions options, TimeSpan now)
     {
         HashSet<NodeName> staying = [.. model.Nodes

@@ -8,18 +8,18 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class LeaderBalance
 {
-    private readonly PlacementRound _round;
+    private readonly PlacementPass _pass;
     private readonly List<ModelGroup> _groups;
     private int _left;
 
-    public LeaderBalance(PlacementRound round, int most)
+    public LeaderBalance(PlacementPass pass, int most)
     {
-        _round = round;
+        _pass = pass;
         _left = most;
         _groups =
         [
-            .. round.Groups.Where(group => !group.IsMeta && !round.IsChanging(group)
-                && group.Leader is { } leader && round.Node(leader).State == NodeState.Up),
+            .. pass.Groups.Where(group => !group.IsMeta && !pass.IsChanging(group)
+                && group.Leader is { } leader && pass.Node(leader).State == NodeState.Up),
         ];
     }
 
@@ -31,10 +31,10 @@ internal sealed class LeaderBalance
         {
             _left -= way.Count;
             // Start at the end, so that no node in the middle ever leads more groups than before.
-            foreach ((ModelGroup group, RoundNode to) in Enumerable.Reverse(way))
+            foreach ((ModelGroup group, PassNode to) in Enumerable.Reverse(way))
             {
-                RoundNode from = _round.Node(group.Leader!.Value);
-                _round.Transfer(group, to, $"{from.Name} leads {from.Leaders} groups and {to.Name} {to.Leaders}");
+                PassNode from = _pass.Node(group.Leader!.Value);
+                _pass.Transfer(group, to, $"{from.Name} leads {from.Leaders} groups and {to.Name} {to.Leaders}");
                 _groups.Remove(group);
             }
         }
@@ -42,19 +42,19 @@ internal sealed class LeaderBalance
 
     private void RelieveSlowNodes()
     {
-        foreach (ModelGroup group in _groups.FindAll(group => _round.IsSlow(_round.Node(group.Leader!.Value))))
+        foreach (ModelGroup group in _groups.FindAll(group => _pass.IsSlow(_pass.Node(group.Leader!.Value))))
         {
-            if (_left <= 0 || _round.Successors(group).MinBy(node => (node.Leaders, node.Name)) is not { } to) continue;
-            _round.Transfer(group, to, $"{group.Leader} is slow");
+            if (_left <= 0 || _pass.Successors(group).MinBy(node => (node.Leaders, node.Name)) is not { } to) continue;
+            _pass.Transfer(group, to, $"{group.Leader} is slow");
             _groups.Remove(group);
             _left--;
         }
     }
 
-    private List<(ModelGroup Group, RoundNode To)>? FindWay()
+    private List<(ModelGroup Group, PassNode To)>? FindWay()
     {
         Dictionary<NodeName, SortedDictionary<NodeName, ModelGroup>> steps = Steps();
-        foreach (RoundNode source in _round.Targets.OrderByDescending(node => node.Leaders)
+        foreach (PassNode source in _pass.Targets.OrderByDescending(node => node.Leaders)
             .ThenBy(node => node.Name))
         {
             if (WayFrom(source, steps) is { } way) return way;
@@ -69,9 +69,9 @@ internal sealed class LeaderBalance
         foreach (ModelGroup group in _groups)
         {
             NodeName leader = group.Leader!.Value;
-            foreach (RoundNode to in _round.Successors(group))
+            foreach (PassNode to in _pass.Successors(group))
             {
-                if (!_round.Loads.Allows(group, RoundLoads.OfLeading(group), _round.Node(leader), to)) continue;
+                if (!_pass.Loads.Allows(group, PassLoads.OfLeading(group), _pass.Node(leader), to)) continue;
                 if (!steps.TryGetValue(leader, out SortedDictionary<NodeName, ModelGroup>? from))
                     steps[leader] = from = [];
                 from.TryAdd(to.Name, group);
@@ -80,8 +80,8 @@ internal sealed class LeaderBalance
         return steps;
     }
 
-    private List<(ModelGroup, RoundNode)>? WayFrom(
-        RoundNode source, Dictionary<NodeName, SortedDictionary<NodeName, ModelGroup>> steps)
+    private List<(ModelGroup, PassNode)>? WayFrom(
+        PassNode source, Dictionary<NodeName, SortedDictionary<NodeName, ModelGroup>> steps)
     {
         var reached = new Dictionary<NodeName, (NodeName From, ModelGroup Group)>();
         var queue = new Queue<NodeName>([source.Name]);
@@ -91,21 +91,21 @@ internal sealed class LeaderBalance
             foreach ((NodeName to, ModelGroup group) in next)
             {
                 if (to == source.Name || !reached.TryAdd(to, (node, group))) continue;
-                if (_round.Node(to).Leaders + 2 <= source.Leaders) return Way(source.Name, to, reached);
+                if (_pass.Node(to).Leaders + 2 <= source.Leaders) return Way(source.Name, to, reached);
                 queue.Enqueue(to);
             }
         }
         return null;
     }
 
-    private List<(ModelGroup, RoundNode)> Way(
+    private List<(ModelGroup, PassNode)> Way(
         NodeName source, NodeName end, Dictionary<NodeName, (NodeName From, ModelGroup Group)> reached)
     {
-        var way = new List<(ModelGroup, RoundNode)>();
+        var way = new List<(ModelGroup, PassNode)>();
         for (NodeName node = end; node != source;)
         {
             (NodeName from, ModelGroup group) = reached[node];
-            way.Insert(0, (group, _round.Node(node)));
+            way.Insert(0, (group, _pass.Node(node)));
             node = from;
         }
         return way;

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Takes work from the busiest nodes: leaders first, because that copies nothing, and then replicas.</summary>
-internal sealed class LoadBalance(PlacementRound round)
+internal sealed class LoadBalance(PlacementPass pass)
 {
     private bool _hasFound;
 
@@ -10,49 +10,49 @@ internal sealed class LoadBalance(PlacementRound round)
     /// <returns>Whether any step helps, even one that has to wait.</returns>
     public bool Run()
     {
-        while (round.Loads.Overloaded.Any(node => TryTransfer(node) || TryMove(node)))
+        while (pass.Loads.Overloaded.Any(node => TryTransfer(node) || TryMove(node)))
         {
         }
         return _hasFound;
     }
 
     /// <summary>The nodes that could take a replica of the group off this one.</summary>
-    public static IEnumerable<RoundNode> Takers(PlacementRound round, ModelGroup group, RoundNode from) =>
-        round.Targets.Where(to => to.HasSpareSpace && !round.IsSlow(to) && to.Name != group.GaveUpOn && round.CanMove(group, from, to));
+    public static IEnumerable<PassNode> Takers(PlacementPass pass, ModelGroup group, PassNode from) =>
+        pass.Targets.Where(to => to.HasSpareSpace && !pass.IsSlow(to) && to.Name != group.GaveUpOn && pass.CanMove(group, from, to));
 
-    private bool TryTransfer(RoundNode from)
+    private bool TryTransfer(PassNode from)
     {
         Step? best = Rank(from, MovableOn(from).Where(group => group.Leader == from.Name)
-            .SelectMany(round.Successors, (group, to) => new Step(group, to, RoundLoads.OfLeading(group))))
+            .SelectMany(pass.Successors, (group, to) => new Step(group, to, PassLoads.OfLeading(group))))
             .FirstOrDefault();
-        if (best is null || Transfers == round.Options.MaxTransfers) return false;
-        round.Transfer(best.Group, best.To, Reason(from, best.To));
+        if (best is null || Transfers == pass.Options.MaxTransfers) return false;
+        pass.Transfer(best.Group, best.To, Reason(from, best.To));
         Transfers++;
         return true;
     }
 
-    private bool TryMove(RoundNode from)
+    private bool TryMove(PassNode from)
     {
-        Step? best = Rank(from, MovableOn(from).SelectMany(group => Takers(round, group, from),
-                (group, to) => new Step(group, to, RoundLoads.OfReplica(group, from))))
-            .Find(step => round.HasRoom(step.Group, step.To));
-        if (best is not null) round.Move(best.Group, from.Name, best.To, Reason(from, best.To));
+        Step? best = Rank(from, MovableOn(from).SelectMany(group => Takers(pass, group, from),
+                (group, to) => new Step(group, to, PassLoads.OfReplica(group, from))))
+            .Find(step => pass.HasRoom(step.Group, step.To));
+        if (best is not null) pass.Move(best.Group, from.Name, best.To, Reason(from, best.To));
         return best is not null;
     }
 
-    private IEnumerable<ModelGroup> MovableOn(RoundNode node) =>
-        round.Loads.Groups.Where(group => PlacementRound.HasMemberOn(group, node.Name) && round.IsMovable(group));
+    private IEnumerable<ModelGroup> MovableOn(PassNode node) =>
+        pass.Loads.Groups.Where(group => PlacementPass.HasMemberOn(group, node.Name) && pass.IsMovable(group));
 
     /// <summary>The steps that help, by how much they lower the sum of the squares of the nodes' work.</summary>
-    private List<Step> Rank(RoundNode from, IEnumerable<Step> steps)
+    private List<Step> Rank(PassNode from, IEnumerable<Step> steps)
     {
-        List<Step> ranked = [.. steps.Where(step => round.Loads.Helps(step.Work, from, step.To))
+        List<Step> ranked = [.. steps.Where(step => pass.Loads.Helps(step.Work, from, step.To))
             .OrderByDescending(step => step.Work * (from.Work - step.To.Work - step.Work))];
         _hasFound |= ranked.Count > 0;
         return ranked;
     }
 
-    private static string Reason(RoundNode from, RoundNode to) => $"{from.Name} has more load than {to.Name}";
+    private static string Reason(PassNode from, PassNode to) => $"{from.Name} has more load than {to.Name}";
 
-    private sealed record Step(ModelGroup Group, RoundNode To, double Work);
+    private sealed record Step(ModelGroup Group, PassNode To, double Work);
 }

@@ -15,15 +15,15 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed class NeighbourSpread
 {
-    private readonly PlacementRound _round;
+    private readonly PlacementPass _pass;
     private readonly Dictionary<GroupId, string> _prefixes = [];
     private readonly Dictionary<(string Prefix, NodeName Node), int> _counts = [];
     private readonly ILookup<NodeName, ModelGroup> _led;
 
-    public NeighbourSpread(PlacementRound round)
+    public NeighbourSpread(PlacementPass pass)
     {
-        _round = round;
-        ModelGroup[] groups = [.. round.Groups.Where(group => !group.IsMeta && group.Leader is not null)];
+        _pass = pass;
+        ModelGroup[] groups = [.. pass.Groups.Where(group => !group.IsMeta && group.Leader is not null)];
         _led = groups.ToLookup(group => group.Leader!.Value);
         HashSet<string> known = [.. groups.Select(group => SharedPrefixOf(group.Descriptor))];
         foreach (ModelGroup group in groups)
@@ -40,14 +40,14 @@ internal sealed class NeighbourSpread
     /// <param name="maxTransfers">A pair of transfers is finished even beyond this.</param>
     public void Run(int maxTransfers)
     {
-        HashSet<(RoundNode, RoundNode)> withoutExchange = [];
-        foreach (RoundNode from in _round.Targets)
+        HashSet<(PassNode, PassNode)> withoutExchange = [];
+        foreach (PassNode from in _pass.Targets)
         {
             foreach (ModelGroup group in _led[from.Name])
             {
                 if (maxTransfers <= 0) return;
                 if (CountOf(group, from) < 2) continue;
-                foreach (RoundNode to in Takers(group, from).OrderBy(node => (CountOf(group, node), node.Name)))
+                foreach (PassNode to in Takers(group, from).OrderBy(node => (CountOf(group, node), node.Name)))
                 {
                     if (CountOf(group, to) + 2 > CountOf(group, from)) break;
                     if (from.Leaders <= to.Leaders)
@@ -75,23 +75,23 @@ internal sealed class NeighbourSpread
     private static string UpToLastSlash(ReadOnlySpan<byte> key) =>
         Encoding.Latin1.GetString(key[..(key.LastIndexOf((byte)'/') + 1)]);
 
-    private ModelGroup? FindExchange(RoundNode from, RoundNode to) => _led[from.Name]
+    private ModelGroup? FindExchange(PassNode from, PassNode to) => _led[from.Name]
         .Where(group => CountOf(group, from) > CountOf(group, to) && Takers(group, from).Contains(to))
         .MaxBy(group => CountOf(group, from) - CountOf(group, to));
 
-    private IEnumerable<RoundNode> Takers(ModelGroup group, RoundNode from) => _round.IsChanging(group)
+    private IEnumerable<PassNode> Takers(ModelGroup group, PassNode from) => _pass.IsChanging(group)
         ? []
-        : _round.Successors(group).Where(to => _round.Loads.Allows(group, RoundLoads.OfLeading(group), from, to));
+        : _pass.Successors(group).Where(to => _pass.Loads.Allows(group, PassLoads.OfLeading(group), from, to));
 
-    private void Transfer(ModelGroup group, RoundNode from, RoundNode to, string reason)
+    private void Transfer(ModelGroup group, PassNode from, PassNode to, string reason)
     {
-        _round.Transfer(group, to, reason);
+        _pass.Transfer(group, to, reason);
         Count(group, from.Name, -1);
         Count(group, to.Name, +1);
     }
 
     /// <summary>How many of a group's neighbours a node leads, the group itself included.</summary>
-    private int CountOf(ModelGroup group, RoundNode node) =>
+    private int CountOf(ModelGroup group, PassNode node) =>
         _counts.GetValueOrDefault((_prefixes[group.Group], node.Name));
 
     private void Count(ModelGroup group, NodeName node, int change)

@@ -17,26 +17,26 @@ internal static class PlacementController
     /// <summary>Returns the next decisions; empty if there is nothing to do.</summary>
     public static IReadOnlyList<Decision> Decide(ClusterModel model, PlacementOptions options)
     {
-        var round = new PlacementRound(model, options);
-        var repair = new GroupRepair(round);
+        var pass = new PlacementPass(model, options);
+        var repair = new GroupRepair(pass);
         bool needsRepair = repair.Run();
         // Any other change could delay the stop.
-        if (round.Stopping.Any()) return round.Decisions;
-        new SizeSplits(round).Run();
-        if (!model.IsBalanceOn) return round.Decisions;
-        var byLoad = new LoadBalance(round);
+        if (pass.Stopping.Any()) return pass.Decisions;
+        new SizeSplits(pass).Run();
+        if (!model.IsBalanceOn) return pass.Decisions;
+        var byLoad = new LoadBalance(pass);
         // Balancing while replicas are being replaced would move some of them twice.
         if (!needsRepair)
         {
-            new SmallMerges(round).Run();
-            var replicas = new ReplicaBalance(round);
+            new SmallMerges(pass).Run();
+            var replicas = new ReplicaBalance(pass);
             replicas.RunForZones();
-            if (round.Loads.AreSteady && !byLoad.Run()) new LoadSplits(round).Run();
-            if (!round.Loads.IsBeingDivided) replicas.RunForSizes();
+            if (pass.Loads.AreSteady && !byLoad.Run()) new LoadSplits(pass).Run();
+            if (!pass.Loads.IsBeingDivided) replicas.RunForSizes();
         }
-        new LeaderBalance(round, options.MaxTransfers - byLoad.Transfers).Run();
-        if (round.Decisions.Count == 0) new NeighbourSpread(round).Run(options.MaxTransfers);
-        return round.Decisions;
+        new LeaderBalance(pass, options.MaxTransfers - byLoad.Transfers).Run();
+        if (pass.Decisions.Count == 0) new NeighbourSpread(pass).Run(options.MaxTransfers);
+        return pass.Decisions;
     }
 
     /// <summary>
@@ -45,8 +45,8 @@ internal static class PlacementController
     /// </summary>
     public static NodeName? FindPlace(ClusterModel model, PlacementOptions options, GroupId group, NodeName? from)
     {
-        var round = new PlacementRound(model, options);
-        ModelGroup? found = round.Groups.FirstOrDefault(g => g.Group == group);
-        return found is null ? null : round.FindPlace(found, from)?.Name;
+        var pass = new PlacementPass(model, options);
+        ModelGroup? found = pass.Groups.FirstOrDefault(g => g.Group == group);
+        return found is null ? null : pass.FindPlace(found, from)?.Name;
     }
 }

@@ -57,7 +57,7 @@ public sealed record PlacementOptions
     /// </summary>
     public int MaxMovesPerNode { get; init; } = 4;
 
-    /// <summary>The maximum number of leadership transfers in one round of decisions. Default 8.</summary>
+    /// <summary>The maximum number of leadership transfers in one pass of decisions. Default 8.</summary>
     public int MaxTransfers { get; init; } = 8;
 
     /// <summary>

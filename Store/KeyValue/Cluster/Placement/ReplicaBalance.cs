@@ -12,56 +12,56 @@ internal sealed class ReplicaBalance
     // difference by two, so the replica's size must be at least an eighth of the difference.
     private const double WorthwhileShare = 0.125;
 
-    private readonly PlacementRound _round;
+    private readonly PlacementPass _pass;
     private readonly ModelGroup[] _movable;
     private readonly int _zones;
 
     // A move that would balance the replica counts has to wait for other moves.
     private bool _mustWait;
 
-    public ReplicaBalance(PlacementRound round)
+    public ReplicaBalance(PlacementPass pass)
     {
-        _round = round;
-        _zones = round.Targets.Select(node => node.Zone).Distinct().Count();
-        _movable = [.. round.Groups.Where(round.IsMovable)];
+        _pass = pass;
+        _zones = pass.Targets.Select(node => node.Zone).Distinct().Count();
+        _movable = [.. pass.Groups.Where(pass.IsMovable)];
     }
 
     public void RunForZones()
     {
-        while (_round.HasFreeMove && SpreadZones())
+        while (_pass.HasFreeMove && SpreadZones())
         {
         }
     }
 
     public void RunForSizes()
     {
-        while (_round.HasFreeMove && (EvenReplicas() || EvenBytes()))
+        while (_pass.HasFreeMove && (EvenReplicas() || EvenBytes()))
         {
         }
     }
 
-    private IEnumerable<ModelGroup> Movable => _movable.Where(group => !_round.IsChanging(group));
+    private IEnumerable<ModelGroup> Movable => _movable.Where(group => !_pass.IsChanging(group));
 
     /// <summary>Moves one replica into a zone where its group has none.</summary>
     private bool SpreadZones()
     {
         foreach (ModelGroup group in Movable)
         {
-            int zones = _round.ZonesWith(group, null, null);
+            int zones = _pass.ZonesWith(group, null, null);
             if (zones >= Math.Min(_zones, group.Descriptor.Replicas.Count)) continue;
-            ReplicaPlacement[] voters = PlacementRound.Voters(group);
-            IEnumerable<(NodeName From, RoundNode To)> better = voters
-                .SelectMany(voter => _round.Targets.Select(node => (From: voter.Node, To: node)))
-                .Where(way => !PlacementRound.HasMemberOn(group, way.To.Name)
-                    && _round.ZonesWith(group, way.From, way.To.Name) > zones)
+            ReplicaPlacement[] voters = PlacementPass.Voters(group);
+            IEnumerable<(NodeName From, PassNode To)> better = voters
+                .SelectMany(voter => _pass.Targets.Select(node => (From: voter.Node, To: node)))
+                .Where(way => !PlacementPass.HasMemberOn(group, way.To.Name)
+                    && _pass.ZonesWith(group, way.From, way.To.Name) > zones)
                 .OrderBy(way => way.To.Replicas).ThenBy(way => way.To.Bytes).ThenBy(way => way.To.Name)
                 .ThenBy(way => way.From == group.Leader)
-                .ThenByDescending(way => _round.Node(way.From).Replicas).ThenBy(way => way.From);
-            foreach ((NodeName from, RoundNode to) in better)
+                .ThenByDescending(way => _pass.Node(way.From).Replicas).ThenBy(way => way.From);
+            foreach ((NodeName from, PassNode to) in better)
             {
                 if (!HasRoom(group, to)) continue;
                 string zone = to.Zone.Length == 0 ? "without a name" : to.Zone;
-                _round.Move(group, from, to, $"it has no replica in zone {zone}");
+                _pass.Move(group, from, to, $"it has no replica in zone {zone}");
                 return true;
             }
         }
@@ -74,24 +74,24 @@ internal sealed class ReplicaBalance
     /// </summary>
     private bool EvenReplicas()
     {
-        foreach (RoundNode to in _round.Targets.OrderBy(node => node.Replicas).ThenBy(node => node.Bytes)
+        foreach (PassNode to in _pass.Targets.OrderBy(node => node.Replicas).ThenBy(node => node.Bytes)
             .ThenBy(node => node.Name))
         {
-            foreach (RoundNode from in _round.Targets.Where(node => node.Replicas >= to.Replicas + 2)
+            foreach (PassNode from in _pass.Targets.Where(node => node.Replicas >= to.Replicas + 2)
                 .OrderByDescending(node => node.Replicas).ThenByDescending(node => node.Bytes)
                 .ThenBy(node => node.Name))
             {
                 ModelGroup[] candidates = [.. Movable.Where(group => CanMove(group, from, to))];
                 if (candidates.Length == 0) continue;
                 ModelGroup? chosen = candidates.Where(group => HasRoom(group, to))
-                    .OrderBy(_round.Loads.IsBusy).ThenBy(group => Math.Abs(from.Bytes - to.Bytes - 2 * group.Bytes))
+                    .OrderBy(_pass.Loads.IsBusy).ThenBy(group => Math.Abs(from.Bytes - to.Bytes - 2 * group.Bytes))
                     .ThenBy(group => group.Leader == from.Name).ThenBy(group => group.Group).FirstOrDefault();
                 if (chosen is null)
                 {
                     _mustWait = true;
                     continue;
                 }
-                _round.Move(chosen, from.Name, to,
+                _pass.Move(chosen, from.Name, to,
                     $"{from.Name} has {from.Replicas} replicas and {to.Name} has {to.Replicas}");
                 return true;
             }
@@ -103,13 +103,13 @@ internal sealed class ReplicaBalance
     private bool EvenBytes()
     {
         if (_mustWait) return false;
-        foreach (RoundNode from in _round.Targets.OrderByDescending(node => node.Bytes).ThenBy(node => node.Name))
+        foreach (PassNode from in _pass.Targets.OrderByDescending(node => node.Bytes).ThenBy(node => node.Name))
         {
-            foreach (RoundNode to in _round.Targets.OrderBy(node => node.Bytes).ThenBy(node => node.Name))
+            foreach (PassNode to in _pass.Targets.OrderBy(node => node.Bytes).ThenBy(node => node.Name))
             {
                 long difference = from.Bytes - to.Bytes;
-                if (difference <= _round.Options.ImbalanceBytesTolerated
-                    || from.Bytes <= to.Bytes * (1 + _round.Options.ImbalanceTolerated))
+                if (difference <= _pass.Options.ImbalanceBytesTolerated
+                    || from.Bytes <= to.Bytes * (1 + _pass.Options.ImbalanceTolerated))
                     break;
                 string reason = $"{from.Name} holds {from.Bytes} bytes and {to.Name} {to.Bytes}";
                 bool moved = from.Replicas == to.Replicas + 1
@@ -121,19 +121,19 @@ internal sealed class ReplicaBalance
         return false;
     }
 
-    private bool MoveBytes(RoundNode from, RoundNode to, long difference, string reason)
+    private bool MoveBytes(PassNode from, PassNode to, long difference, string reason)
     {
         ModelGroup? chosen = Movable
             .Where(group => CanMove(group, from, to) && HasRoom(group, to)
                 && IsWorthwhile(group.Bytes, difference))
             .OrderBy(group => Math.Abs(difference - 2 * group.Bytes)).ThenBy(group => group.Group).FirstOrDefault();
         if (chosen is null) return false;
-        _round.Move(chosen, from.Name, to, reason);
+        _pass.Move(chosen, from.Name, to, reason);
         return true;
     }
 
     /// <summary>Swaps a large replica for a small one, so that the replica counts stay even.</summary>
-    private bool SwapBytes(RoundNode from, RoundNode to, long difference, string reason)
+    private bool SwapBytes(PassNode from, PassNode to, long difference, string reason)
     {
         ModelGroup[] small =
         [
@@ -156,31 +156,31 @@ internal sealed class ReplicaBalance
             }
         }
         if (best is not { } swap || !HasRoomForBoth(swap.Large, swap.Small, from, to)) return false;
-        _round.Move(swap.Large, from.Name, to, reason);
-        _round.Move(swap.Small, to.Name, from, $"{reason}; it makes room for {swap.Large.Group}");
+        _pass.Move(swap.Large, from.Name, to, reason);
+        _pass.Move(swap.Small, to.Name, from, $"{reason}; it makes room for {swap.Large.Group}");
         return true;
     }
 
-    /// <summary>Whether both moves of a swap can start now. If only one started, a later round would undo it.</summary>
-    private bool HasRoomForBoth(ModelGroup large, ModelGroup small, RoundNode from, RoundNode to)
+    /// <summary>Whether both moves of a swap can start now. If only one started, a later pass would undo it.</summary>
+    private bool HasRoomForBoth(ModelGroup large, ModelGroup small, PassNode from, PassNode to)
     {
-        PlacementOptions options = _round.Options;
+        PlacementOptions options = _pass.Options;
         var moves = new Dictionary<NodeName, int>();
-        foreach ((ModelGroup group, RoundNode target) in new[] { (large, to), (small, from) })
+        foreach ((ModelGroup group, PassNode target) in new[] { (large, to), (small, from) })
         {
             moves[target.Name] = moves.GetValueOrDefault(target.Name, target.Moves) + 1;
             if (group.Leader is { } leader && leader != target.Name)
-                moves[leader] = moves.GetValueOrDefault(leader, _round.Node(leader).Moves) + 1;
+                moves[leader] = moves.GetValueOrDefault(leader, _pass.Node(leader).Moves) + 1;
         }
-        return _round.FreeMoves >= 2 && moves.Values.All(count => count <= options.MaxMovesPerNode);
+        return _pass.FreeMoves >= 2 && moves.Values.All(count => count <= options.MaxMovesPerNode);
     }
 
-    private bool CanMove(ModelGroup group, RoundNode from, RoundNode to) => _round.CanMove(group, from, to)
-        && (!from.HasSpareSpace || _round.Loads.Allows(group, RoundLoads.OfReplica(group, from), from, to));
+    private bool CanMove(ModelGroup group, PassNode from, PassNode to) => _pass.CanMove(group, from, to)
+        && (!from.HasSpareSpace || _pass.Loads.Allows(group, PassLoads.OfReplica(group, from), from, to));
 
     private static bool IsWorthwhile(long bytes, long difference) =>
         bytes >= difference * WorthwhileShare && bytes <= difference * (1 - WorthwhileShare);
 
     /// <summary>Whether a node can take the replica now. Balancing never uses a disk that is short of space.</summary>
-    private bool HasRoom(ModelGroup group, RoundNode to) => to.HasSpareSpace && _round.HasRoom(group, to);
+    private bool HasRoom(ModelGroup group, PassNode to) => to.HasSpareSpace && _pass.HasRoom(group, to);
 }

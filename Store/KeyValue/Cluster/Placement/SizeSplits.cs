@@ -3,17 +3,17 @@ using System.Globalization;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Divides groups that are too large or too busy.</summary>
-internal sealed class SizeSplits(PlacementRound round)
+internal sealed class SizeSplits(PlacementPass pass)
 {
     public void Run()
     {
-        int groups = round.Groups.Count(group => !group.IsMeta);
-        foreach (ModelGroup group in round.Groups)
+        int groups = pass.Groups.Count(group => !group.IsMeta);
+        foreach (ModelGroup group in pass.Groups)
         {
             if (groups >= PlacementOptions.MaxGroups) return;
-            if (group.IsMeta || group.Leader is null || round.IsChanging(group)) continue;
+            if (group.IsMeta || group.Leader is null || pass.IsChanging(group)) continue;
             if (ReasonFor(group) is not var (key, reason)) continue;
-            round.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason)
+            pass.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason)
             {
                 Cause = key is null ? SplitCause.Size : SplitCause.Load,
             });
@@ -23,7 +23,7 @@ internal sealed class SizeSplits(PlacementRound round)
 
     private (byte[]? Key, string Reason)? ReasonFor(ModelGroup group)
     {
-        PlacementOptions options = round.Options;
+        PlacementOptions options = pass.Options;
         if (group.Bytes > options.SplitBytes)
             return (null, $"it has {group.Bytes} bytes, more than {options.SplitBytes}");
         if (group.OperationsPerSecond > options.SplitOperationsPerSecond && group.LoadSplitKey is { } key)

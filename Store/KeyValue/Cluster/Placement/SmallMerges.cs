@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 /// Merges small neighbours, quiet ones that were split for load, and empty ones that were split for size, one pair at a
 /// time. It skips groups that changed recently, and pairs that would soon be split again.
 /// </summary>
-internal sealed class SmallMerges(PlacementRound round)
+internal sealed class SmallMerges(PlacementPass pass)
 {
     /// <summary>
     /// How long a group is left alone after a split, merge or move, so that its size and load can settle.
@@ -16,8 +16,8 @@ internal sealed class SmallMerges(PlacementRound round)
 
     public void Run()
     {
-        if (round.Options.ForbidsMerges || round.Groups.Any(group => group.IsMerging)) return;
-        if (round.Options.MergeBytes <= 0 && round.Groups.All(group => group.SplitCause == SplitCause.Person)) return;
+        if (pass.Options.ForbidsMerges || pass.Groups.Any(group => group.IsMerging)) return;
+        if (pass.Options.MergeBytes <= 0 && pass.Groups.All(group => group.SplitCause == SplitCause.Person)) return;
         (ModelGroup Left, ModelGroup Right)? smallest = null;
         foreach ((ModelGroup left, ModelGroup right) in FindNeighbours())
         {
@@ -28,17 +28,17 @@ internal sealed class SmallMerges(PlacementRound round)
         }
         if (smallest is not var (one, other)) return;
         (ModelGroup source, ModelGroup target) = one.Bytes < other.Bytes ? (one, other) : (other, one);
-        round.Merge(source, target, other.SplitCause == SplitCause.Load ? "the load for which they were split has gone"
-            : $"together they have {Bytes(one, other)} bytes, less than {round.Options.MergeBytes}");
+        pass.Merge(source, target, other.SplitCause == SplitCause.Load ? "the load for which they were split has gone"
+            : $"together they have {Bytes(one, other)} bytes, less than {pass.Options.MergeBytes}");
     }
 
     /// <summary>Says so if many groups have long been empty, and will not merge by themselves.</summary>
     public IEnumerable<string> DescribeEmpty()
     {
-        ModelGroup[] stuck = round.Options.MergeBytes > 0 ? [] :
+        ModelGroup[] stuck = pass.Options.MergeBytes > 0 ? [] :
         [
             .. FindNeighbours().Where(pair => IsLongEmpty(pair.Left) && IsLongEmpty(pair.Right)
-                && (pair.Right.SplitCause == SplitCause.Person || round.Options.ForbidsMerges)).Select(pair => pair.Left),
+                && (pair.Right.SplitCause == SplitCause.Person || pass.Options.ForbidsMerges)).Select(pair => pair.Left),
         ];
         if (stuck.Length < ManyGroups) yield break;
         yield return $"{stuck.Length} groups have no key, and do not merge by themselves. Merge each with a command like "
@@ -49,7 +49,7 @@ internal sealed class SmallMerges(PlacementRound round)
     {
         ModelGroup[] groups =
         [
-            .. round.Groups.Where(group => !group.IsMeta).OrderBy(group => group.Descriptor.Start,
+            .. pass.Groups.Where(group => !group.IsMeta).OrderBy(group => group.Descriptor.Start,
                 Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right))),
         ];
         return groups.Zip(groups.Skip(1)).Where(pair => pair.First.Descriptor.End.Length > 0
@@ -59,27 +59,27 @@ internal sealed class SmallMerges(PlacementRound round)
     /// <summary>The target need not rest, because an empty group changes neither its size nor its load.</summary>
     private bool TryMergeEmpty(ModelGroup source, ModelGroup target)
     {
-        if (!IsLongEmpty(source) || !IsQuiet(source) || !HasRested(source) || !round.IsMovable(target)) return false;
-        round.Merge(source, target, "they were split for their size, and it has no key any more");
+        if (!IsLongEmpty(source) || !IsQuiet(source) || !HasRested(source) || !pass.IsMovable(target)) return false;
+        pass.Merge(source, target, "they were split for their size, and it has no key any more");
         return true;
     }
 
     private bool AreSmall(ModelGroup left, ModelGroup right) =>
         (right.SplitCause == SplitCause.Load
             ? IsQuiet(left) && IsQuiet(right)
-                && Bytes(left, right) < (round.Options.MergeBytes is > 0 and var set ? set : round.Options.SplitBytes / 2)
-            : Bytes(left, right) < round.Options.MergeBytes
-                && (!round.Options.SplitsToShareLoad || left.Load.Total + right.Load.Total < RoundLoads.Busy))
+                && Bytes(left, right) < (pass.Options.MergeBytes is > 0 and var set ? set : pass.Options.SplitBytes / 2)
+            : Bytes(left, right) < pass.Options.MergeBytes
+                && (!pass.Options.SplitsToShareLoad || left.Load.Total + right.Load.Total < PassLoads.Busy))
         // Leave room for the sessions and the rows' versions and deadlines.
         && Math.Min(left.Bytes, right.Bytes) <= MergeContent.MaxBytes / 2
         // Stay well below the load that would split the merged group.
-        && left.OperationsPerSecond + right.OperationsPerSecond < round.Options.SplitOperationsPerSecond / 2;
+        && left.OperationsPerSecond + right.OperationsPerSecond < pass.Options.SplitOperationsPerSecond / 2;
 
-    private bool IsQuiet(ModelGroup group) => group.QuietFor >= round.Options.MergeQuietAfter;
+    private bool IsQuiet(ModelGroup group) => group.QuietFor >= pass.Options.MergeQuietAfter;
 
-    private bool IsLongEmpty(ModelGroup group) => group.EmptyFor >= round.Options.MergeQuietAfter;
+    private bool IsLongEmpty(ModelGroup group) => group.EmptyFor >= pass.Options.MergeQuietAfter;
 
-    private bool HasRested(ModelGroup group) => group.UnchangedFor >= Rest && round.IsMovable(group);
+    private bool HasRested(ModelGroup group) => group.UnchangedFor >= Rest && pass.IsMovable(group);
 
     private static long Bytes(ModelGroup left, ModelGroup right) => left.Bytes + right.Bytes;
 }

@@ -3,19 +3,19 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>What would become of a group's majority if all stopping nodes stopped now.</summary>
 internal sealed class StopRisk
 {
-    private readonly PlacementRound _round;
+    private readonly PlacementPass _pass;
     private readonly ModelGroup _group;
     private readonly ReplicaPlacement[] _stopping;
     private readonly ReplicaPlacement[] _staying;
     private readonly int _majority;
 
-    public StopRisk(PlacementRound round, ModelGroup group)
+    public StopRisk(PlacementPass pass, ModelGroup group)
     {
-        (_round, _group) = (round, group);
-        ReplicaPlacement[] voters = PlacementRound.Voters(group);
-        ReplicaPlacement[] heard = [.. voters.Where(voter => round.Node(voter.Node).IsHeard)];
-        _stopping = Array.FindAll(heard, voter => round.Node(voter.Node).IsStopping);
-        _staying = Array.FindAll(heard, voter => !round.Node(voter.Node).IsStopping);
+        (_pass, _group) = (pass, group);
+        ReplicaPlacement[] voters = PlacementPass.Voters(group);
+        ReplicaPlacement[] heard = [.. voters.Where(voter => pass.Node(voter.Node).IsHeard)];
+        _stopping = Array.FindAll(heard, voter => pass.Node(voter.Node).IsStopping);
+        _staying = Array.FindAll(heard, voter => !pass.Node(voter.Node).IsStopping);
         _majority = (voters.Length / 2) + 1;
     }
 
@@ -27,15 +27,15 @@ internal sealed class StopRisk
         get
         {
             if (!LosesMajority || _staying.Length + _stopping.Length < _majority) return false;
-            ReplicaPlacement[] voters = PlacementRound.Voters(_group);
-            return _staying.Length + _round.Targets.Count(
+            ReplicaPlacement[] voters = PlacementPass.Voters(_group);
+            return _staying.Length + _pass.Targets.Count(
                 node => node.IsHeard && !node.IsFull && !voters.Any(voter => voter.Node == node.Name)) >= _majority;
         }
     }
 
     /// <summary>Whether the voters that stay are a majority, but some of them still lack entries.</summary>
     public bool MustCatchUp => !LosesMajority && _group.Leader is not null
-        && _staying.Count(voter => PlacementRound.IsCaughtUp(_group, voter)) < _majority;
+        && _staying.Count(voter => PlacementPass.IsCaughtUp(_group, voter)) < _majority;
 
     /// <summary>The replica to move now; null if none should move.</summary>
     public ReplicaPlacement? Rescue
@@ -43,8 +43,8 @@ internal sealed class StopRisk
         get
         {
             // The signals that stop a whole cluster do not arrive at once, and then nothing should move.
-            TimeSpan quiet = _round.Options.SuspectAfter * 0.3;
-            if (!CanBeRescued || _round.Stopping.Any(node => node.Model.StoppingFor < quiet)) return null;
+            TimeSpan quiet = _pass.Options.SuspectAfter * 0.3;
+            if (!CanBeRescued || _pass.Stopping.Any(node => node.Model.StoppingFor < quiet)) return null;
             return _stopping.OrderBy(voter => voter.Node == _group.Leader).First();
         }
     }

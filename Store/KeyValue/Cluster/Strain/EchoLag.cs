@@ -2,11 +2,11 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// How late one node's echoes come: their mean time above the quickest one. A distant node's steady delay is no lag.
-/// The least of three successive rounds counts, so that a single pause is none either.
+/// The least of three successive cycles counts, so that a single pause is none either.
 /// </summary>
 internal sealed class EchoLag
 {
-    private const int ProbesPerRound = 20, Rounds = 3;
+    private const int ProbesPerCycle = 20, Cycles = 3;
 
     /// <summary>An echo that is later, or lost, counts as this late.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
@@ -15,8 +15,8 @@ internal sealed class EchoLag
     private readonly Queue<TimeSpan> _lags = new();
     private (ulong Number, TimeSpan At)? _unanswered;
 
-    /// <summary>Null until all rounds are complete.</summary>
-    public TimeSpan? Lag => _lags.Count == Rounds ? _lags.Min() : null;
+    /// <summary>Null until all cycles are complete.</summary>
+    public TimeSpan? Lag => _lags.Count == Cycles ? _lags.Min() : null;
 
     /// <summary>The lag that the node has reported of itself.</summary>
     public TimeSpan? ToldLag { get; private set; }
@@ -38,9 +38,9 @@ internal sealed class EchoLag
     private void Add(TimeSpan roundTrip)
     {
         _round.Add(roundTrip);
-        if (_round.Count < ProbesPerRound) return;
+        if (_round.Count < ProbesPerCycle) return;
         _lags.Enqueue(new TimeSpan(_round.Sum(time => time.Ticks) / _round.Count) - _round.Min());
         _round.Clear();
-        if (_lags.Count > Rounds) _lags.Dequeue();
+        if (_lags.Count > Cycles) _lags.Dequeue();
     }
 }

@@ -18,7 +18,7 @@ internal sealed class NodeProbes(IControlNode node, NodeLiveness liveness, Func<
     /// <summary>The echoes of an overloaded node wait behind its work, and the next leader would fare no better.</summary>
     private static readonly TimeSpan HarmlessLagInOverload = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Its probers need up to two rounds to see that an overload has ended.</summary>
+    /// <summary>Its probers need up to two cycles to see that an overload has ended.</summary>
     private static readonly TimeSpan OverloadShowsFor = TimeSpan.FromSeconds(12);
 
     /// <summary>A node that is unheard for this long is down, and no longer counts.</summary>

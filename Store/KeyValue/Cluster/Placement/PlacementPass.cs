@@ -2,31 +2,31 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The state of one round of decisions: the model, adjusted by the decisions made so far.</summary>
-internal sealed class PlacementRound
+/// <summary>The state of one pass of decisions: the model, adjusted by the decisions made so far.</summary>
+internal sealed class PlacementPass
 {
-    private readonly Dictionary<NodeName, RoundNode> _nodes = [];
+    private readonly Dictionary<NodeName, PassNode> _nodes = [];
     private readonly HashSet<GroupId> _changing = [];
     private readonly List<Decision> _decisions = [];
     private readonly bool _shunsSlowNodes;
     private int _moves;
 
-    public PlacementRound(ClusterModel model, PlacementOptions options)
+    public PlacementPass(ClusterModel model, PlacementOptions options)
     {
         ArgumentNullException.ThrowIfNull(model);
         ArgumentNullException.ThrowIfNull(options);
         Options = options;
         foreach (ModelNode node in model.Nodes)
-            _nodes[node.Name] = new RoundNode(node, node.StateBy(options), node.SilentFor < options.SuspectAfter);
+            _nodes[node.Name] = new PassNode(node, node.StateBy(options), node.SilentFor < options.SuspectAfter);
         Groups = [.. model.Groups.OrderBy(group => group.Group)];
         foreach (ModelGroup group in Groups) Count(group);
         Targets = [.. _nodes.Values.Where(node => node.IsTarget).OrderBy(node => node.Name)];
         // A node stays slow for a while, so several may be. The few others could not lead everything.
         _shunsSlowNodes = 2 * Targets.Count(node => node.Model.IsSlow) < Targets.Count;
-        Loads = new RoundLoads(this, model);
+        Loads = new PassLoads(this, model);
     }
 
-    public RoundLoads Loads { get; }
+    public PassLoads Loads { get; }
 
     public PlacementOptions Options { get; }
 
@@ -34,10 +34,10 @@ internal sealed class PlacementRound
     public IReadOnlyList<ModelGroup> Groups { get; }
 
     /// <summary>The nodes that may get replicas or leaders, sorted by name.</summary>
-    public IReadOnlyList<RoundNode> Targets { get; }
+    public IReadOnlyList<PassNode> Targets { get; }
 
     /// <summary>The running nodes that have said that they are stopping.</summary>
-    public IEnumerable<RoundNode> Stopping => _nodes.Values.Where(node => node.IsStopping && node.IsHeard);
+    public IEnumerable<PassNode> Stopping => _nodes.Values.Where(node => node.IsStopping && node.IsHeard);
 
     public IReadOnlyList<Decision> Decisions => _decisions;
 
@@ -46,17 +46,17 @@ internal sealed class PlacementRound
     public bool HasFreeMove => FreeMoves > 0;
 
     /// <summary>Finds a node. An unknown one counts as removed.</summary>
-    public RoundNode Node(NodeName name)
+    public PassNode Node(NodeName name)
     {
-        if (!_nodes.TryGetValue(name, out RoundNode? node))
-            _nodes[name] = node = new RoundNode(new ModelNode(name), NodeState.Removed, isAlive: false);
+        if (!_nodes.TryGetValue(name, out PassNode? node))
+            _nodes[name] = node = new PassNode(new ModelNode(name), NodeState.Removed, isAlive: false);
         return node;
     }
 
     /// <summary>Whether a node should lead no group, and get no load.</summary>
-    public bool IsSlow(RoundNode node) => _shunsSlowNodes && node.Model.IsSlow;
+    public bool IsSlow(PassNode node) => _shunsSlowNodes && node.Model.IsSlow;
 
-    /// <summary>Whether a change to the group is under way or was decided in this round.</summary>
+    /// <summary>Whether a change to the group is under way or was decided in this pass.</summary>
     public bool IsChanging(ModelGroup group) => _changing.Contains(group.Group);
 
     public static bool IsJoint(ModelGroup group)
@@ -137,17 +137,17 @@ internal sealed class PlacementRound
         && Voters(group).All(voter => IsAlive(group, voter));
 
     /// <summary>Whether the group has a replica to move, and would keep its number of zones.</summary>
-    public bool CanMove(ModelGroup group, RoundNode from, RoundNode to) =>
+    public bool CanMove(ModelGroup group, PassNode from, PassNode to) =>
         HasMemberOn(group, from.Name) && !HasMemberOn(group, to.Name)
         && ZonesWith(group, from.Name, to.Name) >= ZonesWith(group, null, null);
 
     /// <summary>The nodes that could take over the group's leadership now.</summary>
-    public IEnumerable<RoundNode> Successors(ModelGroup group) => group.Descriptor.Replicas
+    public IEnumerable<PassNode> Successors(ModelGroup group) => group.Descriptor.Replicas
         .Where(r => r.Node != group.Leader && r.Role == ReplicaRole.Voter && IsCaughtUp(group, r) && IsAlive(group, r))
         .Select(r => Node(r.Node)).Where(node => node.IsTarget && !IsSlow(node) && node.Model.Unready?.Contains(group.Group) != true);
 
     /// <summary>The best node for a new replica of the group, even if a move to that node cannot start yet.</summary>
-    public RoundNode? FindPlace(ModelGroup group, NodeName? from) => Targets
+    public PassNode? FindPlace(ModelGroup group, NodeName? from) => Targets
         .Where(node => !node.IsFull && !HasMemberOn(group, node.Name))
         .OrderBy(node => node.Name == group.GaveUpOn).ThenBy(node => node.LacksMemory)
         .ThenByDescending(node => ZonesWith(group, from, node.Name))
@@ -158,7 +158,7 @@ internal sealed class PlacementRound
     /// Whether a move to the given node can start now: its disk is not full, and no limit on moves is reached.
     /// </summary>
     /// <param name="haste">Multiplies the limits.</param>
-    public bool HasRoom(ModelGroup group, RoundNode to, int haste = 1) =>
+    public bool HasRoom(ModelGroup group, PassNode to, int haste = 1) =>
         _moves < (long)haste * Options.MaxMoves && !to.IsFull && to.Moves < (long)haste * Options.MaxMovesPerNode
         && (group.Leader is not { } leader || Node(leader).Moves < (long)haste * Options.MaxMovesPerNode);
 
@@ -169,7 +169,7 @@ internal sealed class PlacementRound
         _changing.Add(decision.Group);
     }
 
-    public void Move(ModelGroup group, NodeName? from, RoundNode to, string reason)
+    public void Move(ModelGroup group, NodeName? from, PassNode to, string reason)
     {
         Take(new AddLearnerDecision(group.Group, group.Descriptor.ConfigVersion, to.Name, from, reason));
         StartMove(group, to.Name);
@@ -194,7 +194,7 @@ internal sealed class PlacementRound
         if (move.From is { } from && HasMemberOn(group, from)) Node(from).Add(group, +1);
     }
 
-    public void Transfer(ModelGroup group, RoundNode to, string reason)
+    public void Transfer(ModelGroup group, PassNode to, string reason)
     {
         Take(new TransferDecision(group.Group, to.Name, reason));
         if (group.IsMeta) return;
@@ -235,7 +235,7 @@ internal sealed class PlacementRound
 }
 
 /// <summary>A node, with the counts that it will have once all decisions are carried out.</summary>
-internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
+internal sealed class PassNode(ModelNode node, NodeState state, bool isAlive)
 {
     public NodeName Name => node.Name;
 
@@ -280,10 +280,10 @@ internal sealed class RoundNode(ModelNode node, NodeState state, bool isAlive)
     public void Lead(ModelGroup group, int sign)
     {
         Load += sign * group.Load.Reads;
-        Work += sign * RoundLoads.OfLeading(group);
+        Work += sign * PassLoads.OfLeading(group);
     }
 
-    public void PassLead(ModelGroup group, RoundNode to)
+    public void PassLead(ModelGroup group, PassNode to)
     {
         Lead(group, -1);
         to.Lead(group, +1);
