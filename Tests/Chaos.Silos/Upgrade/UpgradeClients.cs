@@ -17,12 +17,11 @@ namespace Orleans.Raft.Upgrade;
 internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gateways, ReleasedPrograms released)
     : IDisposable
 {
-    public const string NewestFormats = "0.7.0";
-
     private static readonly TimeSpan s_deadline = TimeSpan.FromMinutes(1);
 
     private int _fillings;
     private int _transactions;
+    private long _hits;
     private Func<int, Task>? _awaitAnswers;
     private volatile bool _isAtFullSpeed;
 
@@ -83,39 +82,34 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     public async Task<string?> FindHostOfOnlySlotAsync() => (await Administration.GetStatusAsync()).Nodes.Single().Silo;
 
-    /// <summary>Requires that a cluster that keeps the release's formats serves exactly the release's commands.</summary>
-    public async Task RequireReleasedCommandsAsync()
+    /// <summary>Requires that every gateway serves the release's calls, and that its formats stay in use.</summary>
+    public async Task RequireReleasedCallsAsync()
     {
-        await (released.IsFirst ? RequireNewCommandsRefusedAsync() : WaitForNewCommandsAsync());
-        await (released.HasRanges ? DeleteRangeAsync() : RequireRangesRefusedAsync());
-        Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
-    }
-
-    /// <summary>
-    /// A silo of 0.6.0 would ignore the time to live, so every gateway must refuse the call while one runs.
-    /// </summary>
-    public async Task RequireExpiringIncrementsRefusedAsync()
-    {
-        await RefusedAsync<UpgradeNeededException>("increment", () => Store.IncrementAsync("hits", 1, s_deadline));
+        await CommitAndWatchAsync();
+        await Store.PutAsync("range", "1");
+        Assert.Equal(1, await Store.DeleteRangeAsync(KeyRange.Prefix("range")));
         foreach (string gateway in gateways.Split(','))
         {
             using IHost one = await ConnectAsync(gateway, hasLibrary: false);
             IKvGrain grain = one.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
-            var refusal = await Assert.ThrowsAsync<KvGrainException>(() => grain.Increment("hits", 1, s_deadline));
-            Assert.Equal("UpgradeNeeded", refusal.Code);
-            Assert.Null(await grain.Get([.. "hits"u8]));
+            Assert.Equal(++_hits, await grain.Increment("hits", 1, TimeSpan.FromHours(1)));
             await one.StopAsync();
         }
+        Assert.NotNull((await Store.ReadAsync("hits"))!.TimeLeft);
+        Assert.Equal(released.Version, await ((KvClient)Store).GetFormatsAsync());
     }
 
     /// <summary>Waits for the formats that the cluster must keep until the upgrade is finished.</summary>
-    public async Task WaitForHeldFormatsAsync()
-    {
-        string held = released.HasRanges ? released.Version : "0.3.0";
-        await PostgresServer.WaitUntilAsync($"the cluster keeps the formats of {held}", async () =>
+    public Task WaitForHeldFormatsAsync() =>
+        PostgresServer.WaitUntilAsync($"the cluster keeps the formats of {released.Version}", async () =>
             (await Administration.AdministerAsync(new UpgradeStatusRequest())).Text
-                .StartsWith($"formats {held}: kept for 2", StringComparison.Ordinal));
-        await DeleteRangeAsync();
+                .StartsWith($"formats {released.Version}: kept for 2", StringComparison.Ordinal));
+
+    public async Task RequireFinishRefusedAsync()
+    {
+        var refusal = await Assert.ThrowsAsync<AdministrationRefusedException>(
+            () => Administration.CompleteAsync(new FinishUpgradeRequest(), TimeProvider.System));
+        Console.WriteLine($"  'upgrade finish' is refused: {refusal.Message}");
     }
 
     public async Task FinishUpgradeAsync()
@@ -123,52 +117,18 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         if (!released.HasNewestFormats) await WaitForHeldFormatsAsync();
         await Administration.CompleteAsync(new FinishUpgradeRequest(), TimeProvider.System);
         await PostgresServer.WaitUntilAsync("the cluster uses the newest formats",
-            async () => await ((KvClient)Store).GetFormatsAsync() == NewestFormats);
-        Assert.Equal(1, await Store.IncrementAsync("hits", 1, TimeSpan.FromHours(1)));
-        Assert.NotNull((await Store.ReadAsync("hits"))!.TimeLeft);
+            async () => await ((KvClient)Store).GetFormatsAsync() == FeatureLevel.Highest.Program);
+        await CommitAndWatchAsync();
     }
 
-    private async Task RequireRangesRefusedAsync()
+    public void Dispose()
     {
-        await RefusedAsync<UpgradeNeededException>("range delete", () => Store.DeleteRangeAsync(KeyRange.Prefix("new")));
-        foreach (string gateway in gateways.Split(','))
-        {
-            using IHost one = await ConnectAsync(gateway);
-            IKvGrain grain = one.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
-            var refusal = await Assert.ThrowsAsync<KvGrainException>(() => grain.DeleteRange(KvRange.Prefix([.. "new"u8])));
-            Assert.Equal("UpgradeNeeded", refusal.Code);
-            Assert.Contains("version 0.3.0", refusal.Message, StringComparison.Ordinal);
-        }
+        oldKv.Dispose();
+        host.Dispose();
     }
 
-    private async Task DeleteRangeAsync()
+    private async Task CommitAndWatchAsync()
     {
-        await Store.PutAsync("range", "1");
-        Assert.Equal(1, await Store.DeleteRangeAsync(KeyRange.Prefix("range")));
-    }
-
-    private async Task RequireNewCommandsRefusedAsync()
-    {
-        await RefusedAsync<UpgradeNeededException>("version", () => Store.ReadAsync("new"));
-        await RefusedAsync<UpgradeNeededException>("transaction", () => Store.PutAsync("new", "1", s_deadline));
-        await RefusedAsync<UpgradeNeededException>("watch", () => Store.WatchAsync(KeyRange.All).FirstAsync().AsTask());
-        await RefusedAsync<CrossGroupException>("batch",
-            () => Store.BatchAsync([new("!"u8.ToArray(), [1]), new("new"u8.ToArray(), [1])]));
-        foreach (string gateway in gateways.Split(','))
-        {
-            using IHost one = await ConnectAsync(gateway);
-            IKvGrain grain = one.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
-            var refusal = await Assert.ThrowsAsync<KvGrainException>(() => grain.PutIfVersion([.. "new"u8], [1], 0));
-            Assert.Equal("UpgradeNeeded", refusal.Code);
-            Assert.Null(await grain.Get([.. "new"u8]));
-            await one.StopAsync();
-        }
-    }
-
-    public async Task WaitForNewCommandsAsync()
-    {
-        await PostgresServer.WaitUntilAsync("new commands are accepted",
-            async () => await Record.ExceptionAsync(() => Store.ReadAsync("new")) is not UpgradeNeededException);
         using var deadline = new CancellationTokenSource(s_deadline);
         await using IAsyncEnumerator<Change> changes =
             Store.WatchAsync(KeyRange.Prefix("new")).GetAsyncEnumerator(deadline.Token);
@@ -177,12 +137,6 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
         await Store.Transaction().RequireAbsent(once).Put(once, "1").Put("new", "1", s_deadline).CommitAsync();
         await changes.MoveNextAsync();
         Assert.Equal(changes.Current.Version, (await Store.ReadAsync("new"))?.Version);
-    }
-
-    public void Dispose()
-    {
-        oldKv.Dispose();
-        host.Dispose();
     }
 
     private static void RequireAllAnswered(HistoryLoad load, string callers)
@@ -195,9 +149,6 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     }
 
     private static byte[] Filling(int number) => [.. Enumerable.Repeat((byte)number, 200_000)];
-
-    private static async Task RefusedAsync<T>(string name, Func<Task> call) where T : Exception =>
-        Assert.Matches($"{name}.* needs all nodes to run version", (await Assert.ThrowsAsync<T>(call)).Message);
 
     private static async Task<IHost> ConnectAsync(string gateways, bool hasLibrary = true)
     {

@@ -12,24 +12,12 @@ internal sealed class UpgradeSilos
 
     private readonly int[] _healthPorts = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
 
-    /// <summary>For each silo, the command that sets its environment.</summary>
-    private readonly string[][] _environments;
-
-    public UpgradeSilos(string directory, string[] arguments)
-    {
-        _environments = [.. _healthPorts.Select(port => new[] { "env", $"OrleansRaft__HealthPort={port}", "" })];
-        KeepFormats(false);
-        Cluster = new SiloCluster(directory, [.. _environments.Select(environment => new SiloSeat(
-            IPAddress.Loopback, Ports.FreePort(), Ports.FreePort(), environment))], SiloCluster.Count, arguments);
-    }
+    public UpgradeSilos(string directory, string[] arguments) =>
+        Cluster = new SiloCluster(directory, [.. _healthPorts.Select(port => new SiloSeat(
+            IPAddress.Loopback, Ports.FreePort(), Ports.FreePort(), ["env", $"OrleansRaft__HealthPort={port}"]))],
+            SiloCluster.Count, arguments);
 
     public SiloCluster Cluster { get; }
-
-    /// <summary>Sets whether the silos keep the old formats. Takes effect when each silo next starts.</summary>
-    public void KeepFormats(bool keeps)
-    {
-        foreach (string[] environment in _environments) environment[^1] = $"OrleansRaft__KeepFormats={keeps}";
-    }
 
     /// <param name="restart">
     /// Stops a silo and starts it again. It does not wait until the silo is ready; the script does that.

@@ -11,7 +11,7 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Providers.Tests;
 
-/// <summary>Exchanges states with the serializer of 0.5.0, which <c>Tests/upgrade</c> builds.</summary>
+/// <summary>Exchanges states with the serializer of the last release, which <c>Tests/upgrade</c> builds.</summary>
 [Collection(nameof(SharedCluster))]
 [Trait(Tier.Name, Tier.Thorough)]
 public sealed class LastReleaseTests(SharedCluster cluster)
@@ -43,22 +43,20 @@ public sealed class LastReleaseTests(SharedCluster cluster)
         }
     }
 
-    /// <summary>These are the values that CHANGELOG.md names under "From 0.5.0".</summary>
     [ReleasedFact]
-    public void The_last_release_loses_only_what_it_loses_of_its_own_states()
+    public void Each_release_reads_the_values_that_plain_JSON_loses()
     {
         var exchange = new Exchange(new(cluster.Silo));
-        AssertLoses(Color.Red, (byte)1);
-        AssertLoses("a😀"[..2], "a\ufffd");
+        AssertKept(Color.Red);
+        AssertKept("a😀"[..2]);
         exchange = new(new(cluster.Silo, settings => settings.Formatting = Formatting.Indented));
-        AssertLoses(3, 3L);
+        AssertKept(3);
 
-        void AssertLoses(object value, object read)
+        void AssertKept(object value)
         {
             var state = new Box<object> { Value = value };
-            Assert.Equal(value, exchange.Ours.Copy(state).Value);
-            Assert.Equal(read, exchange.ReadOld<Box<object>>(exchange.Ours.Write(state)).Value);
-            Assert.Equal(read, exchange.ReadOld<Box<object>>(exchange.WriteOld(state)).Value);
+            Assert.Equal(value, exchange.ReadOld<Box<object>>(exchange.Ours.Write(state)).Value);
+            Assert.Equal(value, exchange.Ours.Read<Box<object>>(exchange.WriteOld(state)).Value);
         }
     }
 
@@ -131,7 +129,7 @@ public sealed class LastReleaseTests(SharedCluster cluster)
             if (Describe(() => binary.Deserialize<T>(binary.SerializeToArray(state))) != expected) return;
             (string? old, string? now) = (Try(() => WriteOld(state)), Try(() => ours.Write(state)));
             string before = old is null ? "a refused write" : Describe(() => ReadOld<T>(old));
-            if (now is not null) Check("0.5.0", now, Describe(() => ReadOld<T>(now)));
+            if (now is not null) Check("the last release", now, Describe(() => ReadOld<T>(now)));
             if (old is not null) Check("this build", old, Describe(() => ours.Read<T>(old)));
 
             void Check(string reader, string stored, string actual)
