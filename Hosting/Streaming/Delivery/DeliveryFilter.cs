@@ -13,7 +13,7 @@ internal sealed class DeliveryFilter(IServiceProvider services) : IOutgoingGrain
         switch (context.MethodName)
         {
             case "DeliverBatch" when context.ArgumentAt(2) is Offer offer:
-                return offer.Cursor.Calls.SendAsync(context, offer);
+                return offer.Cursor.SendAsync(context, offer);
             // The agent would stop the whole queue until a new subscriber has answered this, and the subscriber would
             // have no cursor meanwhile. A subscriber also answers a delivery with its position, so this is not needed.
             case "GetSequenceToken" when context.SourceContext?.GetComponent<QueueCache>() is not null:

@@ -16,7 +16,16 @@ namespace Orleans.Raft.Streaming;
 /// </remarks>
 internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrainCallFilter
 {
-    public Task Invoke(IIncomingGrainCallContext context) => context.MethodName switch
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        RequestContext.Get(Publisher.DrainingKey) is null ? Dispatch(context) : DrainAsync(context);
+
+    private async Task DrainAsync(IIncomingGrainCallContext context)
+    {
+        QueueGate.IsDraining = true;
+        await Dispatch(context);
+    }
+
+    private Task Dispatch(IIncomingGrainCallContext context) => context.MethodName switch
     {
         "DeliverBatch" when context.ArgumentAt(2) is EventBatch batch && Find(batch.Provider) is { } publisher =>
             TakeAsync(context, batch, publisher),

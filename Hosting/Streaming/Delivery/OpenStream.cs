@@ -37,8 +37,8 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     /// </summary>
     public Dictionary<Guid, EventPosition>? Stored { get; private set; }
 
-    /// <summary>The last undelivered row that the retention has removed; 0 once all subscribers have gone on.</summary>
-    public long LostThrough { get; set; }
+    /// <summary>The last undelivered row that a reader of 0.7.0 has removed; 0 once all have been told.</summary>
+    public long LostThrough { get; private set; }
 
     /// <summary>The token with which the agent was told of the stream last.</summary>
     public StreamToken? Notice { get; private set; }
@@ -58,6 +58,10 @@ internal sealed class OpenStream(StreamName name, long cachedFrom)
     public EventPosition? FirstUndelivered => Cursors.Where(cursor => cursor.IsBehind)
         .Aggregate(Unclaimed, (EventPosition? first, SubscriberCursor cursor) => EventPosition.Earlier(
         first, cursor.Next));
+
+    /// <summary>The subscriber that is furthest behind; null if none is, or if it has not been called yet.</summary>
+    public GrainId? Slowest =>
+        Cursors.Where(cursor => cursor.IsBehind).MinBy(cursor => cursor.Next.Sequence)?.Subscriber;
 
     public void Add(QueuedRow row)
     {

@@ -1,5 +1,4 @@
 using Orleans.Providers.Streams.Common;
-using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
@@ -41,12 +40,16 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
 
     public required ISubscriptions Subscriptions { get; init; }
 
+    public GivenUpSubscribers GivenUp { get; } = new(queue);
+
     public bool IsIdle => _busy.Count == 0;
 
     private SubscriberLookups Lookups => field ??= new SubscriberLookups(queue, Subscriptions, Wake);
 
     public StreamToken TokenBefore(OpenStream stream, EventPosition next) =>
         StreamToken.Before(queue.Publisher.Provider, stream.Name, next);
+
+    public OpenStream? Find(StreamName stream) => _streams.GetValueOrDefault(stream);
 
     /// <summary>Adds the row that the index gets next.</summary>
     public void Add(QueuedRow row)
@@ -59,7 +62,7 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
 
     /// <summary>The subscribers of a stream that the agent has just been told of.</summary>
     public IEnumerable<PubSubSubscriptionState> SubscribersOf(StreamId stream) =>
-        _streams.GetValueOrDefault(stream.ToName())?.Subscribers.Found?.All ?? [];
+        Find(stream.ToName())?.Subscribers.Found?.All ?? [];
 
     /// <summary>Goes on from the record of another reader, which the index has adopted.</summary>
     public void Adopt(ReaderRecord record)
@@ -129,28 +132,6 @@ internal sealed class QueueCache(QueueContext queue, QueueIndex index) : IQueueC
             stream.Forget(before: long.MaxValue);
         }
         return [.. waiting];
-    }
-
-    /// <summary>Notes which streams lose events with the given segments, and returns their number.</summary>
-    public int NoteRemoved(IEnumerable<Segment> segments)
-    {
-        if (queue.Runtime.Faults.Has(FaultPoint.RetentionHidesLoss)) return 0;
-        Dictionary<Guid, long> lastRemoved = [];
-        foreach ((Guid hash, long last) in segments.SelectMany(segment => segment.Streams))
-            lastRemoved[hash] = Math.Max(last, lastRemoved.GetValueOrDefault(hash));
-        int losses = 0;
-        foreach (OpenStream stream in _busy)
-        {
-            if (!lastRemoved.TryGetValue(stream.Name.Hash, out long last)
-                || !(Math.Max(stream.FirstUndelivered?.Sequence ?? long.MaxValue, index.Removed.Sequence + 1) <= last))
-                continue;
-            losses++;
-            StreamLog.Lost(queue.Logger, queue.Name, stream.Name);
-            StreamMetrics.CountLoss(queue);
-            stream.LostThrough = last;
-            Wake(stream);
-        }
-        return losses;
     }
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Streaming;
 
 /// <summary>
 /// One subscriber's place in a stream. Invariant: it passes an event only when the subscriber has taken it, the filter
-/// has left it out, it has become a dead letter, or the subscriber is told that it is lost.
+/// has left it out, it has become a dead letter, or an operator has given the subscriber up.
 /// </summary>
 internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, EventPosition start) : IQueueCacheCursor
 {
@@ -23,6 +23,9 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
 
     /// <summary>Empty until the first call, because the agent does not say whom a cursor is for.</summary>
     public Guid Subscription { get; private set; }
+
+    /// <summary>Null until the first call, for the same reason.</summary>
+    public GrainId? Subscriber { get; private set; }
 
     /// <summary>Whether the agent, and not the subscriber, chose the start.</summary>
     public bool HasDefaultStart { get; init; }
@@ -67,6 +70,16 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     public void Advance(EventPosition position)
     {
         if (Next.IsBefore(position)) Next = position;
+    }
+
+    /// <inheritdoc cref="SubscriberCalls.SendAsync"/>
+    public Task SendAsync(IOutgoingGrainCallContext call, Offer offer)
+    {
+        Subscriber = call.TargetId;
+        Identify(((GuidId)call.Request.GetArgument(0)!).Guid);
+        if (cache.GivenUp.FindLastRow(call.TargetId, Next) is { } last)
+            return cache.GivenUp.SkipAsync(call, offer, last);
+        return cache.Queue.IsFull ? DrainAsync(call, offer) : Calls.SendAsync(call, offer);
     }
 
     /// <summary>The rows that are at hand from a row on, beginning with that row.</summary>
@@ -115,6 +128,13 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
     {
         IsDisposed = true;
         cache.Remove(this);
+    }
+
+    /// <summary>Lets the subscriber publish while the queue refuses others.</summary>
+    private async Task DrainAsync(IOutgoingGrainCallContext call, Offer offer)
+    {
+        RequestContext.Set(Publisher.DrainingKey, true);
+        await Calls.SendAsync(call, offer);
     }
 
     private Offer? NextOffer()

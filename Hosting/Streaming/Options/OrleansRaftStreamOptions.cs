@@ -16,8 +16,8 @@ public sealed class OrleansRaftStreamOptions
     public TimeSpan Retention { get; set; } = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// The most bytes of events that the provider keeps, in equal shares for its queues. Above it the oldest events
-    /// go, even undelivered ones, whose subscribers then get an error. Default 8 GiB.
+    /// The most bytes of events that the provider keeps, in equal shares for its queues. Above it the oldest
+    /// delivered events go. Undelivered events stay, and degrade the health if they exceed the share. Default 8 GiB.
     /// </summary>
     public long MaxRetainedBytes { get; set; } = 8L << 30;
 

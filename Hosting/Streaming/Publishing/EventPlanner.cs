@@ -41,7 +41,8 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
         for (int i = 0; i < targets.Length; i++)
         {
             (_, QueueRowKeys keys, byte[] queue, string outbox) = targets[i];
-            if (!isDirect) await publisher.Brake.PassAsync(keys, events[i].Row.Length, token);
+            if (isDirect) await publisher.Brake.Gate.PassAsync(keys, events[i].Row.Length, token);
+            else await publisher.Brake.PassAsync(keys, events[i].Row.Length, token);
             if (isDirect) plan.Enqueue(queue, events[i].Row, Reason.Event);
             else plan.Put(ProviderKeys.Encode($"{outbox}{orders[outbox]:x16}-{i:d3}"), events[i].Row, Reason.Event);
         }

@@ -14,6 +14,9 @@ internal sealed class Publisher(IServiceProvider services, string provider)
 {
     public const int MostStreamIdBytes = 1024;
 
+    /// <summary>Carries <see cref="QueueGate.IsDraining"/> from call to call, in the request context.</summary>
+    public const string DrainingKey = "orleans.raft.draining";
+
     private readonly Lazy<IKeyValueStore> _store = new(services.GetStore);
     private readonly Lock _lock = new();
     private Task<Queues>? _queues;
@@ -33,6 +36,8 @@ internal sealed class Publisher(IServiceProvider services, string provider)
     {
         CountSilos = () => services.GetService<IClusterManifestProvider>()?.Current.Silos.Count ?? 1,
     });
+
+    public StoreRoom Room => services.GetService<StoreRoom>() ?? new(services.GetService<IClusterAdministration>());
 
     public OrleansRaftStreamOptions Options { get; } = services.GetOptionsByName<OrleansRaftStreamOptions>(provider);
 
@@ -55,7 +60,8 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         if (stream.FullKey.Length is 0 or > MostStreamIdBytes)
             throw new ArgumentException($"The stream's id has {stream.FullKey.Length} bytes; it must have 1 to "
                 + $"{MostStreamIdBytes}. Nothing was published.", nameof(stream));
-        if (context?.ContainsKey(StartPass.Key) == true) context = context.Where(entry => entry.Key != StartPass.Key).ToDictionary();
+        if (context is not null && (context.ContainsKey(StartPass.Key) || context.ContainsKey(DrainingKey)))
+            context = context.Where(entry => entry.Key is not (StartPass.Key or DrainingKey)).ToDictionary();
         return new EventRow(stream.ToName(), Runtime.Now,
             context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
             [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);
@@ -66,7 +72,10 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         byte[] bytes = row.Encode();
         Queues queues = await GetQueuesAsync();
         queues.CheckSize(row.Stream, bytes.Length);
-        await Store.EnqueueAsync(queues.EventPrefixes[queues.NumberOf(row.Stream)], bytes);
+        int number = queues.NumberOf(row.Stream);
+        // A row without events announces a subscription, which may be the one that drains the queue.
+        if (row.Events.Length > 0) await Brake.Gate.PassAsync(queues.Keys[number], bytes.Length, default);
+        await Store.EnqueueAsync(queues.EventPrefixes[number], bytes);
     }
 
     /// <summary>

@@ -27,7 +27,12 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
 
     public StoreQueue Events { get; } = new(publisher.Store, queues.Keys[number].Events);
 
-    public long MostRetainedBytes => Options.MaxRetainedBytes / queues.Keys.Length;
+    public int QueueCount => queues.Keys.Length;
+
+    public long MostRetainedBytes => Options.MaxRetainedBytes / QueueCount;
+
+    /// <summary>Whether the queue refuses publishers.</summary>
+    public bool IsFull { get; set; }
 
     /// <summary>Cancelled as soon as Orleans begins to take the queue from this silo.</summary>
     public CancellationToken Stopping => stopping;
@@ -36,6 +41,8 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
     public Signal Work { get; } = new(publisher.Runtime.Time);
 
     public string Name => $"Queue {number} of the streams '{publisher.Provider}'";
+
+    public string CommandToGiveUp(string subscriber) => $"kv streams give-up '{publisher.Provider}' '{subscriber}'";
 
     /// <summary>Puts a row even into a full store, because delivering is what lets the retention free space.</summary>
     public Task PutAsync(byte[] key, byte[] value, CancellationToken token) =>

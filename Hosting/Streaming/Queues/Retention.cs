@@ -1,9 +1,11 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Streaming;
 
 /// <summary>Finds and deletes the segments of a queue that are too old, or that exceed its size.</summary>
+/// <remarks>Invariant: no row is removed from the first undelivered one on.</remarks>
 internal sealed class Retention(QueueContext queue, QueueIndex index)
 {
     /// <summary>
@@ -13,22 +15,25 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
 
     private const int MostSegments = 256;
 
+    // The last row of the oldest segment, if that segment was undelivered in the last round.
+    private long _heldThrough;
+
     /// <summary>
     /// When the age of a segment makes the next round necessary; null while the queue has no segment.
     /// </summary>
     public DateTimeOffset? DueAt { get; private set; } = DateTimeOffset.MinValue;
 
-    public bool IsDue => queue.Runtime.Now >= DueAt
-        || index.Stored.Bytes - index.Removed.Bytes > queue.MostRetainedBytes;
-
     /// <summary>Rounds are this far apart, so that each deletes several segments.</summary>
     private TimeSpan Slack => TimeSpan.FromTicks(Math.Clamp(
         queue.Options.Retention.Ticks / 10, queue.Options.CheckpointInterval.Ticks, TimeSpan.TicksPerMinute));
 
+    public bool IsDue(ReaderRecord record) => queue.Runtime.Now >= DueAt
+        || (index.Stored.Bytes - index.Removed.Bytes > queue.MostRetainedBytes
+            && record.FirstUndelivered > _heldThrough);
+
     public void NoteSegment() => DueAt ??= queue.Runtime.Now + queue.Options.Retention + Slack;
 
     /// <summary>Finds the segments that should go, oldest first.</summary>
-    /// <param name="firstUndelivered">Age alone removes nothing from this row on.</param>
     public async Task<List<(ReadOnlyMemory<byte> Key, Segment Segment)>> FindAsync(long firstUndelivered)
     {
         List<(ReadOnlyMemory<byte>, Segment)> found = [];
@@ -36,16 +41,19 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
         long keptBytes = index.Stored.Bytes - index.Removed.Bytes, indexRows = 0;
         long wantedBytes = keptBytes > queue.MostRetainedBytes ? queue.MostRetainedBytes / 20 * 19 : long.MaxValue;
         DateTimeOffset? dueAt = null;
+        _heldThrough = 0;
         await foreach (KeyValueEntry row in queue.Store.ScanAsync(
             queue.Keys.Segments, new ScanOptions(Limit: MostSegments), queue.Stopping))
         {
             var segment = Segment.Decode(row.Key, row.Value);
             DateTimeOffset expires = segment.Indexed + queue.Options.Retention;
+            bool isHeld = segment.Last.Sequence > index.Stored.Sequence || (segment.Last.Sequence >= firstUndelivered
+                && !(keptBytes > wantedBytes && queue.Runtime.Faults.Has(FaultPoint.SizeRemovesUndelivered)));
             bool goes = segment.Last.Sequence <= index.Removed.Sequence
-                || (segment.Last.Sequence <= index.Stored.Sequence
-                && (keptBytes > wantedBytes || (expires <= now && segment.Last.Sequence < firstUndelivered)));
+                || (!isHeld && (keptBytes > wantedBytes || expires <= now));
             if (!goes)
             {
+                if (isHeld) _heldThrough = segment.Last.Sequence;
                 dueAt = (expires > now ? expires : now) + Slack;
                 break;
             }

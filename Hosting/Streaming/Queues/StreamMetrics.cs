@@ -12,7 +12,7 @@ internal static class StreamMetrics
     private static readonly Counter<long> s_deadLetters = s_meter.CreateCounter<long>("raft.stream_dead_letters",
         "{event}", "Events that became dead letters.");
     private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>("raft.stream_losses", "{loss}",
-        "How often MaxRetainedBytes removed undelivered events of a stream.");
+        "How often a subscriber that was given up lost events of a stream.");
     private static readonly Counter<long> s_droppedSubscribers =
         s_meter.CreateCounter<long>("raft.stream_dropped_subscribers", "{subscriber}",
             "Subscriptions that ended with undelivered events, because their client was gone.");

@@ -1,8 +1,12 @@
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Streaming;
 
-/// <summary>Shows a provider's queues that nobody reads: in the health of jobs, and in the metric of the lag.</summary>
+/// <summary>
+/// Shows a provider's queues that nobody reads: in the health of jobs, and in the metric of the lag. The health also
+/// shows a queue that a subscriber holds back.
+/// </summary>
 internal sealed class UnreadQueueJob(Publisher publisher)
     : Job($"queues-{publisher.Provider}", TimeSpan.FromSeconds(5)), IDisposable
 {
@@ -14,16 +18,19 @@ internal sealed class UnreadQueueJob(Publisher publisher)
         _queues ??= [.. all.Keys.Select((keys, number) => (new QueueContext(publisher, all, number, token),
             new QueueWatch(new(publisher.Store, publisher.Runtime), keys, publisher.Options.CheckpointInterval)))];
         List<int> unread = [];
+        List<QueueHold> holds = [];
         foreach ((QueueContext queue, QueueWatch watch) in _queues)
         {
             DateTimeOffset? oldest = await watch.FindUnreadAsync(token);
             StreamMetrics.NoteUnread(queue, oldest);
             if (oldest is not null) unread.Add(queue.Number);
+            if (await QueueHold.ReadAsync(queue.Store, queue.Keys, Consistency.Stale, token) is { } hold)
+                holds.Add(hold);
         }
+        if (holds.MaxBy(hold => hold.Refused) is { } worst) throw new InvalidOperationException(worst.Reason);
         if (unread is []) return;
         throw new InvalidOperationException($"No silo reads the new events of the streams '{publisher.Provider}' in "
-            + $"these queues: {string.Join(", ", unread)}. See 'kv streams'. A reader pauses at its limit of waiting "
-            + "streams, so fix the subscribers if many streams wait. Otherwise check the provider's queue balancer.");
+            + $"these queues: {string.Join(", ", unread)}. See 'kv streams', and check the provider's queue balancer.");
     }
 
     public void Dispose()

@@ -40,6 +40,7 @@ internal sealed class QueueReader : IDisposable
     private readonly ReaderFence _fence;
     private readonly OutboxMover _outbox;
     private readonly Retention _retention;
+    private readonly QueueGuard _guard;
     private readonly Doorbell _bell;
     private ReaderRecord? _record;
     private long _checkpointed;
@@ -56,6 +57,7 @@ internal sealed class QueueReader : IDisposable
         _checkpointed = _queue.Runtime.Time.GetTimestamp();
         _outbox = new OutboxMover(_queue, _fence);
         _retention = new Retention(_queue, _index);
+        _guard = new QueueGuard(cache);
         _bell = new Doorbell(_queue, _queue.Events.Range);
     }
 
@@ -64,9 +66,12 @@ internal sealed class QueueReader : IDisposable
         ? null
         : _queue.Options.CheckpointInterval - _queue.Runtime.Time.GetElapsedTime(_checkpointed);
 
+    private bool IsPaused => _record!.Waiting.Length >= MostWaitingStreams;
+
     /// <summary>Runs until the reader stops.</summary>
     public async Task RunAsync()
     {
+        Task guarding = _guard.RunAsync();
         while (!_queue.Stopping.IsCancellationRequested)
         {
             try
@@ -78,13 +83,14 @@ internal sealed class QueueReader : IDisposable
             catch (Exception failure)
 #pragma warning restore CA1031
             {
-                if (_queue.Stopping.IsCancellationRequested) return;
+                if (_queue.Stopping.IsCancellationRequested) break;
                 StreamLog.Paused(_queue.Logger, _queue.Name, failure.Message,
                     failure is KeyValueException or QueueTakenException ? null : failure);
                 await _queue.Runtime.DelayAsync(Pause, _queue.Stopping).ConfigureAwait(
                     ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
             }
         }
+        await guarding;
     }
 
     /// <summary>Stores the progress after the loop has ended, so that the next reader repeats little.</summary>
@@ -128,11 +134,11 @@ internal sealed class QueueReader : IDisposable
     private async Task StepAsync()
     {
         if (_outbox.Bell.Answer() && await _outbox.MoveAsync()) _bell.Ring();
-        bool hasRoom = _record!.Waiting.Length < MostWaitingStreams;
+        bool hasRoom = !IsPaused;
         if (hasRoom && (_bell.Answer() || _polls > 0)) await ReadAsync();
         else if (hasRoom) await AddAsync(_bell.TakeCarried().FindAll(item => item.Sequence > _index.Read.Sequence));
         if (_index.IsSegmentFull || UntilCheckpoint <= TimeSpan.Zero) await CheckpointAsync();
-        if (_retention.IsDue) await RemoveAsync();
+        if (_retention.IsDue(_record!)) await RemoveAsync();
         if (hasRoom && _hasBacklog) return;
 
         TimeSpan?[] waits = [UntilCheckpoint, _retention.DueAt - _queue.Runtime.Now, TimeSpan.FromHours(1),
@@ -186,6 +192,7 @@ internal sealed class QueueReader : IDisposable
     private async Task CheckpointAsync()
     {
         await StoreAsync(_queue.Stopping);
+        _guard.Note(_record!, IsPaused);
         long first = _record!.FirstUndelivered;
         if (_record.Waiting.Length == 0 && !_hasBacklog && !_outbox.IsBehind) _oldest = default;
         else if (first != _oldest.Sequence)
@@ -197,10 +204,13 @@ internal sealed class QueueReader : IDisposable
     {
         if (_index.Read != _index.Stored) _retention.NoteSegment();
         await _index.StoreAsync(_fence.Reader, token);
+        int losses = _cache.GivenUp.UnstoredLosses;
         ReaderRecord record = _record! with { Indexed = _index.Stored, Removed = _index.Removed,
+            Losses = _record.Losses + losses,
             Waiting = _cache.Sweep() };
         await _fence.WriteAsync(
             _queue.Runtime.Faults.Has(FaultPoint.CheckpointOmitsWaiting) ? record with { Waiting = [] } : record, token);
+        _cache.GivenUp.UnstoredLosses -= losses;
         (_record, _checkpointed) = (record, _queue.Runtime.Time.GetTimestamp());
     }
 
@@ -210,8 +220,6 @@ internal sealed class QueueReader : IDisposable
         List<(ReadOnlyMemory<byte> Key, Segment Segment)> segments = await _retention.FindAsync(
             _record!.FirstUndelivered);
         if (segments.Count == 0) return;
-        _record = _record
-            with { Losses = _record.Losses + _cache.NoteRemoved(segments.Select(found => found.Segment)) };
         if (segments[^1].Segment.Last.Sequence > _index.Removed.Sequence) _index.Removed = segments[^1].Segment.Last;
         await StoreAsync(_queue.Stopping);
         await _retention.DeleteAsync(segments);

@@ -4,7 +4,8 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>
 /// Slows one silo's writers while an outbox fills faster than its reader empties it. After each window of events it
-/// looks at the outbox. A reader never waits for subscribers, so writers do not either. Thread-safe.
+/// looks at the outbox. A reader never waits for subscribers, so writers do not either: a queue that its subscribers
+/// have let fill up refuses them. Thread-safe.
 /// </summary>
 internal sealed class OutboxBrake(RecordStore records)
 {
@@ -27,9 +28,13 @@ internal sealed class OutboxBrake(RecordStore records)
 
     public Func<int> CountSilos { get; set; } = () => 1;
 
+    public QueueGate Gate { get; } = new(records);
+
     /// <summary>Call it before an event is written to the outbox.</summary>
+    /// <exception cref="DiskFullException">The queue is full.</exception>
     public Task PassAsync(QueueRowKeys queue, int bytes, CancellationToken token)
     {
+        if (Gate.PassAsync(queue, bytes, token) is { IsCompletedSuccessfully: false } refusal) return refusal;
         lock (_windows)
         {
             if (!_windows.TryGetValue(queue.Outbox, out Window? window)) _windows[queue.Outbox] = window = new();

@@ -15,7 +15,8 @@ internal readonly record struct QueueMark(long Sequence, long Bytes)
 /// <summary>A stream with events that some subscriber does not have yet.</summary>
 /// <param name="From">Every subscriber has the events before this position.</param>
 /// <param name="Ahead">The subscriptions that are known to have more.</param>
-/// <param name="LostThrough">Subscribers up to this row have lost events, and must be told; 0 if none has.</param>
+/// <param name="LostThrough">Subscribers up to this row have lost events, and must be told; 0 if none has. Only
+/// readers of 0.7.0 and earlier remove undelivered events.</param>
 internal sealed record WaitingStream(
     StreamName Stream, EventPosition From, long LostThrough, (Guid Id, EventPosition Next)[] Ahead);
 
@@ -24,7 +25,7 @@ internal sealed record WaitingStream(
 /// all subscribers unless <paramref name="Waiting"/> names it. The record's version fences earlier readers.
 /// </summary>
 /// <param name="Removed">The retention has removed the rows up to here.</param>
-/// <param name="Losses">How often the retention has removed undelivered events of a stream.</param>
+/// <param name="Losses">How often a subscriber has lost undelivered events of a stream.</param>
 internal sealed record ReaderRecord(
     Guid Reader, string Silo, QueueMark Indexed, QueueMark Removed, long Losses, WaitingStream[] Waiting)
 {

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Extensions;
 /// <param name="Lag">The age of the oldest event that some subscriber may not have; zero if there is none.</param>
 /// <param name="RowsBehind">The rows from that event on. Each call of a producer adds one row.</param>
 /// <param name="WaitingStreams">The streams with events that were read and are not delivered.</param>
-/// <param name="Losses">How often the size limit has removed undelivered events of a stream.</param>
+/// <param name="Losses">How often a subscriber has lost undelivered events of a stream.</param>
 public sealed record StreamQueueStatus(string Service, string Provider, int Queue, string Silo, TimeSpan Lag,
     long RowsBehind, int WaitingStreams, long RetainedBytes, long DeadLetters, long Losses);
 
@@ -74,6 +74,17 @@ public sealed class StreamInspector(IKeyValueStore store)
     /// <summary>Deletes a dead letter; false if it no longer exists.</summary>
     public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
         LettersOf(letter).DeleteAsync(letter.Id, isSettled: false, cancellationToken);
+
+    /// <summary>Drops the events that a provider keeps for a subscriber now. Later events are delivered.</summary>
+    /// <param name="subscriber">See <see cref="GiveUpOrder.Subscriber"/>.</param>
+    /// <returns>The number of queues that had undelivered events.</returns>
+    internal async Task<int> GiveUpAsync(string provider, string subscriber, CancellationToken token)
+    {
+        int queues = 0;
+        await foreach (StreamLayout layout in LayoutsAsync(token).Where(layout => layout.Provider == provider))
+            queues += await GiveUpOrder.GiveAsync(store, layout, subscriber, token);
+        return queues;
+    }
 
     internal async Task<string[]> ListProvidersAsync(CancellationToken token) =>
         await LayoutsAsync(token).Select(layout => layout.Provider).Distinct().ToArrayAsync(token);

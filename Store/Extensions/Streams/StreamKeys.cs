@@ -40,6 +40,12 @@ internal sealed class QueueRowKeys(string prefix)
     /// <summary>The key of the <see cref="ReaderRecord"/>.</summary>
     public byte[] Reader { get; } = ProviderKeys.Encode(prefix + "reader");
 
+    /// <summary>The key of the <see cref="QueueHold"/>.</summary>
+    public byte[] Hold => ProviderKeys.Encode(prefix + "hold");
+
+    /// <summary>Holds the <see cref="GiveUpOrder"/>s.</summary>
+    public string GivenUp => prefix + "given-up/";
+
     /// <summary>Holds a row for each implicit subscriber that a feed has had.</summary>
     public string SubscribersOf(StreamName feed) => $"{prefix}subscribers/{ProviderKeys.Part(feed.Namespace)}/";
 

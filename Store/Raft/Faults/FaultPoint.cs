@@ -635,9 +635,9 @@ internal enum FaultPoint
     CheckpointOmitsWaiting,
 
     /// <summary>
-    /// The size limit removes undelivered events, and no loss is counted. Breaks the same rule.
+    /// The size limit removes undelivered events. Breaks: neither age nor size removes an undelivered event.
     /// </summary>
-    RetentionHidesLoss,
+    SizeRemovesUndelivered,
 
     /// <summary>
     /// A state's write does not require its guard. Breaks: no write misses an index.

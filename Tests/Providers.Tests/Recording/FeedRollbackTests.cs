@@ -41,18 +41,33 @@ public sealed class FeedRollbackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_loss_beyond_the_retention_is_counted_and_told_and_a_resend_repairs_the_copy()
+    public async Task A_feed_keeps_more_than_its_size_limit_for_a_missing_subscriber()
+    {
+        await Grain("gone").WriteAsync("a");
+        await CopyHasAsync("gone");
+        await DeployAsync(hasFeed: false);
+        await Grain("gone").WriteAsync(null);
+        await Grain("new").WriteAsync(new('n', 50_000));
+        await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.RetainedBytes > 50_000));
+
+        await DeployAsync(hasFeed: true);
+
+        await CopyHasAsync("new");
+    }
+
+    [Fact]
+    public async Task A_resend_repairs_the_copy_of_a_subscriber_that_was_given_up()
     {
         await Task.WhenAll(Grain("gone").WriteAsync("a"), Grain("stays").WriteAsync("a"));
         await CopyHasAsync("gone", "stays");
         await DeployAsync(hasFeed: false);
         await Grain("gone").WriteAsync(null);
         await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.WaitingStreams > 0));
-        await Grain("new").WriteAsync(new('n', 50_000));
+        await new StreamInspector(_silo.Silo.GetStore()).GiveUpAsync(RecordingCluster.Streams, "purchasecopy", default);
         await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.Losses > 0));
         await Grain("new").WriteAsync("small");
         await DeployAsync(hasFeed: true);
-        Assert.IsType<DataNotAvailableException>(await _copy.Error.Task.WaitAsync(Wait.Deadline));
+        await Grain("new").WriteAsync("back");
         await CopyHasAsync("gone", "new", "stays");
 
         Assert.Equal("OK", await _silo.RunAsync($"state resend-feed {typeof(Purchase)}"));
@@ -94,15 +109,13 @@ public sealed class PurchaseCopy
 {
     /// <summary>The sequence number of each purchase's last event.</summary>
     public ConcurrentDictionary<string, long> Rows { get; } = [];
-
-    public TaskCompletionSource<Exception> Error { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
 [ImplicitStreamSubscription("copy"), ImplicitStreamSubscription("resent-copy")]
 public sealed class PurchaseCopyGrain(PurchaseCopy copy) : Grain, IGrainWithStringKey, IStreamSubscriptionObserver
 {
-    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) => handleFactory.Create<object>()
-        .ResumeAsync(TakeAsync, error => Task.FromResult(copy.Error.TrySetResult(error)));
+    public Task OnSubscribed(IStreamSubscriptionHandleFactory handleFactory) =>
+        handleFactory.Create<object>().ResumeAsync(TakeAsync);
 
     private Task TakeAsync(object item, StreamSequenceToken? token)
     {

@@ -81,6 +81,31 @@ public sealed class ReaderTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task The_backlog_of_a_paused_reader_includes_the_rows_that_it_has_not_read()
+    {
+        QueueContext queue = await QueueOnAsync(cluster.Store);
+        var backlog = new QueueBacklog(queue, new QueueIndex(queue));
+        await Task.WhenAll(Enumerable.Range(0, 600).Select(_ => queue.Events.EnqueueAsync(new byte[10])));
+
+        Assert.True(await backlog.CountUnreadAsync());
+        Assert.False(await backlog.CountUnreadAsync());
+
+        Assert.Equal(6000, await backlog.MeasureAsync(firstUndelivered: 1));
+    }
+
+    [Theory]
+    [InlineData(1, (int)RefusedEvents.None)]
+    [InlineData(1.1, (int)RefusedEvents.New)]
+    [InlineData(1.8, (int)RefusedEvents.All)]
+    public async Task A_queue_whose_room_is_unknown_is_full_at_its_share(double shares, int refused)
+    {
+        QueueContext queue = await QueueOnAsync(cluster.Store);
+
+        Assert.Equal((RefusedEvents)refused,
+            await new QueueBacklog(queue, new QueueIndex(queue)).JudgeAsync((long)(shares * queue.MostRetainedBytes)));
+    }
+
+    [Fact]
     public async Task A_queue_that_nobody_reads_shows_in_its_job_and_in_its_lag()
     {
         (QueueContext queue, ReaderFence fence) = await FillOutboxAsync(events: 1, bytes: 1);

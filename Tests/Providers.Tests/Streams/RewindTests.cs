@@ -87,21 +87,23 @@ public sealed class RewindTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task The_size_limit_says_when_it_removes_undelivered_events()
+    public async Task The_size_limit_removes_only_delivered_events()
     {
         IAsyncStream<string> stream = cluster.NewStream<string>(SharedCluster.Small);
         var released = new TaskCompletionSource();
         var recorder = new Recorder<string> { Before = _ => released.Task };
         await stream.SubscribeAsync(recorder);
-        for (int i = 0; i < 40; i++) await stream.OnNextAsync(new string('x', 1000));
-        await Wait.UntilAsync(async () => await QueuesAsync(SharedCluster.Small).SingleAsync()
-            is { Losses: > 0, RetainedBytes: <= 20_000 });
+        string[] events = [.. Enumerable.Range(0, 40).Select(number => $"{number}".PadRight(1000))];
+        foreach (string item in events) await stream.OnNextAsync(item);
+        QueueRowKeys keys = new StreamKeys(cluster.Cluster.Options.ServiceId, SharedCluster.Small).Queue(0);
+        await Wait.UntilAsync(async () => await QueueHold.ReadAsync(cluster.Store, keys, default, default)
+            is { Refused: RefusedEvents.None });
+
         released.SetResult();
-        Assert.Contains("MaxRetainedBytes", Assert.IsType<DataNotAvailableException>(await recorder.NextErrorAsync())
-            .Message);
-        await stream.OnNextAsync("last");
-        await recorder.UntilAsync("last");
-        Assert.Matches("provider=small number=0 .* losses=[1-9]", await cluster.RunAsync("streams"));
+
+        Assert.Equal(events, await recorder.UntilAsync(events[^1]));
+        await Wait.UntilAsync(async () => await QueuesAsync(SharedCluster.Small).SingleAsync()
+            is { Losses: 0, RetainedBytes: <= 20_000 });
     }
 
     private IAsyncEnumerable<StreamQueueStatus> QueuesAsync(string provider) =>

@@ -23,8 +23,8 @@ public sealed class StreamMutations(ITestOutputHelper output)
         FaultPoint.CheckpointOmitsWaiting, output);
 
     [Fact, Trait(Tier.Name, Tier.Hunt)]
-    public void Detects_a_loss_that_is_not_counted() => Mutation.IsFound(
-        FaultPoint.RetentionHidesLoss, output);
+    public void Detects_a_size_limit_that_removes_undelivered_events() => Mutation.IsFound(
+        FaultPoint.SizeRemovesUndelivered, output);
 
     [Fact, Trait(Tier.Name, Tier.Hunt)]
     public void Detects_a_feed_that_forgets_an_absent_subscriber() => Mutation.IsFound(

@@ -161,7 +161,7 @@ internal sealed class AgentModel : ISubscriptions, IDisposable
     {
         try
         {
-            await offer.Cursor.Calls.SendAsync(new DeliveryCall(subscriber, offer), offer);
+            await offer.Cursor.SendAsync(new DeliveryCall(subscriber, offer), offer);
             return true;
         }
         catch (Exception failure)
