@@ -236,7 +236,7 @@ tests:
           - exp_labels: {severity: critical, job: shop}
             exp_annotations:
               summary: "Undelivered events in shop were removed."
-              description: "Fix the subscriber that is behind, or raise MaxRetainedBytes."
+              description: "A subscriber was given up. The silos' logs name its streams."
   - interval: 1m
     input_series:
       - {series: 'raft_overloaded_nodes{job="shop", instance="s1", resource="disk"}', values: 0x9 1x60}

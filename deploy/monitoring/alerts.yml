@@ -151,4 +151,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Undelivered events in {{ $labels.job }} were removed."
-          description: "Fix the subscriber that is behind, or raise MaxRetainedBytes."
+          description: "A subscriber was given up. The silos' logs name its streams."

@@ -28,8 +28,8 @@ internal static partial class StreamLog
     public static partial void DeadLetter(ILogger logger, string stream, string subscriber, string id,
         Exception failure);
 
-    [LoggerMessage(406, LogLevel.Error, "{Queue} exceeds MaxRetainedBytes, so undelivered events of {Stream} were "
-        + "removed.")]
+    [LoggerMessage(406, LogLevel.Error, "{Queue} has dropped undelivered events of {Stream} for a subscriber that was "
+        + "given up.")]
     public static partial void Lost(ILogger logger, string queue, StreamName stream);
 
     [LoggerMessage(407, LogLevel.Warning, "{Grain} was deactivated with {Count} staged events. They appear only if "

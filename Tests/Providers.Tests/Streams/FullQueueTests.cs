@@ -60,7 +60,7 @@ public sealed class FullQueueTests : IAsyncLifetime
         await FillAsync();
         int firstLater = _acknowledged;
 
-        Assert.Equal(1, await Inspector.GiveUpAsync(Streams, "scanarchive/berlin", default));
+        Assert.StartsWith("(1 queues", await _silo.RunAsync($"streams give-up '{Streams}' 'scanarchive/berlin'"));
 
         Assert.IsType<DataNotAvailableException>(await _archive.Error.Task.WaitAsync(Wait.Deadline));
         await Wait.UntilAsync(async () =>

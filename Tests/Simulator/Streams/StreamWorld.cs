@@ -9,8 +9,8 @@ namespace Orleans.Raft.Simulator;
 
 /// <summary>
 /// Plays an application with streams: producers publish, grains stage events, queues move between silos and often have
-/// two readers, and a person resends dead letters. In the end every acknowledged event must be at each subscriber, unless
-/// its loss was counted.
+/// two readers, and a person resends dead letters and gives up a subscriber. In the end every acknowledged event must
+/// be at each other subscriber. A loss of the one that was given up must be counted.
 /// </summary>
 internal sealed class StreamWorld
 {
@@ -33,6 +33,7 @@ internal sealed class StreamWorld
     private readonly StreamSilo?[] _silos = new StreamSilo?[3];
     private readonly AgentModel?[] _agents = new AgentModel?[QueueCount];
     private readonly StagingGrain[] _grains;
+    private readonly SimulatedSubscriber? _givenUp;
     private readonly (TimeSpan Retention, long MostBytes, int CacheBytes) _limits;
 
     /// <param name="feed">The states' feed, which gets a stream and a subscriber here; null in a run without states.</param>
@@ -42,11 +43,12 @@ internal sealed class StreamWorld
         (_cluster, _random, Violation, Ledger) = (cluster, random, violation, new EventLedger(violation));
         Runtime = new ProviderRuntime(cluster.Time, cluster.Scheduler, random.NextInt64) { Faults = faults };
         Layout = LayoutOf(feed is not null);
-        // A feed is compared with its states, so it must lose nothing.
+        // The writers of a feed's states expect no refusal.
         _limits = (TimeSpan.FromSeconds(random.Next(3)), random.Next(4) == 0 && feed is null ? 2000 : 1 << 20, random.Next(3) * 200);
         _processes = Array.ConvertAll(_silos, _ => processes.Start());
         Subscribers = [.. s_streams.Concat(s_streams[..3]).Select(stream => new SimulatedSubscriber(this, stream, NewRandom()))];
         _grains = Array.ConvertAll(s_states, address => new StagingGrain(this, address, NewRandom()));
+        _givenUp = feed is null && random.Next(3) == 0 ? Subscribers[0] : null;
         if (feed is null) return;
         StreamName changes = FeedStream.NameOf(nameof(Person));
         feed.Delivered = new FeedStream(Provider, nameof(Person), new Queues(Layout, mostRowBytes: 0).NumberOf(changes));
@@ -104,6 +106,7 @@ internal sealed class StreamWorld
         .. Enumerable.Range(0, QueueCount).Select(queue => Repeat(end, 4000, () => MoveQueueAsync(queue))),
         .. Subscribers.Select((subscriber, i) => _cluster.Begin(() => SubscribeAsync(subscriber, i, end))),
         Repeat(end, 4000, () => TryAsync(ResendAsync)),
+        Repeat(end, 3000, () => TryAsync(GiveUpAsync)),
     ];
 
     /// <summary>Lets the readers finish, and checks where each event is. All faults must have ended.</summary>
@@ -144,7 +147,8 @@ internal sealed class StreamWorld
         Count("counted losses", (int)losses);
         foreach (SimulatedSubscriber subscriber in Subscribers)
         {
-            if (subscriber.Missing.FirstOrDefault() is { } missing && !(losses > 0 && Ledger.HasLogged(subscriber.Stream)))
+            if (subscriber.Missing.FirstOrDefault() is { } missing
+                && !(subscriber == _givenUp && losses > 0 && Ledger.HasLogged(subscriber.Stream)))
                 Violation($"{missing} was acknowledged, and is neither delivered nor a dead letter nor a counted loss");
         }
     }
@@ -216,6 +220,12 @@ internal sealed class StreamWorld
     private async Task StopAsync(AgentModel? agent)
     {
         using (agent) await (agent?.StopAsync(isGraceful: _random.Next(2) == 0) ?? Task.CompletedTask);
+    }
+
+    private async Task GiveUpAsync(StreamSilo silo)
+    {
+        if (_givenUp is null) return;
+        await new StreamInspector(silo.Client).GiveUpAsync(Provider, $"{_givenUp.Subscription.Consumer}", default);
     }
 
     private async Task ResendAsync(StreamSilo silo)

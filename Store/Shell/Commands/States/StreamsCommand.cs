@@ -7,7 +7,8 @@ internal sealed class StreamsCommand : ShellCommand
     public override string Name => "streams";
 
     public override string Usage =>
-        "streams [dead [PROVIDER]|resend PROVIDER ID|republish PROVIDER ID|discard PROVIDER ID]";
+        "streams [dead [PROVIDER]|resend PROVIDER ID|republish PROVIDER ID|discard PROVIDER ID"
+        + "|give-up PROVIDER SUBSCRIBER]";
 
     public override string Summary => "Shows the lag of each stream queue; lists, sends again or deletes dead letters.";
 
@@ -17,9 +18,10 @@ internal sealed class StreamsCommand : ShellCommand
         The ID all stands for every dead letter of the provider.
         resend sends a letter to its own subscriber, and republish to all present subscribers of its stream.
         A letter stays in the list until it is delivered.
+        give-up drops the events that wait for a subscriber. Name one grain as TYPE/KEY, or a class as TYPE.
         """;
 
-    public override IReadOnlyList<string> Verbs => ["dead", "resend", "republish", "discard"];
+    public override IReadOnlyList<string> Verbs => ["dead", "resend", "republish", "discard", "give-up"];
 
     public override (int Min, int Max) ArgumentCount => (0, 3);
 
@@ -31,6 +33,8 @@ internal sealed class StreamsCommand : ShellCommand
         string? provider = arguments.Count > 1 ? arguments[1].ToText("the provider") : null;
         if (arguments[0].Equals("dead"u8) && arguments.Count < 3)
             return ListDeadLettersAsync(streams, provider, context.Output, cancellationToken);
+        if (arguments[0].Equals("give-up"u8) && arguments.Count == 3)
+            return GiveUpAsync(streams, provider!, arguments[2].ToText("the subscriber"), context, cancellationToken);
         Func<DeadLetter, CancellationToken, Task<bool>>? handle = arguments[0].Equals("resend"u8) ? streams.ResendAsync
             : arguments[0].Equals("republish"u8) ? streams.RepublishAsync
             : arguments[0].Equals("discard"u8) ? streams.DiscardAsync
@@ -108,6 +112,19 @@ internal sealed class StreamsCommand : ShellCommand
                 $"there is no dead letter {word.Quoted}; list them with streams dead");
         if (output.Json is { } json) json.Flag("ok", true).Number(resends ? "resent" : "deleted", count);
         else output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
+    }
+
+    private static async Task GiveUpAsync(
+        StreamInspector streams, string provider, string subscriber, ShellContext context, CancellationToken token)
+    {
+        await RequireProviderAsync(streams, provider, token);
+        context.Audited = new AuditedAction("streams give-up", $"provider={provider} subscriber={subscriber}")
+        {
+            Outcome = AuditedAction.Requested,
+        };
+        int queues = await streams.GiveUpAsync(provider, subscriber, token);
+        if (context.Output.Json is { } json) json.Flag("ok", true).Number("queues", queues);
+        else context.Output.Line($"({queues} queues with undelivered events were told)");
     }
 
     private static async Task RequireProviderAsync(StreamInspector streams, string provider, CancellationToken token)
