@@ -90,8 +90,6 @@ public static class OrleansRaftStreamExtensions
             (provider, _) => new QueueAdapter(provider, provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, DeliveryFilter>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IIncomingGrainCallFilter, IncomingFilter>());
-        services.TryAddSingleton(provider => new AbsentSubscribers(provider.GetRequiredService<IClusterManifestProvider>(),
-            provider.GetRequiredKeyedService<Publisher>(name).Runtime.Time));
         services.AddKeyedSingleton(name, (provider, _) => new Announcements(
             provider.GetRequiredService<IClusterManifestProvider>(),
             Announcement.KeyOf(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, name)));
@@ -117,6 +115,10 @@ public static class OrleansRaftStreamExtensions
             ActivatorUtilities.CreateInstance<QueueBalancer>(
                 provider, Announcement.KeyOf(provider.GetRequiredKeyedService<Publisher>(name).Service, name)));
         services.AddSingleton<Job>(provider => new UnreadQueueJob(provider.GetRequiredKeyedService<Publisher>(name)));
+        services.TryAddSingleton<AbsentSubscribers>();
+        services.AddKeyedSingleton(name, (provider, _) => new KnownSubscribers(
+            provider.GetRequiredKeyedService<Publisher>(name), provider.GetRequiredService<AbsentSubscribers>()));
+        services.AddSingleton<Job>(provider => provider.GetRequiredKeyedService<KnownSubscribers>(name));
         services.AddKeyedSingleton<IMessageDeliveryBackoffProvider, Backoff>(name);
         services.PostConfigure<StreamLifecycleOptions>(
             name, options => options.StartStage = Math.Max(options.StartStage, QueueAdapter.AgentsStage));

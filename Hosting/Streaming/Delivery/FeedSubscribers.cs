@@ -11,7 +11,7 @@ namespace Orleans.Raft.Streaming;
 /// </summary>
 internal static class FeedSubscribers
 {
-    public static string KeyOf(QueueRowKeys queue, StreamName stream, GrainId subscriber) =>
+    private static string KeyOf(QueueRowKeys queue, StreamName stream, GrainId subscriber) =>
         queue.SubscribersOf(stream) + ProviderKeys.Part(subscriber.Type.AsSpan());
 
     /// <summary>

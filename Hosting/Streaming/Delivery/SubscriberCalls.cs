@@ -83,10 +83,8 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
         if (!(isImplicit || batch.HasChanges) || !cache.Subscriptions.IsAbsent(subscriber, stream.Id, isImplicit))
             return;
         _wasAbsent = true;
-        string key = FeedSubscribers.KeyOf(cache.Queue.Keys, stream.Name, subscriber);
-        throw new TimeoutException("No running silo has its class." + (isImplicit && stream.Name.Key == FeedStream.Key
-            ? $" A feed waits for it. If it is gone for good, run: kv del '{key}'"
-            : ""));
+        throw new TimeoutException("No running silo has its class. If the class is gone for good, run: "
+            + cache.Queue.CommandToGiveUp($"{subscriber.Type}"));
     }
 
     /// <summary>A stand-in that is about to be replaced must not make dead letters.</summary>

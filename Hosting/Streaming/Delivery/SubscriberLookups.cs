@@ -57,7 +57,9 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
     /// <summary>Checks now and then that the subscribers for which a stream waits still exist.</summary>
     public void NoteWaiting(OpenStream stream, EventPosition unread)
     {
-        if (IsOld(stream.Subscribers)) Hold(stream, unread);
+        // An absent class can come back only with another silo.
+        bool mayBeBack = stream.Subscribers is { IsDue: false, Found.Absent: not [] } list && list.Era != CurrentEra();
+        if (mayBeBack || IsOld(stream.Subscribers)) Hold(stream, unread);
     }
 
     /// <summary>Distrusts all answers, because another reader has read rows that this one will not see.</summary>
@@ -148,12 +150,10 @@ internal sealed class SubscriberLookups(QueueContext queue, ISubscriptions sourc
         Subscribers old = list.Applied;
         // A mapper that throws hides the other implicit subscribers too.
         PubSubSubscriptionState[] present = [.. found.Implicit.Union(old.Implicit.Where(one => !IsAbsent(one)))];
-        list.Found = found = found with
-        {
-            Implicit = await FeedSubscribers.MergeAsync(queue.Publisher, stream.Name, present, queue.Stopping),
-        };
-        // The implicit subscribers need the events that their stand-in has not yet set aside.
-        if (old.Unmapped is not null && found.Unmapped is null) list.Checking = stream.FirstUndelivered;
+        present = await FeedSubscribers.MergeAsync(queue.Publisher, stream.Name, present, queue.Stopping);
+        list.Found = found =
+            (found with { Implicit = present }).WithPlaceholders(new(queue.Publisher.Provider, stream.Id));
+        if (found.Succeeds(old)) list.Checking = stream.FirstUndelivered;
         foreach (PubSubSubscriptionState added in found.All.Except(old.All))
         {
             stream.AskNewCursors();

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Streams;
 
 namespace Orleans.Raft.Streaming;
@@ -12,10 +13,11 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
 {
     private readonly Announcements _silos = services.GetRequiredKeyedService<Announcements>(provider);
     private readonly AbsentSubscribers _absent = services.GetRequiredService<AbsentSubscribers>();
+    private readonly KnownSubscribers _known = services.GetRequiredKeyedService<KnownSubscribers>(provider);
     private readonly StreamPubSubType _type = services.GetOptionsByName<StreamPubSubOptions>(provider).PubSubType;
     private readonly IStreamPubSub _explicit = PubSubOf(services, StreamPubSubType.ExplicitGrainBasedOnly);
 
-    public object? Era => _absent.Look() is var cluster && _type == StreamPubSubType.ImplicitOnly ? cluster : _silos.Era;
+    public object? Era => _type == StreamPubSubType.ImplicitOnly ? _absent.Cluster : _silos.Era;
 
     /// <summary>Orleans' own pub-sub for the provider.</summary>
     public IStreamPubSub PubSub => PubSubOf(services, _type);
@@ -28,15 +30,19 @@ internal sealed class AgentSubscriptions(IServiceProvider services, string provi
             : new(await (Task<PubSubSubscriptionState[]>)StreamTies.GetConsumers.Call(
                 StreamTies.GetPubSubGrain.Call(_explicit, id)!, id, token)!, []);
         if (_type == StreamPubSubType.ExplicitGrainBasedOnly) return found;
-        // A class may leave, or come back, during the lookup.
-        _absent.RequireNone(stream.GetNamespace());
-        found = await FindImplicitAsync(services, id) with { Explicit = found.Explicit };
-        _absent.RequireNone(stream.GetNamespace());
-        return found;
+        while (true)
+        {
+            IReadOnlySet<SubscriberClass> present = _absent.Present;
+            GrainType[] absent = [.. (await _known.FindAbsentAsync(present).WaitAsync(token))
+                .Where(one => _absent.Matches(one, stream.GetNamespace())).Select(one => GrainType.Create(one.Type))];
+            found = await FindImplicitAsync(services, id) with { Explicit = found.Explicit, Absent = absent };
+            // A class may leave, or come back, during the lookup.
+            if (present == _absent.Present) return found;
+        }
     }
 
     public bool IsAbsent(GrainId subscriber, StreamId stream, bool isImplicit) => isImplicit
-        ? _absent.LacksSubscriber(subscriber.Type, stream.GetNamespace())
+        ? Subscribers.IsPlaceholder(subscriber) || _absent.LacksSubscriber(subscriber.Type, stream.GetNamespace())
         : !subscriber.IsClient() && _absent.LacksClass(subscriber.Type);
 
     public static async Task<Subscribers> FindImplicitAsync(IServiceProvider services, QualifiedStreamId id)

@@ -101,9 +101,13 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
         {
             try
             {
-                _queues = await publisher.GetQueuesAsync().WaitAsync(token);
+                Queues queues = await publisher.GetQueuesAsync().WaitAsync(token);
+                // Events may be published for this silo's subscribers, even if it stops before it reads any.
+                await services.GetRequiredKeyedService<KnownSubscribers>(Name)
+                    .FindAbsentAsync(services.GetRequiredService<AbsentSubscribers>().Present).WaitAsync(token);
+                _queues = queues;
             }
-            catch (UnavailableException failure)
+            catch (KeyValueException failure) when (failure is UnavailableException or OutcomeUnknownException)
             {
                 StreamLog.Waiting(publisher.Logger, Name, failure.Message);
                 await publisher.Runtime.DelayAsync(TimeSpan.FromSeconds(1), token);

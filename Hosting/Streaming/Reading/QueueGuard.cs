@@ -77,19 +77,32 @@ internal sealed class QueueGuard(QueueCache cache)
         if (isPaused && await _backlog.CountUnreadAsync()) _due.Set();
         long bytes = await _backlog.MeasureAsync(record.FirstUndelivered);
         RefusedEvents refused = await _backlog.JudgeAsync(bytes);
+        StreamName oldest = record.Waiting.MinBy(waiting => waiting.From.Sequence)!.Stream;
+        GrainType? absent = FindAbsentClass(cache.Find(oldest));
         string? state = refused != RefusedEvents.None
             ? "refuses events, because its undelivered ones take more than the room that the store has left"
             : isPaused ? "has paused, because too many of its streams wait"
             : bytes > _queue.MostRetainedBytes ? "exceeds its share of MaxRetainedBytes with undelivered events"
+            : absent is not null ? "keeps events"
             : null;
         if (state is null) return null;
-        StreamName oldest = record.Waiting.MinBy(waiting => waiting.From.Sequence)!.Stream;
-        return new QueueHold(refused, $"{_queue.Name} {state}. {NameCause(oldest)}");
+        string cause = absent is null
+            ? NameCause(oldest, isPaused)
+            : $"No running silo has the subscriber '{absent}' of {oldest}. Deploy its class again, or give it up with: "
+                + _queue.CommandToGiveUp($"{absent}");
+        return new QueueHold(refused, $"{_queue.Name} {state}. {cause}");
     }
 
-    private string NameCause(StreamName stream) => cache.Find(stream)?.Slowest is { } subscriber
+    private GrainType? FindAbsentClass(OpenStream? stream) => stream?.Slowest is { } subscriber
+        && stream.Subscribers.Found?.Implicit.Any(one => one.Consumer == subscriber) == true
+        && cache.Subscriptions.IsAbsent(subscriber, stream.Id, isImplicit: true)
+            ? subscriber.Type
+            : default(GrainType?);
+
+    /// <param name="areMany">Whether so many streams wait that the command should name the subscriber's class.</param>
+    private string NameCause(StreamName stream, bool areMany) => cache.Find(stream)?.Slowest is { } subscriber
         ? $"The subscriber {subscriber} of {stream} holds it back. Fix that subscriber, or drop its events with: "
-            + _queue.CommandToGiveUp($"{subscriber}")
+            + _queue.CommandToGiveUp(areMany ? $"{subscriber.Type}" : $"{subscriber}")
         : $"The stream {stream} holds it back. The log of the queue's silo says why.";
 
     private async Task WriteAsync(QueueHold? hold)

@@ -75,14 +75,19 @@ public sealed class StreamInspector(IKeyValueStore store)
     public Task<bool> DiscardAsync(DeadLetter letter, CancellationToken cancellationToken = default) =>
         LettersOf(letter).DeleteAsync(letter.Id, isSettled: false, cancellationToken);
 
-    /// <summary>Drops the events that a provider keeps for a subscriber now. Later events are delivered.</summary>
+    /// <summary>
+    /// Drops the events that a provider keeps for a subscriber now. It gets later events, unless no silo has its class.
+    /// </summary>
     /// <param name="subscriber">See <see cref="GiveUpOrder.Subscriber"/>.</param>
     /// <returns>The number of queues that had undelivered events.</returns>
     internal async Task<int> GiveUpAsync(string provider, string subscriber, CancellationToken token)
     {
         int queues = 0;
         await foreach (StreamLayout layout in LayoutsAsync(token).Where(layout => layout.Provider == provider))
+        {
             queues += await GiveUpOrder.GiveAsync(store, layout, subscriber, token);
+            await SubscriberClass.ForgetAsync(store, layout, subscriber, token);
+        }
         return queues;
     }
 

@@ -14,6 +14,10 @@ internal sealed class StreamKeys(string service, string provider)
     public byte[] Layout =>
         ProviderKeys.Encode($"{LayoutPrefix}{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}");
 
+    /// <summary>Holds the <see cref="SubscriberClass"/>es.</summary>
+    public string Subscribers =>
+        $"{ProviderKeys.Root}streams/{ProviderKeys.Part(service)}/{ProviderKeys.Part(provider)}/subscribers/";
+
     /// <param name="servicePart">The service as a part of a key.</param>
     public static QueueRowKeys Queue(string servicePart, string provider, int number) =>
         new($"{ProviderKeys.Root}streams/{servicePart}/{ProviderKeys.Part(provider)}/{number:d3}/");
@@ -46,8 +50,10 @@ internal sealed class QueueRowKeys(string prefix)
     /// <summary>Holds the <see cref="GiveUpOrder"/>s.</summary>
     public string GivenUp => prefix + "given-up/";
 
-    /// <summary>Holds a row for each implicit subscriber that a feed has had.</summary>
-    public string SubscribersOf(StreamName feed) => $"{prefix}subscribers/{ProviderKeys.Part(feed.Namespace)}/";
+    /// <summary>Holds a row for each implicit subscriber that a feed of the queue has had.</summary>
+    public string Subscribers => prefix + "subscribers/";
+
+    public string SubscribersOf(StreamName feed) => $"{Subscribers}{ProviderKeys.Part(feed.Namespace)}/";
 
     /// <summary>Holds the id of a feed's last dead letter that its subscriber may never get.</summary>
     public byte[] AbandonedOf(StreamName feed) => ProviderKeys.Encode($"{prefix}abandoned/{ProviderKeys.Part(feed.Namespace)}");

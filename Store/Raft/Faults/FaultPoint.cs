@@ -640,6 +640,11 @@ internal enum FaultPoint
     SizeRemovesUndelivered,
 
     /// <summary>
+    /// A provider knows only the subscribers of running silos. Breaks: a stream waits for a class that it has had.
+    /// </summary>
+    StreamForgetsSubscriber,
+
+    /// <summary>
     /// A state's write does not require its guard. Breaks: no write misses an index.
     /// </summary>
     WriteIgnoresGuard,

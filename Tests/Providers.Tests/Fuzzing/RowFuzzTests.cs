@@ -64,6 +64,8 @@ public sealed class RowFuzzTests
             row => HistorySpan.Encode(HistorySpan.Decode(Key, row))),
         ["subscriber"] = (FeedSubscribers.Encode(new(GuidId.GetGuidId(Id), default, GrainId.Create("type", "key"))),
             row => FeedSubscribers.Encode(FeedSubscribers.Decode(default, Key, row))),
+        ["subscriber class"] = (new SubscriberClass("type", "namespace:a").Encode(),
+            row => SubscriberClass.Decode(Key, row).Encode()),
         ["hold"] = (new QueueHold(RefusedEvents.New, "why").Encode(), row => QueueHold.Decode(Key, row).Encode()),
         ["give up"] = (new GiveUpOrder("type/key", 7).Encode(), row => GiveUpOrder.Decode(Key, row).Encode()),
         ["recorders"] = (RecordedFormatTests.Catalog.Encode(), row => IndexCatalog.Decode(Key, row).Encode()),

@@ -37,6 +37,13 @@ internal sealed class MovingCluster : IAsyncDisposable
             await Wait.UntilAsync(() => move.HasBegunAsync());
     }
 
+    /// <summary>Starts a second silo beside the first.</summary>
+    public Task AddSiloAsync(Action<ISiloBuilder> deployment)
+    {
+        _deployment = deployment;
+        return _cluster.StartAdditionalSiloAsync();
+    }
+
     /// <summary>Also waits until the silo has recorded its providers and its <c>BeginEmpty</c>.</summary>
     public async Task DeployAndRecordAsync(Action<ISiloBuilder> deployment)
     {

@@ -81,9 +81,10 @@ public sealed class FeedRollbackTests : IAsyncLifetime
         await Grain("a").WriteAsync("a");
         await DeployAsync(hasFeed: false);
         await Grain("a").WriteAsync("b");
-        await Wait.UntilAsync(() => Task.FromResult(_warnings.Lines.Any(line => line.Contains("kv del"))));
+        await Wait.UntilAsync(() => Task.FromResult(_warnings.Lines.Any(line => line.Contains("give-up"))));
 
-        Assert.Equal("OK", await _silo.RunAsync(Regex.Match(string.Concat(_warnings.Lines), "del '.*?'").Value));
+        string command = Regex.Match(string.Concat(_warnings.Lines), "streams give-up '.*?' '.*?'").Value;
+        Assert.StartsWith("(1 queues", await _silo.RunAsync(command));
 
         await Wait.UntilAsync(async () => await Queues.AllAsync(queue => queue.RowsBehind == 0));
     }

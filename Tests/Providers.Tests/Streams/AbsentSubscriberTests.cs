@@ -1,41 +1,94 @@
-using System.Collections.Immutable;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Streaming;
-using Orleans.Raft.Testing;
+using Orleans.Streams;
 
 namespace Orleans.Raft.Providers.Tests;
 
-[Collection(nameof(SharedCluster))]
-public sealed class AbsentSubscriberTests(SharedCluster cluster)
+/// <summary>An implicit subscriber comes with one build, which is rolled back.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class AbsentSubscriberTests : IAsyncLifetime
 {
-    [Fact]
-    public void The_streams_of_a_class_that_no_silo_has_wait_until_it_is_back_or_counts_as_removed()
-    {
-        ClusterManifest whole = cluster.Silo.GetRequiredService<IClusterManifestProvider>().Current;
-        GrainType type = cluster.Client.GetGrain<IImplicitGrain>(Guid.Empty).GetGrainId().Type;
-        var without = new ClusterManifest(whole.Version, whole.Silos.ToImmutableDictionary(
-            silo => silo.Key, silo => new GrainManifest(silo.Value.Grains.Remove(type), silo.Value.Interfaces)));
-        (Manifests manifests, VirtualTime time) = (new() { Current = whole }, new());
-        var absent = new AbsentSubscribers(manifests, time);
+    private const string Streams = SharedCluster.Streams;
 
-        manifests.Current = without;
-        Assert.Contains($"'{type}'", Assert.Throws<TimeoutException>(() => absent.RequireNone("implicit")).Message);
-        absent.RequireNone("plain");
-        manifests.Current = whole;
-        absent.RequireNone("implicit");
-        manifests.Current = without;
-        Assert.Throws<TimeoutException>(() => absent.RequireNone("implicit"));
-        time.Advance(AbsentSubscribers.Patience);
-        absent.RequireNone("implicit");
+    private readonly MovingCluster _silo = new();
+    private readonly ScanArchive _archive = new() { IsDown = false };
+
+    private IAsyncStream<string> Scans =>
+        _silo.Silo.GetRequiredKeyedService<IStreamProvider>(Streams).GetStream<string>("scans", "berlin");
+
+    private IAsyncEnumerable<StreamQueueStatus> Queues => new StreamInspector(_silo.Silo.GetStore()).GetQueuesAsync();
+
+    public Task InitializeAsync() => DeployAsync(hasSubscriber: true);
+
+    public async Task DisposeAsync() => await _silo.DisposeAsync();
+
+    [Fact]
+    public async Task Events_wait_for_a_class_that_no_silo_has_while_the_other_subscribers_continue()
+    {
+        await DeployAsync(hasSubscriber: false);
+        var other = new Recorder<string>();
+        StreamSubscriptionHandle<string> handle = await Scans.SubscribeAsync(other);
+        await Scans.OnNextAsync("0");
+        await Scans.OnNextAsync("1");
+        await other.UntilAsync("1");
+        await handle.UnsubscribeAsync();
+        await WaitForHealthAsync();
+
+        await DeployAsync(hasSubscriber: true);
+
+        await Wait.UntilAsync(() => Task.FromResult(_archive.Numbers.Contains(1)));
+        Assert.Equal([0, 1], _archive.Numbers.Distinct());
     }
 
-    private sealed class Manifests : IClusterManifestProvider
+    [Fact]
+    public async Task A_class_that_comes_back_with_another_silo_gets_its_events_from_the_same_reader()
     {
-        public required ClusterManifest Current { get; set; }
+        await DeployAsync(hasSubscriber: false);
+        // Some of these streams stay with the first silo, whichever queues it keeps.
+        IStreamProvider provider = _silo.Silo.GetRequiredKeyedService<IStreamProvider>(Streams);
+        for (int i = 0; i < 40; i++) await provider.GetStream<string>("scans", $"{i}").OnNextAsync($"{i}");
+        await Wait.UntilAsync(async () => await Queues.Select(queue => queue.WaitingStreams).SumAsync() == 40);
 
-        public IAsyncEnumerable<ClusterManifest> Updates => throw new NotSupportedException();
+        await _silo.AddSiloAsync(silo => Configure(silo, hasSubscriber: true));
 
-        public GrainManifest LocalGrainManifest => throw new NotSupportedException();
+        await Wait.UntilAsync(() => Task.FromResult(_archive.Numbers.Distinct().Count() == 40));
+        await Wait.UntilAsync(async () => await Queues.AllAsync(queue => queue.WaitingStreams == 0));
+    }
+
+    [Fact]
+    public async Task A_class_that_is_given_up_holds_no_later_events()
+    {
+        await DeployAsync(hasSubscriber: false);
+        await Scans.OnNextAsync("0");
+        await WaitForHealthAsync();
+
+        await _silo.RunAsync($"streams give-up '{Streams}' 'scanarchive'");
+
+        await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue is { Losses: 1, RowsBehind: 0 }));
+        await DeployAsync(hasSubscriber: false);
+        await Scans.OnNextAsync("1");
+        await Wait.UntilAsync(async () => await Queues.AllAsync(queue => queue.RowsBehind == 0));
+    }
+
+    [Theory]
+    [InlineData("namespace:scans", true)]
+    [InlineData("namespace:other", false)]
+    [InlineData("regex:^sc", true)]
+    [InlineData("regex:^other", false)]
+    [InlineData("ctor:Gone.Predicate,Gone", true)]
+    public void An_absent_class_holds_only_the_namespaces_of_its_pattern(string pattern, bool holds) => Assert.Equal(
+        holds, _silo.Silo.GetRequiredService<AbsentSubscribers>().Matches(new("gone", pattern), "scans"));
+
+    private Task WaitForHealthAsync() => Wait.UntilAsync(() => Task.FromResult(
+        _silo.Silo.GetRequiredService<JobBoard>().Problem?.Contains($"give-up '{Streams}' 'scanarchive'") == true));
+
+    private Task DeployAsync(bool hasSubscriber) => _silo.DeployAsync(silo => Configure(silo, hasSubscriber));
+
+    private void Configure(ISiloBuilder silo, bool hasSubscriber)
+    {
+        silo.AddOrleansRaftStreams(Streams, SharedCluster.Quick)
+            .AddOrleansRaftStreams(Streams, options => options.Queues = 8).Services.AddSingleton(_archive);
+        SharedCluster.LackGrain<ScanArchiveGrain>(silo, !hasSubscriber);
     }
 }

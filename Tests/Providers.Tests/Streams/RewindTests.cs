@@ -111,5 +111,5 @@ public sealed class RewindTests(SharedCluster cluster)
 
     /// <summary>Whether only the reader's record is left.</summary>
     private async Task<bool> IsEmptyAsync(string provider) => await cluster.Store.CountAsync(
-        KeyRange.Prefix(ProviderKeys.Prefix("streams", cluster.Cluster.Options.ServiceId, provider))) == 1;
+        KeyRange.Prefix(ProviderKeys.Prefix("streams", cluster.Cluster.Options.ServiceId, provider, "000"))) == 1;
 }
