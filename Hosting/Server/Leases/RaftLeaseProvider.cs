@@ -39,6 +39,8 @@ internal sealed class RaftLeaseProvider(Lazy<IKeyValueStore> store, string servi
         DateTime start = runtime.Now.UtcDateTime;
         try
         {
+            if (held is null && await RestoreEnd.FindWaitAsync(store.Value, duration, default) > TimeSpan.Zero)
+                return Refusal(resource, held);
             return (await (held is null ? lease.RequireAbsent(key) : lease.RequireValue(key, value)).CommitAsync())
                 .Committed
                 ? new AcquireLeaseResult(new AcquiredLease(resource, duration, token, start), ResponseCode.OK, null)

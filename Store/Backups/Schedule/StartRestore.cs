@@ -86,6 +86,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
                 backup.ReportTo(null);
                 progress(backup, done, all);
             }, token);
+            await RestoreEnd.Record(new StoreTransaction(client)).CommitAsync(token);
         }
         if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record with { HasEnded = true }, token)) return null;
         EndVersion = record.EndVersion;

@@ -287,6 +287,8 @@ internal sealed class LogFollower(
         await DisposeAsync();
         await BeginLoadsAsync(claim.HighestVersion, token);
         await DisposeAsync();
+        if (!faults.Has(FaultPoint.PromotionFreesLocks))
+            await RestoreEnd.Record(new StoreTransaction(client)).CommitAsync(token);
         // No load has the last base version, so it is the standby's end version.
         var ended = new RestoreRecord(_record.Cut, RestoreRow.BaseVersionOf(_record.BaseVersion), HasEnded: true);
         await SaveAsync(_record with { IsPromoted = true, Problem = null, Refusal = null }, token, write => BackupRecords.Schedule.Put(

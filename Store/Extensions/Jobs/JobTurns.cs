@@ -6,7 +6,8 @@ namespace Orleans.Raft.Extensions;
 /// <param name="instance">The locks' <see cref="OrleansRaftLockOptions.InstanceName"/>.</param>
 internal sealed class JobTurns(IKeyValueStore store, string instance)
 {
-    private readonly RaftLockProvider _locks = new(store, new OrleansRaftLockOptions { InstanceName = instance });
+    private readonly RaftLockProvider _locks =
+        new(store, new OrleansRaftLockOptions { InstanceName = instance }) { WaitsAfterRestore = false };
 
     /// <summary>Does the work unless another silo is doing it. Its token is cancelled if the lock is lost.</summary>
     /// <returns>Whether this silo has done it.</returns>

@@ -9,6 +9,9 @@ internal sealed record LockContext(IKeyValueStore Store, TimeSpan LeaseTime, ILo
 {
     /// <summary>A lock's alarm needs a real thread, so locks always use the system's runtime.</summary>
     public static ProviderRuntime Runtime => ProviderRuntime.System;
+
+    /// <summary>False for the locks of work that stays within one store.</summary>
+    public bool WaitsAfterRestore { get; init; } = true;
 }
 
 /// <summary>

@@ -103,6 +103,7 @@ public sealed class RaftLock : IDistributedLock
         {
             try
             {
+                await WaitAfterRestoreAsync(waiting);
                 if (await claim.TakeAsync() is { } fencingToken) return fencingToken;
                 waiting.ThrowIfCancellationRequested();
                 await WaitUntilFreeAsync(waiting);
@@ -112,6 +113,14 @@ public sealed class RaftLock : IDistributedLock
                 await LockContext.Runtime.DelayAsync(LockClaim.RetryPause, CancellationToken.None);
             }
         }
+    }
+
+    /// <summary>A process may still hold the lock in the store that this one has replaced.</summary>
+    private async Task WaitAfterRestoreAsync(CancellationToken waiting)
+    {
+        while (_context.WaitsAfterRestore
+            && await RestoreEnd.FindWaitAsync(_context.Store, _context.LeaseTime, default) is { Ticks: > 0 } left)
+            await LockContext.Runtime.DelayAsync(left, waiting);
     }
 
     private async Task WaitUntilFreeAsync(CancellationToken token)

@@ -26,6 +26,12 @@ public sealed class RaftLockProvider : IDistributedLockProvider
         _instance = options.InstanceName;
     }
 
+    /// <inheritdoc cref="LockContext.WaitsAfterRestore"/>
+    internal bool WaitsAfterRestore
+    {
+        init => _context = _context with { WaitsAfterRestore = value };
+    }
+
     /// <summary>
     /// Returns the lock with the given name, without acquiring it. Any string is a valid name; names are
     /// case-sensitive.

@@ -825,6 +825,11 @@ internal enum FaultPoint
     PromotedBeforeLoad,
 
     /// <summary>
+    /// A promotion does not record its time. Breaks: a promoted or restored store grants no lock for a lease.
+    /// </summary>
+    PromotionFreesLocks,
+
+    /// <summary>
     /// A sealed group applies writes. Breaks: a planned switch loses no acknowledged write.
     /// </summary>
     WriteAfterSeal,

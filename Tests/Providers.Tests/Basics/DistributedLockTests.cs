@@ -65,7 +65,7 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     [Fact]
     public async Task A_holder_keeps_renewing_its_lock_after_a_failed_renewal()
     {
-        _store.Before = call => call == 2 ? throw new UnavailableException("down") : Task.CompletedTask;
+        _store.Before = call => call == 3 ? throw new UnavailableException("down") : Task.CompletedTask;
         await using RaftLockHandle held = await Locks(_store, leaseSeconds: 20).CreateLock(_name).AcquireAsync();
         await RaftTestCluster.WaitAsync("the lock is renewed", async () =>
             (await cluster.Store.ReadAsync($"~orleans/locks/default/{_name}"))!.Version > held.FencingToken);
@@ -75,7 +75,7 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     [Fact]
     public async Task After_a_lost_answer_a_caller_holds_the_lock_or_has_released_it()
     {
-        RaftLock Unlucky() => Locks(new InterceptedStore(cluster.Store) { LostAnswer = 1 }).CreateLock(_name);
+        RaftLock Unlucky() => Locks(new InterceptedStore(cluster.Store) { LostAnswer = 2 }).CreateLock(_name);
         await Assert.ThrowsAsync<OutcomeUnknownException>(() => Unlucky().TryAcquireAsync().AsTask());
         await using RaftLockHandle held = await Unlucky().AcquireAsync(Deadline);
         Assert.True(await CanWriteAsync(held));
