@@ -32,6 +32,9 @@ public sealed class LastReleaseTests(SharedCluster cluster)
         AssertRead(new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "Ann" }, "\"Keys\"");
         AssertRead<object>(1.5m, "\"$json\"");
         AssertRead(ring, "\"Same\"");
+        ExactValueTests.Picky shared = new("a") { Count = 1 };
+        AssertRead<ExactValueTests.Picky[]>([shared, shared], "\"$ref\"");
+        AssertRead(new ExactValueTests.Odd(0) { Value = 1.5m }, "\"$exact\"");
         AssertRead(new Box<Widened> { Value = new(5) { Tag = 3 } }, "\"Shape\"");
         AssertRead(new Box<Unreadable> { Value = new(null) }, "\"$shape\"");
 
