@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Net;
-using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Grains.Interfaces;
 

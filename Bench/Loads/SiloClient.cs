@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
-using Orleans.Raft.Client;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 

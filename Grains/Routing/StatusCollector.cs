@@ -1,6 +1,5 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains;
 

@@ -18,7 +18,7 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
 
-    private IKeyValueStore Store => site.Cluster.Client;
+    private KvClient Store => site.Cluster.Client;
 
     private string Prefix => $"~orleans/data-protection/{_name}/";
 

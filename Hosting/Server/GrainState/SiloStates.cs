@@ -4,7 +4,6 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Grains;
 using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 

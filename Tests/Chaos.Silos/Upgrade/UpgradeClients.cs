@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
-using Orleans.Raft.Client;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;

@@ -9,7 +9,9 @@ public sealed class ContractTests
     // Always null, but the compiler cannot know that.
     private static readonly byte[]? s_nothing = Environment.TickCount64 >= 0 ? null : [];
 
+#pragma warning disable CA1859 // The tests are about the interface's own methods.
     private readonly IKeyValueStore _store = new MemoryStore();
+#pragma warning restore CA1859
 
     [Fact]
     public async Task A_write_with_a_version_is_applied_only_to_that_version()

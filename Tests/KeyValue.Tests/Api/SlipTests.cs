@@ -72,7 +72,9 @@ public sealed class SlipTests
     {
         byte[]? nothing = null;
         byte[] some = [1];
+#pragma warning disable CA1859 // The interface has overloads of its own.
         IKeyValueStore store = _store;
+#pragma warning restore CA1859
         Func<Task>[] calls =
         [
             () => store.DeleteRangeAsync(KeyRange.Prefix(nothing)), () => store.EnqueueAsync(nothing, some),

@@ -52,7 +52,7 @@ public sealed partial class KvClient
         CancellationToken cancellationToken = default) where TNumber : IBinaryInteger<TNumber> =>
         BareNumbers.WriteIfAsync(this, key, value: null, long.CreateChecked(ifVersion), cancellationToken);
 
-    // The last parameter only gives these two overloads other signatures than the two above.
+#pragma warning disable CA1068 // The last parameter only gives these overloads other signatures than the two above.
     [Obsolete(BareNumbers.InWrite, error: true, DiagnosticId = BareNumbers.Error), OverloadResolutionPriority(2)]
     public Task<WriteResult> PutAsync<TInt>(StoreBytes key, StoreBytes value, TInt number,
         CancellationToken cancellationToken = default, bool unused = false)
@@ -62,6 +62,7 @@ public sealed partial class KvClient
     public Task<WriteResult> DeleteAsync<TInt>(StoreBytes key, TInt number,
         CancellationToken cancellationToken = default, bool unused = false)
         where TInt : IBinaryInteger<TInt>, IEquatable<int> => throw new NotSupportedException(BareNumbers.InWrite);
+#pragma warning restore CA1068
 
     /// <summary>Adds a row at the end of a queue. A null array is refused.</summary>
     [OverloadResolutionPriority(2)]

@@ -21,7 +21,7 @@ public partial interface IKeyValueStore
         CancellationToken cancellationToken = default) where TNumber : IBinaryInteger<TNumber> =>
         BareNumbers.WriteIfAsync(this, key, value: null, long.CreateChecked(ifVersion), cancellationToken);
 
-    // The last parameter only gives these two overloads other signatures than the two above.
+#pragma warning disable CA1068 // The last parameter only gives these overloads other signatures than the two above.
     [Obsolete(BareNumbers.InWrite, error: true, DiagnosticId = BareNumbers.Error), OverloadResolutionPriority(2)]
     sealed Task<WriteResult> PutAsync<TInt>(StoreBytes key, StoreBytes value, TInt number,
         CancellationToken cancellationToken = default, bool unused = false)
@@ -31,6 +31,7 @@ public partial interface IKeyValueStore
     sealed Task<WriteResult> DeleteAsync<TInt>(StoreBytes key, TInt number,
         CancellationToken cancellationToken = default, bool unused = false)
         where TInt : IBinaryInteger<TInt>, IEquatable<int> => throw new NotSupportedException(BareNumbers.InWrite);
+#pragma warning restore CA1068
 
     /// <summary>Adds a row at the end of a queue. A null array is refused.</summary>
     [OverloadResolutionPriority(2)]
