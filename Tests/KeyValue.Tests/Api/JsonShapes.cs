@@ -206,6 +206,40 @@ internal static class JsonShapes
         public Digested With(string secret) { _secret = secret; return this; }
     }
 
+    public class Owned(Owner owner) : Collection<int> { public Owner Owner { get; } = owner; }
+
+    public class Owner
+    {
+        public Owner() => Lines = new(this);
+
+        public Owned Lines { get; }
+    }
+
+    public class Letter
+    {
+        private readonly string? _text;
+
+        public Letter() { }
+
+        public Letter(string text) => _text = text;
+
+        public ReadOnlyMemory<byte> Body { get; set; }
+
+        public string? Text => _text ?? (Body.IsEmpty ? null : System.Text.Encoding.UTF8.GetString(Body.Span));
+    }
+
+    public class Payable
+    {
+        private bool _isPaid;
+
+        [JsonConverter(typeof(JsonStringEnumConverter))]
+        public DayOfWeek Day => _isPaid ? DayOfWeek.Friday : DayOfWeek.Monday;
+
+        public Payable Pay() { _isPaid = true; return this; }
+    }
+
+    public class Extensible { [JsonExtensionData] public Dictionary<string, JsonElement>? Rest { get; set; } }
+
     public class Hashed(string password) { public string Password { get; } = $"#{password}"; }
 
     public class Counting

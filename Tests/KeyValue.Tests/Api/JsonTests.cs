@@ -23,6 +23,7 @@ public sealed class JsonTests
     {
         Kept(7);
         Kept<int?>(7);
+        Kept<int?>(null);
         Kept("a\ud83d\ude00");
         Kept(double.NaN);
         Kept(1.50m);
@@ -55,6 +56,7 @@ public sealed class JsonTests
         Kept(ImmutableQueue.Create(1, 2));
         Kept(Enumerable.Range(1, 3).Select(number => number * 2));
         Kept<IReadOnlyList<int>>([1, 2]);
+        Kept<IReadOnlyList<byte>>(new byte[] { 1, 2 });
         Kept(new Numbers { 1, 2 });
         Kept(new Headers { ["a"] = 1 });
         Kept(new Dictionary<string, object?> { ["a"] = JsonSerializer.SerializeToElement(1), ["b"] = null });
@@ -91,6 +93,7 @@ public sealed class JsonTests
         Refused(new Cents().Add(150), "Euros");
         Refused(new Digested().With("a"), "Digest");
         Refused(new object[] { "half \ud83d" });
+        Refused(new Payable().Pay(), "Day");
         Refused(new Viewed().Add(1), "Items");
         Refused(new Observed { Items = { 1 } }, "Changes");
         Refused(new Hashed("secret"), "Password");
@@ -139,6 +142,16 @@ public sealed class JsonTests
         Assert.Equal("[1,2]", Write(numbers));
         Assert.Throws<ArgumentException>(() => Write(numbers.Select(Animal (_) => new Dog())));
         Assert.Equal("""[{"Names":[1,2]}]""", Write(new[] { new { Names = ((int[])[2, 1]).Order() } }));
+    }
+
+    [Fact]
+    public void Sets_cycles_and_unusual_members_that_read_back_are_written()
+    {
+        ImmutableHashSet<Animal> animals = [.. Enumerable.Range(0, 20).Select(n => new Animal { Name = $"{n}" })];
+        Assert.Equal(20, Read<ImmutableHashSet<Animal>>(Write(animals)).Count);
+        Assert.Equal("{}", Write(new Extensible { Rest = [] }));
+        Assert.Equal("a", Read<Letter>(Write(new Letter { Body = "a"u8.ToArray() })).Text);
+        Assert.Equal("""{"Lines":[]}""", Write(new Owner()));
     }
 
     [Fact]

@@ -50,9 +50,13 @@ internal sealed class JsonClass
 
     /// <summary>A computed getter counts only if it can show a private field.</summary>
     public IEnumerable<JsonShape.Member> Compared => _members
-        .Where(member => member.Json is { Get: not null, CustomConverter: null })
+        .Where(member => member.Json.Get is not null)
         .Where(member => !member.IsComputed || _hidden.Count > 0)
-        .Select(member => new JsonShape.Member(member.Info, !member.IsRead && member.AddedSetter is null));
+        .Select(member => new JsonShape.Member(member.Info, !member.IsRead && member.AddedSetter is null)
+        {
+            ConvertedAs = member.Json.CustomConverter is null ? null : member.Json.Name,
+            IsExtensionData = member.Json.IsExtensionData,
+        });
 
     public static bool CanCreate(JsonTypeInfo contract) =>
         HasUsableConstructor(contract) || EmptyConstructor(contract.Type) is not null;

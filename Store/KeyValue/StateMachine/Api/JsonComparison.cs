@@ -16,13 +16,19 @@ internal static class JsonComparison
 
     private static readonly Loss Differs = new($"It reads back with another value. {Advice}");
 
+    /// <summary>The collections whose own members are being compared. Such a member may lead back to its collection,
+    /// and the serializer does not see that cycle, because it writes only the items.</summary>
+    [ThreadStatic]
+    private static HashSet<object>? s_entered;
+
     /// <param name="json">The value's JSON, which is valid only if nothing is lost.</param>
     public static Loss? FindLoss(object? value, Type declared, out byte[] json)
     {
         if (declared == typeof(object) && value is not null) declared = value.GetType();
         // The reader of a whole value chooses its own kind of collection, and its own class for an anonymous one.
         JsonShape shape = JsonShape.Of(declared);
-        Exception? failure = TryCopy(value, declared, shape.Wider, out json, out object? copy);
+        Type read = declared.IsValueType ? declared : shape.Wider;
+        Exception? failure = TryCopy(value, declared, read, out json, out object? copy);
         if (failure is null) return Compare(value, copy);
         return shape.IsAnonymous && json.Length > 0
             ? First(PartsOf(value!, declared), part => FindLoss(part.Value, part.Declared, out _))
@@ -72,7 +78,8 @@ internal static class JsonComparison
     {
         { Item: { } item } when value is IEnumerable items =>
             ValuesOf(items, declared).Cast<object>().Select(one => new Part(null, one, item)),
-        _ => JsonShape.Of(value.GetType()).Members.Where(member => !member.IsComputed)
+        _ => JsonShape.Of(value.GetType()).Members
+            .Where(member => member is { IsComputed: false, ConvertedAs: null })
             .Select(member => new Part(member.Info.Name, member.Get(value), member.Type)),
     };
 
@@ -90,6 +97,8 @@ internal static class JsonComparison
         if (copy is JsonElement && value is not JsonElement) return CompareAsObject(value);
         Type type = value.GetType();
         JsonShape shape = JsonShape.Of(type);
+        // An array of bytes that is declared as a list reads back as one.
+        if (value is byte[] bytes && copy is IEnumerable list and not byte[]) return CompareItems(bytes, list);
         if (shape.Kind == JsonTypeInfoKind.None) return CompareSingle(value, copy);
         if (shape.IsOpaque)
             return new($"{JsonShape.NameOf(type)} keeps its data in private fields. Use a [JsonConverter].");
@@ -97,20 +106,47 @@ internal static class JsonComparison
             return new Loss("It hides a member of its base class. Rename one of them.").Inside(hiding);
         if (shape.Kind == JsonTypeInfoKind.Object)
             return type == copy.GetType() ? CompareMembers(value, copy, shape) : LostClass(value, copy.GetType());
-        Loss? added = type == copy.GetType() ? CompareMembers(value, copy, shape)
-            : shape.Members is [var first, ..] ? Differs.Inside(first.Info.Name) : null;
-        if (added is not null)
+        return CompareCollections((IEnumerable)value, (IEnumerable)copy, shape);
+    }
+
+    private static Loss? CompareCollections(IEnumerable value, IEnumerable copy, JsonShape shape)
+    {
+        if (CompareAddedMembers(value, copy, shape) is { } added)
         {
             return added with
             {
                 Reason = "JSON holds only the items of a collection. Use a class that has the collection as a member.",
             };
         }
-        Loss? loss = CompareItems((IEnumerable)value, (IEnumerable)copy);
+        if (!JsonCollection.HaveSameComparer(value, copy))
+        {
+            return new("The collection would lose its comparer. Make it a member of a class that initializes it with "
+                + "this comparer, or copy it into a collection without one.");
+        }
+        if (CompareItems(value, copy) is not { } loss) return null;
+        if (shape.IsSet) return CompareItems(InOrder(value), InOrder(copy));
         // A query may give other items this time, or none. Then each of those must read back by itself.
-        return loss is not null && shape.IsLazy && type != copy.GetType()
+        return shape.IsLazy && value.GetType() != copy.GetType()
             ? First(PartsOf(value, copy.GetType()), CompareAlone)
             : loss;
+
+        static IEnumerable InOrder(IEnumerable items) => items.Cast<object>()
+            .OrderBy(item => JsonSerializer.Serialize(item, JsonContracts.ExactCase), StringComparer.Ordinal);
+    }
+
+    private static Loss? CompareAddedMembers(object value, object copy, JsonShape shape)
+    {
+        if (shape.Members is not [var first, ..]) return null;
+        if (value.GetType() != copy.GetType()) return Differs.Inside(first.Info.Name);
+        if (!(s_entered ??= new(ReferenceEqualityComparer.Instance)).Add(value)) return null;
+        try
+        {
+            return CompareMembers(value, copy, shape);
+        }
+        finally
+        {
+            s_entered.Remove(value);
+        }
     }
 
     private static Loss? CompareAlone(Part part) =>
@@ -138,10 +174,11 @@ internal static class JsonComparison
         {
             try
             {
+                if (member.ConvertedAs is not null && Equals(member.Get(value), member.Get(copy))) continue;
                 // The copy is asked between two calls of the original. If those two differ, the getter uses the time.
-                object? written = member.Get(value);
-                if (Compare(written, member.Get(copy)) is { } loss
-                    && (!member.IsComputed || Compare(written, member.Get(value)) is null))
+                object? written = member.DataOf(value);
+                if (Compare(written, member.DataOf(copy)) is { } loss
+                    && (!member.IsComputed || Compare(written, member.DataOf(value)) is null))
                     return loss.Inside(member.Info.Name);
             }
             catch (TargetInvocationException failure)
@@ -154,11 +191,6 @@ internal static class JsonComparison
 
     private static Loss? CompareItems(IEnumerable value, IEnumerable copy)
     {
-        if (!JsonCollection.HaveSameComparer(value, copy))
-        {
-            return new("The collection would lose its comparer. Make it a member of a class that initializes it with "
-                + "this comparer, or copy it into a collection without one.");
-        }
         if (value is IDictionary written && copy is IDictionary read)
         {
             foreach (DictionaryEntry entry in written)

@@ -80,7 +80,9 @@ internal static class JsonFields
             return Convert.ChangeType(77, type, CultureInfo.InvariantCulture);
         if (type.IsPrimitive || type.IsPointer || type.IsFunctionPointer || type.IsAssignableTo(typeof(Delegate)))
             return null;
-        if (type.IsValueType) return Filled(type);
+        // A struct such as Memory<T> trusts its reference without a check, so a made-up one could crash the process.
+        if (type.IsValueType)
+            return IsOfDotNet(type) && All(type).Any(field => !field.FieldType.IsValueType) ? null : Filled(type);
         if (type.IsArray) return Array.CreateInstanceFromArrayType(type, new int[type.GetArrayRank()]);
         if (!type.IsAbstract) return Blank(type);
         JsonTypeInfo contract = JsonContracts.Describe(type);

@@ -1,6 +1,8 @@
+using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Orleans.Raft.KeyValue;
@@ -23,6 +25,7 @@ internal sealed class JsonShape
         }
         else if (Kind != JsonTypeInfoKind.None)
         {
+            IsSet = type.GetInterfaces().Any(face => face.Name == typeof(ISet<>).Name);
             IsLazy = !type.GetInterfaces().Any(face => face.Name.Contains("Collection", StringComparison.Ordinal));
             Members = [.. type.GetMembers(BindingFlags.Instance | BindingFlags.Public)
                 .Where(added => !JsonFields.IsOfDotNet(added.DeclaringType!) && JsonCollection.HoldsData(added, type))
@@ -47,6 +50,8 @@ internal sealed class JsonShape
     /// <inheritdoc cref="JsonClass.Hiding"/>
     public string? Hiding { get; }
 
+    public bool IsSet { get; }
+
     /// <summary>Whether this is a sequence that may give other items each time, as a query can.</summary>
     public bool IsLazy { get; }
 
@@ -64,14 +69,31 @@ internal sealed class JsonShape
     private static bool HoldsAnonymous(Type type) => type.HasElementType
         ? HoldsAnonymous(type.GetElementType()!)
         : JsonContracts.IsAnonymous(type) || (JsonFields.IsOfDotNet(type) && type.GenericTypeArguments is [.., var last]
-            && type.IsAssignableTo(typeof(System.Collections.IEnumerable)) && HoldsAnonymous(last));
+            && type.IsAssignableTo(typeof(IEnumerable)) && HoldsAnonymous(last));
 
     /// <param name="IsComputed">Whether a read leaves the member to its getter.</param>
     public sealed record Member(MemberInfo Info, bool IsComputed)
     {
+        /// <summary>The member's name in JSON if it has a converter, which alone knows what its data is.</summary>
+        public string? ConvertedAs { get; init; }
+
+        public bool IsExtensionData { get; init; }
+
         public Type Type => Info is FieldInfo own ? own.FieldType : ((PropertyInfo)Info).PropertyType;
 
         public object? Get(object owner) =>
             Info is FieldInfo own ? own.GetValue(owner) : ((PropertyInfo)Info).GetValue(owner);
+
+        /// <summary>What must be the same in an object and in its copy.</summary>
+        public object? DataOf(object owner)
+        {
+            if (ConvertedAs is not null)
+            {
+                return JsonSerializer.SerializeToElement(owner, JsonContracts.ExactCase)
+                    .TryGetProperty(ConvertedAs, out JsonElement converted) ? converted : null;
+            }
+            object? data = Get(owner);
+            return IsExtensionData && data is IEnumerable rest && !rest.Cast<object>().Any() ? null : data;
+        }
     }
 }
