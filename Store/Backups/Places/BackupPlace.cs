@@ -19,9 +19,13 @@ internal static partial class BackupPlace
         ? CloudAddress.Parse(text) is not null
         : !string.IsNullOrWhiteSpace(text) && !text.Contains('\0') && !IsNearMiss(text);
 
-    /// <summary>Whether a text is no URL, but was probably meant for a cloud. As a path, it would put the backups on
-    /// the machine that they should outlive.</summary>
-    public static bool IsNearMiss(string text) => !IsUrl(text) && NearMiss().IsMatch(text);
+    /// <summary>Whether a text is no valid address, but was probably meant as one. As a folder, it would put the
+    /// backups on the machine that they should outlive.</summary>
+    public static bool IsNearMiss(string text) =>
+        IsMeantForCloud(text) || (!IsUrl(text) && OtherAddress().IsMatch(text));
+
+    /// <summary>The near misses that nobody would choose as a file's name.</summary>
+    public static bool IsMeantForCloud(string text) => CloudText().IsMatch(text) && CloudAddress.Parse(text) is null;
 
     /// <summary>Sends nothing to the place yet.</summary>
     /// <exception cref="BackupException">The text names no place, or the package for its cloud is missing.</exception>
@@ -41,12 +45,15 @@ internal static partial class BackupPlace
         return (IBackupPlace)Activator.CreateInstance(type, address)!;
     }
 
-    // In this order: a scheme that is no drive letter, a scheme without its colon, a connection string, a cloud's host,
-    // and a credential anywhere.
+    // A scheme that is no drive letter, or a setting of a connection string.
+    [GeneratedRegex(@"^[\s""']*([a-z][a-z0-9+]+:|[a-z ]+=[^/\\]*(;|$))", RegexOptions.IgnoreCase)]
+    private static partial Regex OtherAddress();
+
+    // A cloud's scheme without its "://", a cloud's host, or a credential anywhere.
     [GeneratedRegex("""
-        ^[\s"']*( [a-z][a-z0-9+]+: | (s3|azure|https?)(//|\\\\|;) | [a-z ]+=[^/\\]*(;|$)
+        ^[\s"']*( (s3a?|azure|https?|arn)(:(?!//)|//|\\\\|;)
           | [\w.-]+\.(amazonaws\.com|windows\.net|googleapis\.com|cloudflarestorage\.com)([/:?]|$) )
         | (AccountKey|SharedAccessSignature|SecretAccessKey|[?&]sig)=
         """, RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex NearMiss();
+    private static partial Regex CloudText();
 }

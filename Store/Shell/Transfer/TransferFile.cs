@@ -9,7 +9,7 @@ internal static class TransferFile
     public static string PathOf(Word word)
     {
         string path = word.ToText("the file name");
-        if (BackupPlace.IsNearMiss(path) && !Path.Exists(path))
+        if (BackupPlace.IsMeantForCloud(path) && !Path.Exists(path))
             throw new ShellException("BadArgument", BackupPlace.NearMissAdvice);
         if (path.Length > 0 && !path.Contains('\0')) return path;
         throw new ShellException("BadArgument", $"{word.Quoted} is not a file name; give the path of a file");

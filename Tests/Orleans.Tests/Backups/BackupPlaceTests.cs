@@ -50,6 +50,15 @@ public sealed class BackupPlaceTests
     [InlineData(@"\\files\backups")]
     public void An_ordinary_path_is_no_near_miss(string text) => Assert.True(BackupPlace.IsValid(text));
 
+    [Theory]
+    [InlineData("day=5.tsv", false)]
+    [InlineData("shop:2027.bak", false)]
+    [InlineData("s3://bucket/shop.bak", false)]
+    [InlineData("s3:bucket/shop.bak", true)]
+    [InlineData("BlobEndpoint=https://shop.example;SharedAccessSignature=secret", true)]
+    public void A_command_refuses_a_file_name_only_if_it_is_meant_for_a_cloud(string text, bool isRefused) =>
+        Assert.Equal(isRefused, BackupPlace.IsMeantForCloud(text));
+
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_folder_keeps_the_contract()
     {
