@@ -15,9 +15,10 @@ internal sealed class GivenUpSubscribers(QueueContext queue)
         order.Subscriber == $"{subscriber.Type}" || order.Subscriber == $"{subscriber}";
 
     /// <summary>The last row that a subscriber is not to get; null if no order applies at its position.</summary>
-    public long? FindLastRow(GrainId subscriber, EventPosition next) => Orders is []
+    public long? FindLastRow(GrainId subscriber, SubscriberCursor cursor) => Orders is []
         ? null
-        : Orders.Where(order => next.Sequence <= order.Through && Names(order, subscriber))
+        : Orders.Where(order => cursor.Next.Sequence <= order.Through && Names(order, subscriber)
+                && (!order.OnlyAbsent || cursor.IsAbsent(subscriber)))
             .Max(order => (long?)order.Through);
 
     /// <summary>Serves a call of the agent without its events. The call ends even if the subscriber is down.</summary>

@@ -84,7 +84,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             return;
         _wasAbsent = true;
         throw new TimeoutException("No running silo has its class. If the class is gone for good, run: "
-            + cache.Queue.CommandToGiveUp($"{subscriber.Type}"));
+            + cache.Queue.CommandToGiveUp($"{subscriber.Type}", isAbsent: true));
     }
 
     /// <summary>A stand-in that is about to be replaced must not make dead letters.</summary>

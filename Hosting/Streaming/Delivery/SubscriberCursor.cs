@@ -72,12 +72,16 @@ internal sealed class SubscriberCursor(QueueCache cache, OpenStream stream, Even
         if (Next.IsBefore(position)) Next = position;
     }
 
+    /// <summary>Whether no running silo has a subscriber of this stream.</summary>
+    public bool IsAbsent(GrainId subscriber) => cache.Subscriptions.IsAbsent(subscriber, stream.Id,
+        isImplicit: Array.Exists(stream.Subscribers.Found?.Implicit ?? [], one => one.Consumer == subscriber));
+
     /// <inheritdoc cref="SubscriberCalls.SendAsync"/>
     public Task SendAsync(IOutgoingGrainCallContext call, Offer offer)
     {
         Subscriber = call.TargetId;
         Identify(((GuidId)call.Request.GetArgument(0)!).Guid);
-        if (cache.GivenUp.FindLastRow(call.TargetId, Next) is { } last)
+        if (cache.GivenUp.FindLastRow(call.TargetId, this) is { } last)
             return cache.GivenUp.SkipAsync(call, offer, last);
         return cache.Queue.IsFull ? DrainAsync(call, offer) : Calls.SendAsync(call, offer);
     }

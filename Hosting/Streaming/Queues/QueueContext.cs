@@ -42,7 +42,8 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
 
     public string Name => $"Queue {number} of the streams '{publisher.Provider}'";
 
-    public string CommandToGiveUp(string subscriber) => $"kv streams give-up '{publisher.Provider}' '{subscriber}'";
+    public string CommandToGiveUp(string subscriber, bool isAbsent = false) =>
+        $"kv streams give-up '{publisher.Provider}' '{subscriber}'{(isAbsent ? " --absent" : "")}";
 
     /// <summary>Puts a row even into a full store, because delivering is what lets the retention free space.</summary>
     public Task PutAsync(byte[] key, byte[] value, CancellationToken token) =>

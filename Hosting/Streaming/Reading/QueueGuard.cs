@@ -89,7 +89,7 @@ internal sealed class QueueGuard(QueueCache cache)
         string cause = absent is null
             ? NameCause(oldest, isPaused)
             : $"No running silo has the subscriber '{absent}' of {oldest}. Deploy its class again, or give it up with: "
-                + _queue.CommandToGiveUp($"{absent}");
+                + _queue.CommandToGiveUp($"{absent}", isAbsent: true);
         return new QueueHold(refused, $"{_queue.Name} {state}. {cause}");
     }
 

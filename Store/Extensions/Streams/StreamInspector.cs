@@ -80,16 +80,17 @@ public sealed class StreamInspector(IKeyValueStore store)
     /// </summary>
     /// <param name="subscriber">See <see cref="GiveUpOrder.Subscriber"/>.</param>
     /// <returns>The number of queues that had undelivered events.</returns>
-    internal async Task<int> GiveUpAsync(string provider, string subscriber, CancellationToken token)
+    internal async Task<int> GiveUpAsync(
+        StreamLayout layout, string subscriber, bool onlyAbsent, CancellationToken token)
     {
-        int queues = 0;
-        await foreach (StreamLayout layout in LayoutsAsync(token).Where(layout => layout.Provider == provider))
-        {
-            queues += await GiveUpOrder.GiveAsync(store, layout, subscriber, token);
-            await SubscriberClass.ForgetAsync(store, layout, subscriber, token);
-        }
+        int queues = await GiveUpOrder.GiveAsync(store, layout, subscriber, onlyAbsent, token);
+        await SubscriberClass.ForgetAsync(store, layout, subscriber, token);
         return queues;
     }
+
+    /// <summary>The layouts of all services that have a provider of this name.</summary>
+    internal async Task<StreamLayout[]> FindLayoutsAsync(string provider, CancellationToken token) =>
+        await LayoutsAsync(token).Where(layout => layout.Provider == provider).ToArrayAsync(token);
 
     internal async Task<string[]> ListProvidersAsync(CancellationToken token) =>
         await LayoutsAsync(token).Select(layout => layout.Provider).Distinct().ToArrayAsync(token);

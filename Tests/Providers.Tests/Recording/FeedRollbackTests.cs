@@ -63,7 +63,7 @@ public sealed class FeedRollbackTests : IAsyncLifetime
         await DeployAsync(hasFeed: false);
         await Grain("gone").WriteAsync(null);
         await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.WaitingStreams > 0));
-        await new StreamInspector(_silo.Silo.GetStore()).GiveUpAsync(RecordingCluster.Streams, "purchasecopy", default);
+        await _silo.RunAsync($"streams give-up '{RecordingCluster.Streams}' purchasecopy --absent");
         await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.Losses > 0));
         await Grain("new").WriteAsync("small");
         await DeployAsync(hasFeed: true);
@@ -83,7 +83,7 @@ public sealed class FeedRollbackTests : IAsyncLifetime
         await Grain("a").WriteAsync("b");
         await Wait.UntilAsync(() => Task.FromResult(_warnings.Lines.Any(line => line.Contains("give-up"))));
 
-        string command = Regex.Match(string.Concat(_warnings.Lines), "streams give-up '.*?' '.*?'").Value;
+        string command = Regex.Match(string.Concat(_warnings.Lines), "streams give-up '.*?' '.*?' --absent").Value;
         Assert.StartsWith("(1 queues", await _silo.RunAsync(command));
 
         await Wait.UntilAsync(async () => await Queues.AllAsync(queue => queue.RowsBehind == 0));

@@ -63,12 +63,27 @@ public sealed class AbsentSubscriberTests : IAsyncLifetime
         await Scans.OnNextAsync("0");
         await WaitForHealthAsync();
 
-        await _silo.RunAsync($"streams give-up '{Streams}' 'scanarchive'");
+        await _silo.RunAsync($"streams give-up '{Streams}' 'scanarchive' --absent");
 
         await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue is { Losses: 1, RowsBehind: 0 }));
         await DeployAsync(hasSubscriber: false);
         await Scans.OnNextAsync("1");
         await Wait.UntilAsync(async () => await Queues.AllAsync(queue => queue.RowsBehind == 0));
+    }
+
+    [Fact]
+    public async Task Giving_up_an_absent_class_spares_the_streams_for_which_it_runs()
+    {
+        _archive.IsDown = true;
+        await Scans.OnNextAsync("0");
+        await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.WaitingStreams == 1));
+
+        Assert.StartsWith("(1 queues", await _silo.RunAsync($"streams give-up '{Streams}' 'scanarchive' --absent"));
+
+        // Meanwhile the reader takes the order, and offers the event several times.
+        await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.Lag > TimeSpan.FromSeconds(5)));
+        _archive.IsDown = false;
+        await Wait.UntilAsync(() => _archive.Numbers.Contains(0));
     }
 
     [Theory]

@@ -225,7 +225,9 @@ internal sealed class StreamWorld
     private async Task GiveUpAsync(StreamSilo silo)
     {
         if (_givenUp is null) return;
-        await new StreamInspector(silo.Client).GiveUpAsync(Provider, $"{_givenUp.Subscription.Consumer}", default);
+        var streams = new StreamInspector(silo.Client);
+        foreach (StreamLayout layout in await streams.FindLayoutsAsync(Provider, default))
+            await streams.GiveUpAsync(layout, $"{_givenUp.Subscription.Consumer}", onlyAbsent: false, default);
     }
 
     private async Task ResendAsync(StreamSilo silo)

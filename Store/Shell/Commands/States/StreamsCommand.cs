@@ -8,7 +8,7 @@ internal sealed class StreamsCommand : ShellCommand
 
     public override string Usage =>
         "streams [dead [PROVIDER]|resend PROVIDER ID|republish PROVIDER ID|discard PROVIDER ID"
-        + "|give-up PROVIDER SUBSCRIBER]";
+        + "|give-up PROVIDER SUBSCRIBER [--absent] [--service ID]]";
 
     public override string Summary => "Shows the lag of each stream queue; lists, sends again or deletes dead letters.";
 
@@ -19,9 +19,13 @@ internal sealed class StreamsCommand : ShellCommand
         resend sends a letter to its own subscriber, and republish to all present subscribers of its stream.
         A letter stays in the list until it is delivered.
         give-up drops the events that wait for a subscriber. Name one grain as TYPE/KEY, or a class as TYPE.
+        With --absent, it spares the streams for which a running silo has that subscriber.
         """;
 
     public override IReadOnlyList<string> Verbs => ["dead", "resend", "republish", "discard", "give-up"];
+
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [new("absent", TakesValue: false), new("service", TakesValue: true)];
 
     public override (int Min, int Max) ArgumentCount => (0, 3);
 
@@ -29,12 +33,14 @@ internal sealed class StreamsCommand : ShellCommand
         CancellationToken cancellationToken)
     {
         var streams = new StreamInspector(context.Store);
+        bool givesUp = arguments.Count == 3 && arguments[0].Equals("give-up"u8);
+        if (givesUp) return GiveUpAsync(streams, arguments, context, cancellationToken);
+        if (arguments.Has("absent") || arguments.Has("service"))
+            throw new ShellException("BadArgument", $"only give-up takes --absent and --service; usage: {Usage}");
         if (arguments.Count == 0) return ListQueuesAsync(streams, context.Output, cancellationToken);
         string? provider = arguments.Count > 1 ? arguments[1].ToText("the provider") : null;
         if (arguments[0].Equals("dead"u8) && arguments.Count < 3)
             return ListDeadLettersAsync(streams, provider, context.Output, cancellationToken);
-        if (arguments[0].Equals("give-up"u8) && arguments.Count == 3)
-            return GiveUpAsync(streams, provider!, arguments[2].ToText("the subscriber"), context, cancellationToken);
         Func<DeadLetter, CancellationToken, Task<bool>>? handle = arguments[0].Equals("resend"u8) ? streams.ResendAsync
             : arguments[0].Equals("republish"u8) ? streams.RepublishAsync
             : arguments[0].Equals("discard"u8) ? streams.DiscardAsync
@@ -115,14 +121,23 @@ internal sealed class StreamsCommand : ShellCommand
     }
 
     private static async Task GiveUpAsync(
-        StreamInspector streams, string provider, string subscriber, ShellContext context, CancellationToken token)
+        StreamInspector streams, CommandArguments arguments, ShellContext context, CancellationToken token)
     {
+        (string provider, string subscriber) =
+            (arguments[1].ToText("the provider"), arguments[2].ToText("the subscriber"));
         await RequireProviderAsync(streams, provider, token);
+        string? service = arguments.Option("service")?.ToText("the service");
+        StreamLayout[] layouts = await streams.FindLayoutsAsync(provider, token);
+        if (Array.FindAll(layouts, one => (service ?? one.Service) == one.Service) is not [var layout])
+        {
+            throw new ShellException("BadArgument", "name one of the services that have this provider with --service: "
+                + string.Join(", ", layouts.Select(one => Fields.Of(one.Service))));
+        }
         context.Audited = new AuditedAction("streams give-up", $"provider={provider} subscriber={subscriber}")
         {
             Outcome = AuditedAction.Requested,
         };
-        int queues = await streams.GiveUpAsync(provider, subscriber, token);
+        int queues = await streams.GiveUpAsync(layout, subscriber, arguments.Has("absent"), token);
         if (context.Output.Json is { } json) json.Flag("ok", true).Number("queues", queues);
         else context.Output.Line($"({queues} queues with undelivered events were told)");
     }
