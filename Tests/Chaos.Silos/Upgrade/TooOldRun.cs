@@ -1,5 +1,4 @@
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 using Xunit;
 
@@ -47,7 +46,7 @@ internal sealed class TooOldRun(ReleasedPrograms old, string directory) : IDispo
     {
         string message = await RestartUntilLoggedAsync(old, "older than the cluster's formats");
         Assert.Contains("Start it with the version that the other silos run", message, StringComparison.Ordinal);
-        await PostgresServer.WaitUntilAsync("the old silo has ended", () => Task.FromResult(!_silos.IsRunning(0)));
+        await Wait.UntilAsync("the old silo has ended", () => Task.FromResult(!_silos.IsRunning(0)));
         await RequireDataAsync(_current, formats: s_floor);
         await ReplaceAsync(_current);
         await RequireDataAsync(_current, formats: s_floor);
@@ -61,7 +60,7 @@ internal sealed class TooOldRun(ReleasedPrograms old, string directory) : IDispo
         Assert.Null(FindLine());
         _silos.UseProgram(0, programs.Silo);
         _silos.StartMissing();
-        await PostgresServer.WaitUntilAsync($"a silo logs '{text}'", () => Task.FromResult(FindLine() is not null));
+        await Wait.UntilAsync($"a silo logs '{text}'", () => Task.FromResult(FindLine() is not null));
         Console.WriteLine($"  after a start of {programs.Version}: {FindLine()}");
         return FindLine()!;
 

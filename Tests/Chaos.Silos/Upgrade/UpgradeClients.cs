@@ -6,7 +6,6 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
-using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 using Xunit;
 
@@ -100,7 +99,7 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
 
     /// <summary>Waits for the formats that the cluster must keep until the upgrade is finished.</summary>
     public Task WaitForHeldFormatsAsync() =>
-        PostgresServer.WaitUntilAsync($"the cluster keeps the formats of {released.Version}", async () =>
+        Wait.UntilAsync($"the cluster keeps the formats of {released.Version}", async () =>
             (await Administration.AdministerAsync(new UpgradeStatusRequest())).Text
                 .StartsWith($"formats {released.Version}: kept for 2", StringComparison.Ordinal));
 
@@ -115,7 +114,7 @@ internal sealed class UpgradeClients(IHost host, ShellProcess oldKv, string gate
     {
         if (!released.HasNewestFormats) await WaitForHeldFormatsAsync();
         await Administration.CompleteAsync(new FinishUpgradeRequest(), TimeProvider.System);
-        await PostgresServer.WaitUntilAsync("the cluster uses the newest formats",
+        await Wait.UntilAsync("the cluster uses the newest formats",
             async () => await ((KvClient)Store).GetFormatsAsync() == FeatureLevel.Highest.Program);
         await CommitAndWatchAsync();
     }

@@ -284,8 +284,6 @@ public sealed class PostgresServer : IAsyncDisposable
         return folder;
     }
 
-    public static Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Wait.UntilAsync(what, condition);
-
     public async ValueTask DisposeAsync()
     {
         try

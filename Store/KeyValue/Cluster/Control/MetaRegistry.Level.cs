@@ -31,6 +31,7 @@ internal sealed partial class MetaRegistry
             _unwritten.Add(MetaRows.Put(row));
         if (Hold.Left > TimeSpan.Zero) known = Math.Min(known, Math.Max(wanted, FeatureLevel.Floor));
         // A node below the floor runs a version that is too old, and the formats must stay as that version left them.
+        // Only the seeds' store, whose nodes report level 1, rises from 0 to a level below the floor.
         if (known <= Level || (known < FeatureLevel.Floor && Level > 0)) return false;
         Level = known;
         _levelRevision = ++Revision;

@@ -13,7 +13,7 @@ internal sealed record WatchRequest(WatchedRanges Ranges, long? After)
 
     /// <summary>
     /// Whether the group answers after a ReadIndex round, without waiting for a change. The answer then ends with the
-    /// writes of prepared transactions, which have the version 0. Version 0.3.0 does not know this.
+    /// writes of prepared transactions, which have the version 0.
     /// </summary>
     public bool CatchesUp { get; init; }
 
