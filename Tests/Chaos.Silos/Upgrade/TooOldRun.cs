@@ -25,6 +25,7 @@ internal sealed class TooOldRun(ReleasedPrograms old, string directory) : IDispo
         await Task.WhenAll(s_all.Select(_silos.TerminateAsync));
         await StartAsync(_current, s_all);
         await RequireDataAsync(_current, formats: s_floor);
+        Assert.Contains("too old for the cluster", await AskAsync(old, "upgrade finish"), StringComparison.Ordinal);
         await RequireOldSiloRefusedAsync();
     }
 

@@ -33,12 +33,22 @@ public sealed class LevelFloorTests
     }
 
     [Fact]
+    public void A_client_that_asks_for_formats_below_the_floor_is_told_to_upgrade()
+    {
+        Start(FeatureLevel.Floor);
+        AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Release060 });
+        Assert.Equal(AdministrationStatus.Refused, answer.Status);
+        Assert.Contains("Use version 0.7.0 or later", answer.Text);
+        RequireLevel(FeatureLevel.Floor);
+    }
+
+    [Fact]
     public void No_format_changes_beside_an_old_node_that_supports_more_than_the_cluster_uses()
     {
         Start(FeatureLevel.Release040);
         Restart(_cluster.Names[0], options => options with { KnownLevel = FeatureLevel.Release060 });
         foreach (NodeName node in _cluster.Names.Skip(1)) Restart(node, options => options);
-        AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Release060 });
+        AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Floor });
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
         Assert.Contains("(reported by node-1)", answer.Text);
         RequireLevel(FeatureLevel.Release040);

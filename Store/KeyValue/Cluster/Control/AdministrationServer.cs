@@ -32,7 +32,9 @@ internal sealed partial class AdministrationServer(MetaRegistry registry, Placem
         ReplaceNodeRequest replace => Replace(replace),
         SwitchBalanceRequest balance => Switch(balance),
         UpgradeStatusRequest => Done(registry.DescribeFormats(now)),
-        FinishUpgradeRequest finish => FinishUpgrade(Math.Max(finish.Level, FeatureLevel.Floor)),
+        FinishUpgradeRequest { Level: < FeatureLevel.Floor } => Refused("This client is too old for the cluster. Use "
+            + $"version {FeatureLevel.Of(FeatureLevel.Floor).Program} or later. Nothing was changed."),
+        FinishUpgradeRequest finish => FinishUpgrade(finish.Level),
         _ => throw new UnreachableException(),
     };
 

@@ -121,7 +121,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
             var administration = new AdministrationServer(
                 registry, Placement, node.Now, _askedSplits, _askedTransfers, [.. _recent.Select(one => one.Text)])
             { RecentAges = [.. _recent.Select(one => node.Now - one.At)] };
-            if (request is FinishUpgradeRequest { Level: var level } && registry.IsHeld(node.Now, level)) Levels.Raise(registry, level);
+            if (request is FinishUpgradeRequest { Level: >= FeatureLevel.Floor and var level }
+                && registry.IsHeld(node.Now, level)) Levels.Raise(registry, level);
             answer = administration.Serve(request);
             _runs.NoteNews();
         }
