@@ -23,7 +23,7 @@ public sealed class AuditTests
         string file = Path.GetTempFileName();
         try
         {
-            await RunAsync($"import https://example.invalid/rows.tsv?sig=secret\nimport '{file}'");
+            await RunAsync($"import https://example.invalid/rows.tsv?token=secret\nimport '{file}'");
             Assert.Equal(2, _reports.Lines.Count);
             Assert.Matches("^import: File(NotFound|Failed): a missing file$", _reports.Lines[0]);
             Assert.Equal($"import: done: {file}", _reports.Lines[1]);

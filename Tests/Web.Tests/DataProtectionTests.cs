@@ -18,7 +18,9 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
 {
     private readonly string _name = Guid.NewGuid().ToString("N");
 
-    private KvClient Store => site.Cluster.Client;
+#pragma warning disable CA1859 // The hosts register the store by this type.
+    private IKeyValueStore Store => site.Cluster.Client;
+#pragma warning restore CA1859
 
     private string Prefix => $"~orleans/data-protection/{_name}/";
 

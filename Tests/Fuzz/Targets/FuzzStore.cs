@@ -8,6 +8,8 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>A store that answers everything at once; the value of each key is the key itself.</summary>
 internal sealed class FuzzStore : FakeStore, IClusterAdministration, IFaultControl, INodeControl
 {
+    public const string Formats = "formats 0.8.0";
+
     private static readonly ClusterStatus s_status = new(
         [new GroupStatus(new GroupId(1), default, default, new NodeName("node-1"), new Term(1), new LogIndex(1))], [],
         [new NodeStatus(new NodeName("node-1"), IsUp: true, 1, 1, 1)]);
@@ -95,7 +97,7 @@ internal sealed class FuzzStore : FakeStore, IClusterAdministration, IFaultContr
 
     public Task<AdministrationAnswer> AdministerAsync(
         AdministrationRequest request, CancellationToken cancellationToken) =>
-        Task.FromResult(s_answer);
+        Task.FromResult(request is UpgradeStatusRequest ? s_answer with { Text = Formats } : s_answer);
 
     public Task KillAsync(NodeName node, CancellationToken cancellationToken) => Task.CompletedTask;
 

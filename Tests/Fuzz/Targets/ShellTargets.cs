@@ -168,9 +168,9 @@ internal sealed class ShellLinesTarget : FuzzTarget
         var session = new ShellSession(store, store, store, store,
             new ShellOptions { Log = log, LineMaxBytes = 1024 });
         int code = session.RunAsync(new MemoryStream(harmless), output).GetAwaiter().GetResult();
-        // A note explains an empty result, and is one line.
+        // A note explains an empty result, and is one line. `status` writes the formats to the log too.
         string unforeseen = string.Join('\n', log.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(line => !line.StartsWith("Note: ", StringComparison.Ordinal)));
+            .Where(line => !line.StartsWith("Note: ", StringComparison.Ordinal) && line != FuzzStore.Formats));
         if (unforeseen.Length > 0) throw new FindingException($"an unexpected error: {unforeseen}");
         return new Reading(code == 0, output.ToArray());
     }
