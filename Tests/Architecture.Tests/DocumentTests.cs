@@ -130,7 +130,7 @@ public sealed partial class DocumentTests
         [GeneratedRegex(@"^(?:public |internal |sealed |abstract |static |partial )*class (\w+)")]
         private static partial Regex TypeDeclaration();
 
-        [GeneratedRegex(@"^public (?:async |static )*(?:void|Task) (\w+)\(")]
+        [GeneratedRegex(@"^(?:public|internal) (?:async |static )*(?:void|Task) (\w+)\(")]
         private static partial Regex MethodDeclaration();
     }
 }

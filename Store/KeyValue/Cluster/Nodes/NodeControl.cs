@@ -36,10 +36,9 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     // The cluster's nodes; null until the controller or a newcomer has told of them. One task at a time records them, and
     // retries after a failure.
     private FormationNode[]? _members;
-    private bool _isRecording;
 
-    // Null unless the last attempt has failed.
-    private TimeSpan? _recordAgainAt;
+    // AgainAt is null unless the last attempt has failed.
+    private (bool IsRunning, TimeSpan? AgainAt) _recording;
 
     /// <param name="wasMember">Whether the node was part of its cluster before this start.</param>
     public NodeControl(StoreNode host, StoreNodeOptions options, ControllerOptions controller, ulong boot, bool wasMember)
@@ -403,14 +402,15 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
         GroupDescriptor meta = Agent.Meta;
         lock (_lock)
         {
-            if (_isRecording || Now < _recordAgainAt || !IsNews(meta)) return;
-            _isRecording = true;
+            if (_recording.IsRunning || Now < _recording.AgainAt || !IsNews(meta)) return;
+            _recording.IsRunning = true;
         }
         Start(RecordAsync);
     }
 
     // The caller holds the lock.
-    private bool IsNews(GroupDescriptor meta) => _recordAgainAt is not null || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
+    private bool IsNews(GroupDescriptor meta) => _recording.AgainAt is not null
+        || meta.ConfigVersion > (Formation.Meta?.ConfigVersion ?? 1)
         || (_members is { } members && !WithoutExpelled(members).SequenceEqual(_host.Directory.Nodes));
 
     private IEnumerable<FormationNode> WithoutExpelled(FormationNode[] nodes) =>
@@ -424,14 +424,14 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
             GroupDescriptor meta = Agent.Meta;
             lock (_lock)
             {
-                _isRecording = IsNews(meta);
-                if (!_isRecording) return;
+                _recording.IsRunning = IsNews(meta);
+                if (!_recording.IsRunning) return;
                 members = _members ?? _host.Directory.Nodes;
             }
             try
             {
                 await _host.RecordClusterAsync(members, meta.ConfigVersion > 1 ? meta : null);
-                lock (_lock) _recordAgainAt = null;
+                lock (_lock) _recording.AgainAt = null;
             }
             // A failed storage or a stopping node is reported elsewhere. In any other case the write is retried.
             catch (Exception failure) when (failure is IOException or InvalidOperationException)
@@ -439,8 +439,8 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
                 ControlLog.NotRecorded(_options.Logger, failure, Name, failure.Message);
                 lock (_lock)
                 {
-                    _isRecording = false;
-                    _recordAgainAt = Now + RecordAgainAfter;
+                    _recording.IsRunning = false;
+                    _recording.AgainAt = Now + RecordAgainAfter;
                 }
                 return;
             }
