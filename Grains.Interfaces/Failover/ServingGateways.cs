@@ -17,7 +17,8 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
     /// <summary>After this many cycles without an answer, new calls prefer other gateways.</summary>
     internal const int SilentCycles = 3;
 
-    /// <summary>After this many cycles without an answer, a gateway's calls are given up, unless it may only be slow.</summary>
+    /// <summary>After this many cycles without an answer, a gateway's calls are given up, unless it may only be
+    /// slow.</summary>
     internal const int LostCycles = 10;
 
     /// <summary>The last calls of a key that has changed its gateway may have taken the new one. They get time for an election.</summary>
@@ -118,7 +119,8 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
         }
     }
 
-    /// <summary>Forgets all answers, because no cycles will run for a while. Call it while no call is under way.</summary>
+    /// <summary>Forgets all answers, because no cycles will run for a while. Call it while no call is under
+    /// way.</summary>
     public void Forget()
     {
         lock (_lock)

@@ -77,7 +77,8 @@ public sealed record KvRow([property: Id(0)] byte[] Key, [property: Id(1)] byte[
 [GenerateSerializer, Alias("Orleans.Raft.KvPage")]
 public sealed record KvPage([property: Id(0)] KvRow[] Rows, [property: Id(1)] KvScan? Next)
 {
-    /// <summary>For <see cref="KvTransaction.RequireUnchanged(string)"/>; null unless the scan has asked for it.</summary>
+    /// <summary>For <see cref="KvTransaction.RequireUnchanged(string)"/>; null unless the scan has asked for
+    /// it.</summary>
     [Id(2)]
     public string? Stamp { get; init; }
 }

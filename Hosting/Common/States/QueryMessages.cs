@@ -17,7 +17,9 @@ internal static class QueryMessages
             yield return hit.State;
 
         async Task<QueryPage<StoredState<T>>> AskAsync(QueryStep step, CancellationToken ending) => PageOf(
-            await ask(query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows }, ending));
+            await ask(
+                query with { After = step.After, IsExact = step.IsExact, Cursor = step.Cursor, Rows = step.Rows },
+                ending));
     }
 
     public static async Task<long> CountAsync<T>(

@@ -167,7 +167,8 @@ public sealed class GrainStateMove
         var owners = new RowOwners(
             _name, options, _stages.Direction == MoveDirection.In ? DeclaredState.FindGeneric(_services) : null);
         var states = _services.GetRequiredService<SiloStates>();
-        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options, storage.Other);
+        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options,
+            storage.Other);
         KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
         if (_stages.Direction == MoveDirection.In)
         {

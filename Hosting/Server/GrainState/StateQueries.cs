@@ -41,7 +41,8 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
     public async Task<StatePage<byte[]>?> FindKeysAsync<T>(IndexQuery query, CancellationToken token) =>
         await AnswerAsync<T>(query, parsesText: true, token) is { } page
             ? PageOf(
-                query, page, Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey, "", hit.Place)))
+                query, page,
+                Array.ConvertAll(page.Hits, hit => new StoredState<byte[]>(default, hit.RowKey, "", hit.Place)))
             : null;
 
     private static StatePage<TState> PageOf<T, TState>(IndexQuery query, QueryPage<T> page, StoredState<TState>[] found) =>

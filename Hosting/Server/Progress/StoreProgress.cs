@@ -46,7 +46,8 @@ internal sealed class StoreProgress(SiloNodes nodes, Router router, SiloAddresse
         SiloViewMessage?[] views = await Task.WhenAll(stores[0].Formation.Members.Select(async member =>
             nodes.Find(member.Name)?.View() ?? await network.GetViewAsync(member.Name)));
         Dictionary<GroupId, PeerInfo> leaders = views.SelectMany(view => view?.Peers ?? [])
-            .Where(peer => peer.Role == "leader").OrderByDescending(peer => peer.Term).DistinctBy(peer => peer.Group)
+            .Where(peer => peer.Role == ReplicaPhase.Leader.Name)
+            .OrderByDescending(peer => peer.Term).DistinctBy(peer => peer.Group)
             .ToDictionary(peer => new GroupId(peer.Group));
         if (FindProblem() is null) return null;
         await Task.Delay(AllowedLag);

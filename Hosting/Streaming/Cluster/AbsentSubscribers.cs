@@ -65,7 +65,8 @@ internal sealed class AbsentSubscribers(
            from grain in silo.Grains
            from property in grain.Value.Properties
            where property.Key.StartsWith(WellKnownGrainTypeProperties.BindingPrefix, StringComparison.Ordinal)
-               && property.Key.EndsWith($".{WellKnownGrainTypeProperties.StreamBindingPatternKey}", StringComparison.Ordinal)
+               && property.Key.EndsWith($".{WellKnownGrainTypeProperties.StreamBindingPatternKey}",
+                   StringComparison.Ordinal)
            select new SubscriberClass($"{grain.Key}", property.Value),
     ];
 }

@@ -35,7 +35,8 @@ internal sealed record ClusterPicture(ClusterStatus Status, IReadOnlyList<GroupO
     /// <summary>How many groups would have no majority if a node stopped.</summary>
     public int CountNeeding(NodeName node) => Status.Members.Count(group => group.Descriptor.Group != GroupId.Meta
         && !group.Descriptor.HasMajority(other => other != node
-            && group.Replicas.Any(replica => replica.Node == other && replica.Role is "leader" or "follower")));
+            && group.Replicas.Any(replica => replica.Node == other
+                && replica.Phase is ReplicaPhase.Leader or ReplicaPhase.Follower)));
 
     /// <summary>Predicts the controller's refusal of a drain; null if the other nodes can take the replicas.</summary>
     public string? WhyNoDrain(NodeName node)

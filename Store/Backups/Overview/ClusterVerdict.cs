@@ -66,7 +66,7 @@ internal sealed record ClusterVerdict(string Level, string Text)
             return $"{List(down)} {(down.Length == 1 ? "is" : "are")} down, and all keys are still served: start "
                 + $"{(down.Length == 1 ? "it" : "them")} again, or add a silo to take the replicas.";
         }
-        if (cluster.Status.Replicas.FirstOrDefault(replica => replica.Role == "failed") is { } failed)
+        if (cluster.Status.Replicas.FirstOrDefault(replica => replica.Phase == ReplicaPhase.Failed) is { } failed)
             return $"The replica of {failed.Group} on {failed.Node} has failed ({failed.Reason}): restart that silo.";
         if (cluster.Nodes is null)
             return WarningOfOverload(cluster.Status) ?? "The controller does not answer, so nothing is repaired: check the silos that hold g0.";

@@ -35,7 +35,8 @@ public sealed class PatchTests
     [Theory]
     [InlineData((byte)PatchVerdict.Refused, AnswerStatus.Mismatch, AnswerStatus.Mismatch)]
     [InlineData((byte)PatchVerdict.Deferred, AnswerStatus.Busy, AnswerStatus.Committed)]
-    internal void A_refused_patch_stays_refused_and_a_deferred_one_does_not(byte verdict, AnswerStatus first, AnswerStatus retry)
+    internal void A_refused_patch_stays_refused_and_a_deferred_one_does_not(byte verdict, AnswerStatus first,
+        AnswerStatus retry)
     {
         TestGroup group = GroupWithBase(FeatureLevel.Patches);
         (SessionId session, byte[] judged) = (group.Open(), Convert.FromHexString(Sample));

@@ -87,7 +87,8 @@ public sealed class IncrementTests
         new TestClient(group).Write(Operation.Transaction([], new StoreTransaction(null!).Put("k", new byte[1 << 20]).Writes));
         (SessionId session, var batch) = (group.Open(), new CommandBatchWriter());
         for (ulong i = 1; i <= 6; i++)
-            batch.Add(session, i, 1, Operation.Transaction([], new StoreTransaction(null!).Renew("k", Seconds((int)i)).Writes));
+            batch.Add(session, i, 1, Operation.Transaction([], new StoreTransaction(null!).Renew("k",
+                Seconds((int)i)).Writes));
         group.Apply(batch.ToArray());
         Assert.Equal(Seconds(4), group.Row("k").Version.TimeLeft);
         group.Apply(batch.ToArray());

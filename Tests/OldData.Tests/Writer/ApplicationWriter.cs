@@ -38,7 +38,8 @@ internal sealed class ApplicationWriter(string release, string folder)
         await StopAsync(silos);
     }
 
-    /// <summary>The silos replace this cluster as its standby, which leaves a lineage and the records of both.</summary>
+    /// <summary>The silos replace this cluster as its standby, which leaves a lineage and the records of
+    /// both.</summary>
     private async Task RunFormerClusterAsync()
     {
         await File.WriteAllTextAsync(

@@ -81,7 +81,8 @@ public sealed class WaitingCallTests : IAsyncLifetime
     public Task A_bundle_whose_write_cannot_commit_ends_without_reporting_it_as_applied() =>
         WhileNothingCommitsAsync(async server =>
         {
-            BundleReplyMessage reply = await server.ExecuteAsync((byte)RequestKind.Write, [Group.Value], [OpenSession()]);
+            BundleReplyMessage reply = await server.ExecuteAsync((byte)RequestKind.Write, [Group.Value],
+                [OpenSession()]);
             Assert.Null(Assert.Single(reply.Answers));
             GroupReply late = await server.CollectAsync(reply.Ticket, 0);
             Assert.NotEqual(GroupReplyStatus.Answered, late.Status);

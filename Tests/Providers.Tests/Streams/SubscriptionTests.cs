@@ -133,8 +133,8 @@ public sealed class SubscriptionTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    /// <param name="isPubSubOld">Whether the silo, like one without the provider, changes subscriptions without writing a
-    /// row.</param>
+    /// <param name="isPubSubOld">Whether the silo, like one without the provider, changes subscriptions without
+    /// writing a row.</param>
     private async Task StartAsync(bool isPubSubOld = false)
     {
         _cluster = SharedCluster.Build(1, silo =>

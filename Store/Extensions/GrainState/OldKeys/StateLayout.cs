@@ -78,7 +78,8 @@ internal sealed class StateLayout(
         }
     }
 
-    /// <summary>Like <see cref="RequireMovedAsync"/>, but writes nothing if the service has never had a state.</summary>
+    /// <summary>Like <see cref="RequireMovedAsync"/>, but writes nothing if the service has never had a
+    /// state.</summary>
     /// <param name="consistency">How to find out whether there is work.</param>
     public async Task MoveAnyAsync(CancellationToken token, Consistency consistency = default)
     {

@@ -13,7 +13,8 @@ internal sealed record BackupSection(ReadOnlyMemory<byte> Start, long? PassedMil
 /// <summary>One backup of a chain.</summary>
 /// <param name="Pages">Its own rows and deletions; see <see cref="IBackup.ReadPagesAsync"/>.</param>
 /// <param name="Sections">In key order. The first begins with the empty key.</param>
-internal sealed record BackupLink(IAsyncEnumerable<ArraySegment<BackupRow>> Pages, IReadOnlyList<BackupSection> Sections);
+internal sealed record BackupLink(IAsyncEnumerable<ArraySegment<BackupRow>> Pages,
+    IReadOnlyList<BackupSection> Sections);
 
 /// <summary>Combines a full backup and the later backups of changes, with one page of each in memory.</summary>
 internal static class BackupChain

@@ -172,7 +172,8 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
         if (admission.ReplacesDisk(joining, node.Now))
         {
             registry.SetNode(registry.Nodes[joining.Name].Row with { Intent = NodeIntent.Removed }, node.Now);
-            Note($"{joining.Name}: refill it, because it has come back with an empty disk", pass: [], LogLevel.Information);
+            Note($"{joining.Name}: refill it, because it has come back with an empty disk", pass: [],
+                LogLevel.Information);
         }
         if (admission.RefusalOf(joining, node.Now) is { } refusal)
         {

@@ -9,8 +9,8 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <remarks>
 /// Its reader refuses unknown bytes, so never add a field. Delete the files named Old* when
-/// <see cref="FeatureLevel.Floor"/>
-/// reaches <see cref="FeatureLevel.NamedMessages"/>; <see cref="OldFramePeers"/> says what must take its place.
+/// <see cref="FeatureLevel.Floor"/> reaches <see cref="FeatureLevel.NamedMessages"/>;
+/// <see cref="OldFramePeers"/> says what must take its place.
 /// </remarks>
 internal static partial class OldControlFrame
 {

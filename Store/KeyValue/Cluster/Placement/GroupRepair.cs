@@ -98,7 +98,8 @@ internal sealed class GroupRepair(PlacementPass pass)
 
     /// <summary>Removes a learner that does not catch up, since it would block other moves.</summary>
     private void GiveUp(ModelGroup group, ReplicaPlacement learner, string reason) =>
-        pass.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, learner.Id, reason) { GaveUpOn = learner.Node });
+        pass.Take(new RemoveReplicaDecision(group.Group, group.Descriptor.ConfigVersion, learner.Id, reason)
+            { GaveUpOn = learner.Node });
 
     private void Promote(
         ModelGroup group, ReplicaPlacement learner, ReplicaPlacement? leaving, ReplicaPlacement[] voters)

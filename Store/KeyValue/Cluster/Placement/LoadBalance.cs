@@ -18,7 +18,8 @@ internal sealed class LoadBalance(PlacementPass pass)
 
     /// <summary>The nodes that could take a replica of the group off this one.</summary>
     public static IEnumerable<PassNode> Takers(PlacementPass pass, ModelGroup group, PassNode from) =>
-        pass.Targets.Where(to => to.HasSpareSpace && !pass.IsSlow(to) && to.Name != group.GaveUpOn && pass.CanMove(group, from, to));
+        pass.Targets.Where(to => to.HasSpareSpace && !pass.IsSlow(to) && to.Name != group.GaveUpOn
+            && pass.CanMove(group, from, to));
 
     private bool TryTransfer(PassNode from)
     {

@@ -30,7 +30,8 @@ internal sealed class LoadSplits(PlacementPass pass)
             string reason = group.Load.NeedsCore
                 ? $"it fills a core of {node.Name}, which has idle ones"
                 : $"other nodes can then share the load of {node.Name}";
-            pass.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason) { Cause = SplitCause.Load });
+            pass.Take(new SplitDecision(group.Group, group.Descriptor.RangeVersion, key, reason)
+                { Cause = SplitCause.Load });
             split.Add(group);
         }
     }

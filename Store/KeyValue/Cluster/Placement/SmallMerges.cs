@@ -38,7 +38,8 @@ internal sealed class SmallMerges(PlacementPass pass)
         ModelGroup[] stuck = pass.Options.MergeBytes > 0 ? [] :
         [
             .. FindNeighbours().Where(pair => IsLongEmpty(pair.Left) && IsLongEmpty(pair.Right)
-                && (pair.Right.SplitCause == SplitCause.Person || pass.Options.ForbidsMerges)).Select(pair => pair.Left),
+                && (pair.Right.SplitCause == SplitCause.Person || pass.Options.ForbidsMerges))
+                .Select(pair => pair.Left),
         ];
         if (stuck.Length < ManyGroups) yield break;
         yield return $"{stuck.Length} groups have no key, and do not merge by themselves. Merge each with a command like "

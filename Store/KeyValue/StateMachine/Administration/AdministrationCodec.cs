@@ -83,7 +83,8 @@ internal static class AdministrationCodec
             buffer.Texts(balance.UnderWay);
             buffer.Texts(balance.Recent);
             if (balance.Ages is { } ages) buffer.Varint((ulong)ages.Count);
-            foreach (TimeSpan age in balance.Ages ?? []) buffer.UInt32((uint)Math.Clamp(age.TotalSeconds, 0, uint.MaxValue));
+            foreach (TimeSpan age in balance.Ages ?? [])
+                buffer.UInt32((uint)Math.Clamp(age.TotalSeconds, 0, uint.MaxValue));
         }
         if (answer.Recovery is { } plan)
         {
@@ -166,7 +167,9 @@ internal static class AdministrationCodec
                 if (recover.Group is { } group) buffer.Varint(group.Value);
                 if (recover.Consent is { } consent) buffer.Text(consent);
                 break;
-            case FinishUpgradeRequest { Level: > FeatureLevel.Release040 } finish: buffer.Byte((byte)finish.Level); break;
+            case FinishUpgradeRequest { Level: > FeatureLevel.Release040 } finish:
+                buffer.Byte((byte)finish.Level);
+                break;
         }
     }
 

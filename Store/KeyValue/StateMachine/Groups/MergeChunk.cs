@@ -6,8 +6,8 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="TotalBytes">The length of the whole content.</param>
 /// <param name="Checksum">The CRC-32C of the whole content.</param>
 /// <param name="Data">Not empty, at most <see cref="MaxDataBytes"/>. Never changed.</param>
-internal sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long OffsetBytes, long TotalBytes, uint Checksum,
-    ReadOnlyMemory<byte> Data)
+internal sealed record MergeChunk(MergeId Merge, GroupDescriptor Source, long OffsetBytes, long TotalBytes,
+    uint Checksum, ReadOnlyMemory<byte> Data)
 {
     /// <summary>The size limit of the whole content. A larger group cannot be the source of a merge.</summary>
     internal const int MaxTotalBytes = 8 << 20;

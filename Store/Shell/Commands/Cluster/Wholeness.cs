@@ -74,7 +74,8 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
     private IEnumerable<string> ProblemsOf(GroupReplicas members)
     {
         GroupId group = members.Descriptor.Group;
-        if (members.Replicas.Where(replica => replica.Role == "leader").MaxBy(r => r.Term) is not { } leader)
+        if (members.Replicas.Where(replica => replica.Phase == ReplicaPhase.Leader).MaxBy(r => r.Term)
+            is not { } leader)
         {
             yield return $"{group} has no leader";
             yield break;
@@ -87,7 +88,8 @@ internal sealed class Wholeness(IReadOnlyList<string> silos)
                 null => "is not open",
                 { Role: "failed" } replica => $"has failed: {replica.Reason}",
                 _ when place.Role != ReplicaRole.Voter => "is being added or removed",
-                var replica when replica.Role is not ("leader" or "follower") || replica.Term != leader.Term =>
+                var replica when replica.Phase is not (ReplicaPhase.Leader or ReplicaPhase.Follower)
+                    || replica.Term != leader.Term =>
                     "does not follow the leader",
                 var replica when replica.Applied < committed => "is catching up",
                 _ => null,

@@ -70,7 +70,8 @@ internal sealed class JsonRowReader(TextReader text) : IRowReader
         }
         catch (JsonException exception)
         {
-            throw new BadLineException($"not JSON, at byte {exception.BytePositionInLine + 1}", exception.LineNumber + 1);
+            throw new BadLineException($"not JSON, at byte {exception.BytePositionInLine + 1}",
+                exception.LineNumber + 1);
         }
     }
 

@@ -12,7 +12,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Tells Json.NET how to write and read a state so that every stored member gets its value back.</summary>
 /// <param name="resolver">The application's resolver, whose contracts are completed.</param>
 /// <param name="reads">Whether the contracts are for reading or for writing.</param>
-/// <param name="warn">Hears of a constructor that throws. Null for a trial; see <see cref="JsonNet.ReadTrial"/>.</param>
+/// <param name="warn">Hears of a constructor that throws. Null for a trial; see
+/// <see cref="JsonNet.ReadTrial"/>.</param>
 internal sealed class StateContracts(IContractResolver resolver, JsonSerializerSettings settings, bool reads,
     Action<Type, Exception>? warn = null) : DefaultContractResolver
 {
