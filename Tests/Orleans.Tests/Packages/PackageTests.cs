@@ -97,7 +97,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.NotEmpty(orleans);
         // An alpha is needed in exactly its tested version.
         Assert.All(orleans, needed =>
-            Assert.Matches(@"^\[[0-9.]+(-alpha\.\d+\]|, 11\.0\.0-0\))$", needed.Attribute("version")!.Value));
+            Assert.Matches(@"^\[[0-9.]+(-alpha\.\d+\]|, 11\.0\.0-a\))$", needed.Attribute("version")!.Value));
     }
 
     [Fact]
