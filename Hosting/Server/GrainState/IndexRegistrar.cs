@@ -8,7 +8,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Makes the catalog's indexes and recorders cover all kinds of states with their class.</summary>
 /// <remarks>
 /// A writer first notes its kind's class, and then looks for indexes. A silo first adds its index, and then looks for
-/// kinds. So at least one of the two sees the other.
+/// kinds. So at least one of the two sees the other. That silo may stall or die before it looks, so every silo
+/// that builds the index looks too.
 /// </remarks>
 internal sealed partial class IndexRegistrar(
     SiloStates states, IHostApplicationLifetime lifetime, ILogger<IndexRegistrar> logger)
@@ -55,6 +56,13 @@ internal sealed partial class IndexRegistrar(
     /// <summary>Whether a class without rules needs no <see cref="PrepareWriteAsync"/> any more.</summary>
     public bool IsPrepared(Type stateClass, StateKind kind) => _kinds.IsDone((stateClass, kind));
 
+    /// <summary>Must come before a build, or the index could get ready without the states of a new kind.</summary>
+    public async Task CoverAllKindsAsync(IndexShape shape, CancellationToken token)
+    {
+        if (await states.FindRulesAsync(shape.Class, token) is { } rules)
+            await CoverAsync(shape, await states.Classes.KindsOfAsync(rules.Class, token));
+    }
+
     /// <summary>Logs the end of a build.</summary>
     /// <param name="index">As it is after a page.</param>
     public void Report(StoredIndex? index)
@@ -81,6 +89,8 @@ internal sealed partial class IndexRegistrar(
             await new RecorderKeeper(Rows).CoverAsync(name, [kind.Prefix], default);
         IndexShape[] shapes = [.. catalog.Indexes.Select(index => index.Shape).Where(shape => shape.Class == name).Distinct()];
         foreach (IndexShape shape in shapes) await CoverAsync(shape, [kind.Prefix]);
+        foreach (IndexShape shape in shapes.Where(shape => catalog.Find(shape) is { Stage: IndexStage.Building }))
+            await CoverAllKindsAsync(shape, default);
         foreach (IndexShape shape in shapes) await BeginBuildAsync(shape);
     }
 

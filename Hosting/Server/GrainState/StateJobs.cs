@@ -58,14 +58,15 @@ internal sealed class IndexJob(SiloStates states) : StateJob("indexes", states)
         if (catalog.NeedsUpkeep) await TryAloneAsync("catalog", Rows.Catalog.KeepUpAsync, token);
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
             if (await States.FindKeeperAsync(due, token) is not null && await States.HasAllAsync(token))
-                await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due.Id, holding), token);
+                await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due, holding), token);
         States.Rollout.RequireWritable(catalog);
         if (waiting.FirstOrDefault() is { } shape) throw new JobWaitsException(IndexRegistrar.ExplainWait(shape));
     }
 
-    private async Task BuildAsync(long id, CancellationToken token)
+    private async Task BuildAsync(StoredIndex due, CancellationToken token)
     {
-        while ((await Rows.Catalog.KeepUpAsync(token)).Find(id) is { Stage: IndexStage.Building } index
+        await States.Indexes.CoverAllKindsAsync(due.Shape, token);
+        while ((await Rows.Catalog.KeepUpAsync(token)).Find(due.Id) is { Stage: IndexStage.Building } index
             && await States.FindKeeperAsync(index, token) is { } keeper)
             States.Indexes.Report(await keeper.BuildPageAsync(token));
     }

@@ -32,6 +32,24 @@ public sealed class LateRuleTests
     }
 
     [Fact]
+    public async Task The_builder_covers_a_kind_that_the_silo_which_added_the_index_has_missed()
+    {
+        _rules = silo => silo.AddStateIndex<User>("age", user => user.Age);
+        await using InProcessTestCluster cluster = await StartAsync();
+        StateAddress first = await WriteAsync("Default", "first", new() { Age = 5 });
+        await WriteAsync("Default", "second", new() { Age = 5 });
+        StateRows rows = Silo.GetRequiredService<SiloStates>().Rows;
+        StoredIndex old = Assert.Single((await rows.Catalog.ReadAsync(default)).Indexes);
+
+        // This is what a silo leaves that dies just after it has added an index with an outdated list of kinds.
+        await rows.Catalog.ChangeAsync(catalog => catalog.Drop(old).Add(old.Shape, [first.Kind.Prefix]), default);
+
+        await Wait.UntilAsync(async () =>
+            (await rows.Catalog.ReadAsync(default)).Find(old.Shape) is { Stage: IndexStage.Ready });
+        Assert.Equal(2, await Silo.GetRequiredService<IGrainStates>().Index<User>("age").FindAllAsync(5).CountAsync());
+    }
+
+    [Fact]
     public async Task A_silo_without_the_index_adds_a_new_kind_of_states_to_it()
     {
         _rules = silo => silo.AddStateIndex<User>("email", user => user.Email, unique: true);

@@ -92,6 +92,7 @@ internal sealed class SimulatedGrain(StateWorld world, StateAddress address, Ran
     /// <summary>Reads and writes under the old key as a silo of 0.7.0 does, whose write may meet the move.</summary>
     private async Task WriteOldAsync(SimulatedSilo silo, StateRows rows)
     {
+        await world.PrepareAsync(rows, address.Kind);
         byte[] key = StateWorld.OldKeyOf(address);
         StoredRecord? record = await rows.Records.ReadAsync(key, default);
         if (world.IsUpgraded) return;

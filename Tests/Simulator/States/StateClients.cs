@@ -141,6 +141,13 @@ internal sealed class StateClients(StateWorld world, Random random)
     {
         while (Array.Find((await rows.Catalog.KeepUpAsync(default)).Indexes, one => one.Stage == IndexStage.Building) is { } due)
         {
+            if ((due.Shape == Person.ByTeam || due.Shape == Person.ByEmail) && world.Kinds.Except(due.Kinds).Any()
+                && rows.Catalog.Known.Find(due.Shape)?.Id == due.Id)
+            {
+                // As a silo does, because the one that has added the index may not have looked for new kinds yet.
+                await new IndexAdder(rows).AddAsync(due.Shape, world.Kinds, creates: false, default);
+                continue;
+            }
             StoredIndex? built = await SimulatedSilo.KeeperOf(rows, due).BuildPageAsync(default);
             if (built?.Stage == IndexStage.Failed) world.Violation($"a build has failed: {built.Problems[0]}");
             world.Count("built indexes");
