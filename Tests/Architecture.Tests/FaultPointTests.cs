@@ -105,7 +105,7 @@ public sealed partial class FaultPointTests
                 $"Tests/safety.md has no rule '{row[2]}'");
             string point = row[1].Trim('`');
             string test = row[^1].Trim('`');
-            string finds = $@"public void {test}\(\) => Mutation\.IsFound\(\s*FaultPoint\.{point},";
+            string finds = $@"public void {test}\([^)]*\) => Mutation\.IsFound\(\s*FaultPoint\.{point},";
             Assert.True(Regex.IsMatch(tests, finds), $"no test {test} finds {point}");
         }
     }
