@@ -98,13 +98,14 @@ public sealed class UpgradeTests
     }
 
     [Theory]
-    [InlineData(new byte[] { 1, 0, 15 })]
-    [InlineData(new byte[] { 1, 0, 15, FeatureLevel.Floor })]
-    public void The_tool_of_an_earlier_version_leaves_the_way_back_open(byte[] finish)
+    [InlineData(new byte[] { 1, 0, 15 }, "This client is too old for the cluster")]
+    [InlineData(new byte[] { 1, 0, 15, FeatureLevel.Floor }, "formats 0.7.0: kept for")]
+    public void The_tool_of_an_earlier_version_leaves_the_way_back_open(byte[] finish, string answer)
     {
         RestartAll(options => options);
         Assert.True(AdministrationCodec.TryDecodeRequest(finish, out AdministrationRequest released));
-        Assert.StartsWith("formats 0.7.0: kept for", _cluster.Complete(released).Text);
+        Assert.StartsWith(answer, _cluster.Complete(released).Text);
+        Assert.StartsWith("formats 0.7.0: kept for", Status);
     }
 
     [Fact]
