@@ -42,6 +42,8 @@ internal sealed partial class LineageRun
             _world.Require(!isEarlier || !region.ReadKeys().Overlaps(owner.Keys.Except(moment.Keys)), $"{region} has later writes");
             Succeed(from, region, moment.Keys, owner.IsOfPromotion);
         }
+        // A store has one successor, and the model cannot know which of two restores has claimed it first.
+        if (added.Count(region => region.Serves) > 1) _successors.Remove(from);
         return true;
     }
 
