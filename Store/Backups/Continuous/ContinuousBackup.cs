@@ -124,7 +124,11 @@ internal sealed class ContinuousBackup(
         LogStatus status = record.Log is { } known && record.Place == place.Describe(folder) ? known with { IsIdle = false } : new();
         record = record with { Writer = silo, Place = place.Describe(folder), Attempted = Time.GetUtcNow(), Log = status, Chains = null };
         if (!await BackupRecords.Schedule.TryWriteAsync(client, stored, record, token)) return false;
-        var log = new SegmentLog(place, folder, readKey) { MaxRequestBytes = settings.MaxRequestBytes };
+        var log = new SegmentLog(place, folder, readKey)
+        {
+            MaxRequestBytes = settings.MaxRequestBytes,
+            Verified = status.Verified ?? VerifiedFiles.None,
+        };
         (Record, _turn) = (record, new ShippingTurn(record.Store, log,
             new SegmentShipper(client, log, record.Store, Folder, settings, events), new LogKeeper(log, settings, Time, events, record.Log)));
         _idle.Wake();
@@ -163,8 +167,9 @@ internal sealed class ContinuousBackup(
         else await shipped.Cut.DisposeAsync();
         // Preparing would abort the upload of a silo that is only slow, so it waits until this silo has shown that it is faster.
         if (!turn.IsPrepared && !shipped.IsForFull && turn.Keeper.MayTakeFull) await PrepareAsync(turn, mayCreate: false, token);
-        // A planned switch relies on the word that the log is complete.
-        if (turn.Shipper.IsComplete && !Record!.Log!.IsComplete) await turn.Keeper.CheckNowAsync(() => RenewIfDueAsync(token), token);
+        // A planned switch relies on the word that the log is complete. That check would interrupt a verification.
+        if (turn.Shipper.IsComplete && !Record!.Log!.IsComplete && !turn.Keeper.AwaitsVerification)
+            await turn.Keeper.CheckNowAsync(() => RenewIfDueAsync(token), token);
         turn.Keeper.Continue();
 
         if (IsUrgent || Retirement is not null) _idle.Wake();

@@ -23,7 +23,7 @@ internal sealed class LogChecker
     private long? _listedAt, _checkedUpTo;
     private BackupHead? _lastChecked;
     private long _rounds;
-    private bool _hasFailed;
+    private bool _hasFailed, _hasVerifiedWay;
 
     /// <param name="excluded">The last silo's <see cref="Excluded"/>.</param>
     public LogChecker(SegmentLog log, LogSettings settings, TimeProvider time, string? excluded, Action<string> warn)
@@ -33,8 +33,8 @@ internal sealed class LogChecker
         foreach (LogFile file in _mayReturn.Select(name => LogFile.Of(new PlacedFile(name, 0))).OfType<LogFile>()) log.Index.Exclude(file);
     }
 
-    /// <summary>The last cut that was read back; null if there is none, or the index still lacks the older files.</summary>
-    public LogStamp? Checked => _listedAt is null ? null : _lastChecked?.Log;
+    /// <summary>The last cut that was read back; null until the files of earlier shippers have been verified.</summary>
+    public LogStamp? Checked => _hasVerifiedWay ? _lastChecked?.Log : null;
 
     /// <inheritdoc cref="LogStatus.Excluded"/>
     public string? Excluded => Index.Where(file => !Index.IsUsable(file) && !IsBeginning(file)) is [_, ..] files
@@ -58,6 +58,8 @@ internal sealed class LogChecker
             await _log.ListRecentAsync(token);
         }
         await ReadBackAsync(() => default, token);
+        if (!_settings.Faults.Has(FaultPoint.UnverifiedFileTrusted)) await VerifyWayAsync(token);
+        _hasVerifiedWay = true;
         bool probes = looks && !_settings.Faults.Has(FaultPoint.UnreadableFileTrusted);
         if (probes) await ProbeInTurnAsync(token);
         foreach (LogFile file in Index.Suspects().OrderByDescending(file => (file.Kind, file.To)).Take(SuspectsPerRound))
@@ -105,6 +107,13 @@ internal sealed class LogChecker
             }
             await onProgress();
         }
+    }
+
+    /// <summary>Reads back the files that a restore of the last cut would use, unless a silo has done so.</summary>
+    private async Task VerifyWayAsync(CancellationToken token)
+    {
+        foreach (LogFile file in Index.FindWay(Index.Tip) ?? [])
+            if (_log.IsUnverified(file) && await VerifyAsync(file, token) is not null) _log.RecordVerified(file);
     }
 
     /// <summary>The oldest link comes first, because a merge soon checks those between the latest segments.</summary>

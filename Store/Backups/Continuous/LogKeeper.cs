@@ -1,3 +1,4 @@
+using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Backups;
@@ -30,6 +31,9 @@ internal sealed class LogKeeper : IAsyncDisposable
     private long _fullEndedAt;
     private LogStatus _status;
 
+    // Saves a search of the index in each second. Every round of checks resets it.
+    private volatile bool _hasVerifiedFull;
+
     /// <param name="status">What the last silo knew.</param>
     public LogKeeper(SegmentLog log, LogSettings settings, TimeProvider time, ILogEvents events, LogStatus status)
     {
@@ -42,10 +46,21 @@ internal sealed class LogKeeper : IAsyncDisposable
     {
         get
         {
-            bool isWhole = _log.Index.IsWhole;
-            lock (_lock) return _status with { AwaitsFull = !isWhole, Break = isWhole ? null : _status.Break };
+            (bool isWhole, bool isVerified) = (_log.Index.IsWhole, HasVerifiedFull());
+            lock (_lock)
+            {
+                return _status with
+                {
+                    AwaitsFull = !(isWhole && isVerified),
+                    Break = isWhole ? null : _status.Break,
+                    Verified = _log.Verified,
+                };
+            }
         }
     }
+
+    /// <summary>Whether the latest cut builds only on full backups that nobody has read back yet.</summary>
+    public bool AwaitsVerification => _log.Index.IsWhole && !HasVerifiedFull();
 
     /// <summary>Why the last full backup of the store has failed; null if it has not.</summary>
     public Exception? FullFailure { get; private set; }
@@ -97,8 +112,18 @@ internal sealed class LogKeeper : IAsyncDisposable
         _checks.Dispose();
     }
 
+    private bool HasVerifiedFull()
+    {
+        (LogIndex index, long full) = (_log.Index, _log.Verified.Full);
+        return _hasVerifiedFull = index.IsWhole && (_hasVerifiedFull
+            || _settings.Faults.Has(FaultPoint.UnverifiedFileTrusted)
+            || (index.EndingAt(full) is [.., { Kind: LogFileKind.Full }]
+                && index.FindWay(index.Tip, full) is not null));
+    }
+
     private async Task CheckAsync(CancellationToken token)
     {
+        _hasVerifiedFull = false;
         try
         {
             string? warning = _status.Warning;

@@ -12,6 +12,12 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     /// <summary>A long log is listed less often, so that listing it costs about the same in each hour.</summary>
     private static readonly TimeSpan PausePerFile = TimeSpan.FromMilliseconds(5);
 
+    private readonly Lock _lock = new();
+
+    // The files that AddVerifiedAsync is writing or reading back.
+    private readonly HashSet<string> _unfinished = [];
+    private VerifiedFiles _verified = VerifiedFiles.None;
+
     public IBackupPlace Place => place;
 
     public string Folder => folder;
@@ -30,6 +36,12 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     /// <summary>The longest segment for such a server. It is held in memory, and sent in one request.</summary>
     public int MaxRequestBytes { get; init; } = DefaultMaxRequestBytes;
 
+    public VerifiedFiles Verified
+    {
+        get => Volatile.Read(ref _verified);
+        init => _verified = value;
+    }
+
     private string MarkerName => $"{folder}log/promoted";
 
     /// <summary>The logs among the files of a place.</summary>
@@ -44,6 +56,17 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     ];
 
     public override string ToString() => place.Describe($"{folder}log");
+
+    /// <summary>Whether a file has not been read back, and this object is not about to do that.</summary>
+    public bool IsUnverified(LogFile file)
+    {
+        lock (_lock) return !_verified.Covers(file) && !_unfinished.Contains(file.File.Name);
+    }
+
+    public void RecordVerified(LogFile file)
+    {
+        lock (_lock) _verified = _verified.With(file);
+    }
 
     public Task ListAsync(CancellationToken token) => Index.RefreshAsync(async () =>
     {
@@ -178,6 +201,7 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
     {
         string name = LogFile.NameOf(folder, kind, from, head.Log!.Position);
         LogFile file = LogFile.Of(new PlacedFile(name, 0))!;
+        lock (_lock) _unfinished.Add(name);
         try
         {
             (LogFile File, long Rows)? added = await TryAddAsync(kind, from, head, rows, onWritten, token);
@@ -191,6 +215,10 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
             // The file may be in the destination although this call has failed. If a listing finds it, the checker verifies it.
             Index.Suspect(file);
             throw;
+        }
+        finally
+        {
+            lock (_lock) _unfinished.Remove(name);
         }
     }
 
@@ -213,6 +241,7 @@ internal sealed class SegmentLog(IBackupPlace place, string folder, Func<BackupK
             await RemoveAsync(file, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             throw;
         }
+        RecordVerified(file);
         Index.Remove(file);
         Index.Add(file);
     }

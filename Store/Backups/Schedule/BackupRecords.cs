@@ -63,8 +63,11 @@ internal sealed record LogStatus
 
     public long Bytes { get; init; }
 
-    /// <summary>Whether the latest cut cannot be restored until a full backup is complete.</summary>
+    /// <summary>Whether the latest cut cannot be restored until a full backup is written and verified.</summary>
     public bool AwaitsFull { get; init; }
+
+    /// <summary>Null after a silo of 0.7.0 has shipped, so the next shipper verifies the files again.</summary>
+    public VerifiedFiles? Verified { get; init; }
 
     /// <summary>Whether the store is sealed, and the destination has all its writes.</summary>
     public bool IsComplete { get; init; }

@@ -816,6 +816,9 @@ internal enum FaultPoint
     /// <summary>Only small uploads are probed. Breaks: no kind of upload overwrites a segment.</summary>
     PartsNotProbed,
 
+    /// <summary>A dead shipper's files count unread. Breaks: a good backup can be restored.</summary>
+    UnverifiedFileTrusted,
+
     /// <summary>An unreadable store is skipped. Breaks: a restore skips only replaced stores.</summary>
     UnreadableStoreIgnored,
 

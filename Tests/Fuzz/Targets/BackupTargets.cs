@@ -107,6 +107,7 @@ internal sealed class BackupTextTarget : FuzzTarget
             Failure = new BackupFailure("BadKey", "why", 2),
             NotRemoved = new RefusedRemoval(3, "why"),
             Chains = [new ChainSummary(default, default, 1, 2)],
+            Log = new LogStatus { Verified = new VerifiedFiles(1, 2, 3) },
         }).ToArray(),
         BackupRecords.Standby.Encode(new StandbyRecord(Guid.Empty) { Cut = Guid.Empty, Target = 3 }).ToArray(),
         BackupRecords.Retirement.Encode(new RetirementRecord(IsReplaced: true)).ToArray(),
