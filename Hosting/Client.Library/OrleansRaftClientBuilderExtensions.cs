@@ -66,14 +66,4 @@ public static class OrleansRaftClientBuilderExtensions
             new GatewayHostList(list, services.GetRequiredService<IOptions<GatewayOptions>>()));
         return builder.UseOrleansRaftSecurity();
     }
-
-    /// <summary>Connects to the cluster through the silos that are listed in its database. The silos must run with
-    /// <c>--clustering postgresql</c>.</summary>
-    /// <param name="connectionString">A connection string for Npgsql.</param>
-    public static IClientBuilder UseGatewaysOfDatabase(this IClientBuilder builder, string connectionString) =>
-        builder.UseOrleansRaftSecurity().UseAdoNetClustering((AdoNetClusteringClientOptions options) =>
-        {
-            options.Invariant = "Npgsql";
-            options.ConnectionString = connectionString;
-        });
 }

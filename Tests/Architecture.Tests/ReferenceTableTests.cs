@@ -40,10 +40,9 @@ public class ReferenceTableTests
         ["Migration"] = ["Server", "StackExchange.Redis"],
         ["Migration.Azure"] = ["Migration"],
         ["Aspire.Library"] = [],
-        ["Client"] = ["Client.Library", "Shell", "Backups.S3", "Backups.Azure", "CommandLine"],
-        ["Client.Library"] =
-            ["Grains.Interfaces", "KeyValue", "Common", "Extensions", "Microsoft.Orleans.Client",
+        ["Client"] = ["Client.Library", "Shell", "Backups.S3", "Backups.Azure", "CommandLine",
             "Microsoft.Orleans.Clustering.AdoNet", "Npgsql"],
+        ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Common", "Extensions", "Microsoft.Orleans.Client"],
     };
 
     public static TheoryData<string> Projects => [.. Allowed.Keys];

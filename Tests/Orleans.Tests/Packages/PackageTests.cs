@@ -101,6 +101,15 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
+    public void No_package_depends_on_a_database_driver_or_on_ADO_NET() => Assert.DoesNotContain(
+        PackageFiles().SelectMany(file => MetadataOf(file)["dependency"]).Select(one => one.Attribute("id")!.Value),
+        id => id == "Npgsql" || id.EndsWith(".AdoNet", StringComparison.Ordinal));
+
+    [Fact]
+    public void The_installed_tool_has_the_notices_of_the_libraries_that_it_contains() => Assert.Single(
+        Directory.GetFiles(Path.GetDirectoryName(feed.Tool)!, "THIRD-PARTY-NOTICES.txt", SearchOption.AllDirectories));
+
+    [Fact]
     public async Task A_project_sees_its_own_files_in_the_data_directory_and_none_of_the_stores()
     {
         string project = Path.GetFullPath(Path.Combine(feed.AssemblyOf("WebSilo"), "../../../.."));
