@@ -9,6 +9,10 @@ on:
 permissions:
   contents: read
 
+# A package with a known vulnerability fails the restore.
+env:
+  NuGetAudit: true
+
 concurrency:
   group: test-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
@@ -42,10 +46,10 @@ jobs:
       - run: dotnet run --project samples/Demo -c Release --no-build -- kill-one
       - run: dotnet run --project samples/Demo -c Release --no-build -- shards
 
-  # The runner's image has helm, jq and skopeo.
+  # The runner's image has helm, jq, Python and skopeo.
   packages:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, first-tier]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:

@@ -25,11 +25,14 @@ class Feed(http.server.BaseHTTPRequestHandler):
     def do_PUT(self):
         # NuGet sends a form with one file, in chunks.
         form = bytearray()
-        while size := int(self.rfile.readline(), 16):
-            form += self.rfile.read(size + 2)[:-2]
-        self.rfile.readline()
+        if self.headers["Transfer-Encoding"] == "chunked":
+            while size := int(self.rfile.readline(), 16):
+                form += self.rfile.read(size + 2)[:-2]
+            self.rfile.readline()
         if self.headers["X-NuGet-ApiKey"] != api_key:
             return self.answer(403)
+        if not form:
+            return self.answer(400)
         package = form[form.index(b"\r\n\r\n") + 4:form.rindex(b"\r\n--")]
         name = next(name for name in zipfile.ZipFile(io.BytesIO(package)).namelist() if name.endswith(".nuspec"))
         file = pathlib.Path(folder, pathlib.Path(name).name).with_suffix("." + self.path.strip("/"))
