@@ -1,3 +1,4 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
@@ -21,6 +22,10 @@ internal static class KeyQuery
     public static byte[] RequireWritable(byte[] key) => !key.AsSpan().StartsWith("~orleans/"u8)
         ? key
         : throw new Refusal(403, "Reserved", "Keys below ~orleans/ are read-only. Change a state through /v1/state.");
+
+    public static byte[] RequireReadable(byte[] key) => !KeyRingRow.IsSecret(key)
+        ? key
+        : throw new Refusal(403, "Reserved", "The keys of Data Protection are never shown, because they sign logins.");
 
     /// <summary>Scans what is left of a range after a page that has ended with a key.</summary>
     public static IAsyncEnumerable<KeyValueEntry> ScanAsync(

@@ -11,11 +11,14 @@ public sealed partial class KvClient
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<string> GetFormatsAsync(CancellationToken cancellationToken = default)
     {
-        int level = await AwaitLevelAsync(FeatureLevel.First.Number, cancellationToken);
+        int level = await GetLevelAsync(cancellationToken);
         return level <= FeatureLevel.Highest.Number
             ? FeatureLevel.Of(level).Program
             : throw new UpgradeNeededException("The cluster's formats are newer than this client; use a newer one.");
     }
+
+    /// <summary>Asks the cluster for its feature level, and waits until it has settled one.</summary>
+    internal Task<int> GetLevelAsync(CancellationToken token) => AwaitLevelAsync(FeatureLevel.First.Number, token);
 
     /// <summary>
     /// Ends the wait after an upgrade, up to a feature level. A call or setting that came with that level begins with

@@ -1,11 +1,14 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
-/// <summary>Writes the rows that a restore would copy into a file, sorted by family and key.</summary>
+/// <summary>
+/// Writes the rows that a restore would copy into a file, sorted by family and key. The keys of logins are left out.
+/// </summary>
 internal sealed class Exporter(IKeyValueStore store, string path, ITransferFormat format)
 {
     private const int PageRows = 1024;
@@ -22,6 +25,9 @@ internal sealed class Exporter(IKeyValueStore store, string path, ITransferForma
         await target.CompleteAsync();
         return rows;
     }
+
+    private static bool IsExported(ReadOnlySpan<byte> key) =>
+        ReservedKeyTable.IsRestored(key) && !KeyRingRow.IsSecret(key);
 
     private async Task<long> WriteAsync(Stream file, IProgressSink progress, CancellationToken cancellationToken)
     {
@@ -57,7 +63,7 @@ internal sealed class Exporter(IKeyValueStore store, string path, ITransferForma
         long bytes = 0;
         await foreach (KeyValueEntry row in store.ScanAsync(default, default, new ScanOptions(family), token))
         {
-            if (family == ColumnFamily.Default && !ReservedKeyTable.IsRestored(row.Key.Span)) continue;
+            if (family == ColumnFamily.Default && !IsExported(row.Key.Span)) continue;
             keys.Add(row.Key);
             bytes += row.Key.Length + row.Value.Length;
             if (keys.Count < PageRows && bytes < PageBytes) continue;

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using System.Xml.Linq;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
@@ -14,16 +13,8 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Tests that hosts share the keys of Data Protection through the store.</summary>
-public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
+public sealed class DataProtectionTests(EmbeddedSite site) : KeyRingFixture(site)
 {
-    private readonly string _name = Guid.NewGuid().ToString("N");
-
-#pragma warning disable CA1859 // The hosts register the store by this type.
-    private IKeyValueStore Store => site.Cluster.Client;
-#pragma warning restore CA1859
-
-    private string Prefix => $"~orleans/data-protection/{_name}/";
-
     [Fact]
     public async Task Hosts_that_start_together_make_one_key_without_an_expiry_and_read_each_others_data()
     {
@@ -33,23 +24,7 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
         KeyValueEntry row = Assert.Single(await Store.ScanAsync(KeyRange.Prefix(Prefix)).ToListAsync());
         Assert.Null((await Store.ReadAsync(row.Key))!.TimeLeft);
         Assert.All(hosts, host => Assert.All(cookies, cookie => Assert.Equal("ada", host.Unprotect(cookie))));
-        Assert.Throws<CryptographicException>(() => Protector(Host(_name + "-other")).Unprotect(cookies[0]));
-    }
-
-    [Fact]
-    public async Task A_host_that_takes_the_claim_just_after_another_has_stored_a_key_releases_it()
-    {
-        int calls = 0;
-        var late = new KeyRingRepository(() =>
-        {
-            // The first call finds no key, and the second takes the claim.
-            if (++calls == 2) Protector(Host()).Protect("ada");
-            return Store;
-        }, _name, ProviderRuntime.System);
-
-        Assert.Single(late.GetAllElements());
-
-        Assert.Null(await Store.GetTextAsync($"{Prefix}claim"));
+        Assert.Throws<CryptographicException>(() => Protector(Host(Name + "-other")).Unprotect(cookies[0]));
     }
 
     [Fact]
@@ -84,29 +59,12 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
     [Theory]
     [InlineData("text")]
     [InlineData("\u0001\u0002<a")]
-    public async Task A_damaged_row_is_named_and_no_key_is_made_in_its_place(string row)
+    public async Task A_damaged_row_isNamed_and_no_key_is_made_in_its_place(string row)
     {
         await Store.PutAsync($"{Prefix}elements/a", row);
         var failure = Assert.Throws<CryptographicException>(() => Protector(Host()).Protect("ada"));
         Assert.Contains($"{Prefix}elements/a", failure.InnerException!.Message);
         Assert.Equal(1, await Store.CountAsync(KeyRange.Prefix(Prefix)));
-    }
-
-    [Fact]
-    public void A_row_with_random_damage_is_read_or_refused()
-    {
-        var key = XElement.Parse(
-            """<key id="7" xmlns:p="urn:p"><!-- a --><p:value p:secret="true">x &amp; y</p:value></key>""");
-        byte[] valid = KeyRingRepository.Encode(key);
-        Assert.True(XNode.DeepEquals(key, KeyRingRepository.Decode(default, valid)));
-        for (int seed = 0; seed < 2000; seed++)
-        {
-            (Random random, byte[] row) = (new Random(seed), [.. valid]);
-            for (int i = random.Next(3); i >= 0; i--)
-                row[random.Next(row.Length)] = (byte)random.Next(seed % 2 == 0 ? 128 : 256);
-            Exception? failure = Record.Exception(() => KeyRingRepository.Decode(default, row));
-            Assert.True(failure is null or InvalidDataException, $"seed {seed}: {failure}");
-        }
     }
 
     [Theory, Trait(Tier.Name, Tier.Thorough)]
@@ -136,16 +94,6 @@ public sealed class DataProtectionTests(EmbeddedSite site) : IClassFixture<Embed
         data.Delete(recursive: true);
 
         void Add() => builder.Services.AddOrleansRaftView<int>(KeyRange.Prefix("flags/"))
-            .AddDataProtection().PersistKeysToOrleansRaft(_name);
-    }
-
-    private static IDataProtector Protector(IServiceProvider host) => host.GetDataProtector("cookies");
-
-    private ServiceProvider Host(string? name = null, Action<IDataProtectionBuilder>? more = null)
-    {
-        IServiceCollection services = new ServiceCollection().AddSingleton(Store);
-        IDataProtectionBuilder keys = services.AddDataProtection().PersistKeysToOrleansRaft(name ?? _name);
-        more?.Invoke(keys);
-        return services.BuildServiceProvider();
+            .AddDataProtection().PersistKeysToOrleansRaft(Name);
     }
 }

@@ -1,0 +1,63 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Encrypts the stored keys of Data Protection with the current secret. A standby cannot write, so there the job fails
+/// while a promotion would end the logins.
+/// </summary>
+internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, ISecretRollout rollout,
+    BackupSettings backups, StoreClosure closure, IServiceProvider services, ProviderRuntime runtime)
+    : Job("login-keys", TimeSpan.FromSeconds(2))
+{
+    /// <summary>How often the job reads the rows while nothing has changed that it can see without them.</summary>
+    private static readonly TimeSpan ReadPeriod = TimeSpan.FromMinutes(1);
+
+    private (Conditions Conditions, long Time)? _lastSuccess;
+
+    public override bool IsNeeded => secrets.Current is not null || backups.Follow is not null;
+
+    public override bool ServesApplication => false;
+
+    public static void AddTo(IServiceCollection services)
+    {
+        services.TryAddSingleton(ClusterSecret.Missing);
+        services.TryAddSingleton<ISecretRollout, NoRollout>();
+        services.AddSingleton(provider => new KeyRingKeeper(
+            provider.GetRequiredService<ClusterSecret>(), provider.GetRequiredService<ISecretRollout>(),
+            () => provider.GetRequiredService<StoreClosure>().Reason is null
+                ? provider.GetStore()
+                : provider.GetRequiredService<ServingDriver>().Client,
+            token => provider.GetRequiredService<SiloStore>().Client.GetLevelAsync(token),
+            provider.GetRequiredService<ProviderRuntime>()));
+        services.AddSingleton<IKeyRingCipher>(provider => provider.GetRequiredService<KeyRingKeeper>());
+        services.AddSingleton<ISecretUser>(provider => provider.GetRequiredService<KeyRingKeeper>());
+        services.AddJob<KeyRingJob>();
+    }
+
+    public override async Task RunAsync(CancellationToken token)
+    {
+        if (closure.Reason is not null)
+        {
+            if (backups.Follow is not null && await keeper.FindUnreadableAsync(token) is [_, ..] keys)
+                throw new InvalidOperationException($"A promotion would end the logins: {string.Join(". ", keys)}.");
+            return;
+        }
+        var now = new Conditions(rollout.IsEverywhere, services.GetRequiredService<Router>().Routes?.Ranges.Level);
+        if (_lastSuccess is var (last, time) && last == now && runtime.Time.GetElapsedTime(time) < ReadPeriod) return;
+        await keeper.EncryptStoredAsync(token);
+        _lastSuccess = (now, runtime.Time.GetTimestamp());
+    }
+
+    private sealed record Conditions(bool IsSecretEverywhere, int? Level);
+
+    /// <summary>For a silo that has no secret.</summary>
+    private sealed class NoRollout : ISecretRollout
+    {
+        public bool IsEverywhere => false;
+    }
+}
