@@ -45,6 +45,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton(provider => new ClusterName(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
         services.AddSingleton<IStateEditor, RemoteStateEditor>().AddSingleton<IAuditLog, RemoteAuditLog>();
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
+        services.AddSingleton<IKeyRingCipher, RemoteKeyRingCipher>();
         if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton<IConfigurationValidator, NoFailoverWarning>();
         services.AddSingleton<KvGrainShortcut>().AddSingleton<IKvCallPath>(provider => provider.GetRequiredService<KvGrainShortcut>());
         services.AddHostedService<RouteFollower>();

@@ -25,6 +25,8 @@ internal static class CallRules
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);
         if (contract == typeof(IAuditGrain)) return method is nameof(IAuditGrain.Report);
+        if (contract == typeof(IKeyRingGrain))
+            return method is nameof(IKeyRingGrain.Encrypt) or nameof(IKeyRingGrain.Decrypt);
         if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
         if (contract == typeof(IStatesGrain))
             return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Put)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Web;
@@ -87,8 +88,9 @@ internal sealed class KeyRoutes(Backend backend)
     private async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
+        byte[] key = KeyQuery.RequireReadable(KeyOf(call));
         VersionedValue row =
-            await backend.Store.ReadAsync(KeyOf(call), new ReadOptions(Consistency: ConsistencyOf(call)), call.Token)
+            await backend.Store.ReadAsync(key, new ReadOptions(Consistency: ConsistencyOf(call)), call.Token)
             ?? throw Refusal.NotFound("There is no such key.");
         if (row.TimeLeft is { } left)
             call.Response.Headers[TimeLeft.Name] = left.TotalSeconds.ToString("0.###", CultureInfo.InvariantCulture);
@@ -185,6 +187,10 @@ internal sealed record KeyRow(
     string? Key = null, string? KeyBase64 = null, string? Value = null, string? ValueBase64 = null,
         long? Version = null)
 {
-    public static KeyRow Of(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long version) =>
-        new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value), version == 0 ? null : version);
+    /// <remarks>The keys of logins are listed without their values.</remarks>
+    public static KeyRow Of(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long version)
+    {
+        if (KeyRingRow.IsSecret(key.Span)) value = default;
+        return new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value), version == 0 ? null : version);
+    }
 }

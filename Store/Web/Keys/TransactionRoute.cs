@@ -36,7 +36,7 @@ internal static class TransactionRoute
             _ = (condition!.Version, Wire.Bytes("value", condition.Value, condition.ValueBase64)) switch
             {
                 ({ } version, null) => transaction.RequireVersion(key, version),
-                (null, { } value) => transaction.RequireValue(key, value),
+                (null, { } value) => transaction.RequireValue(KeyQuery.RequireReadable(key), value),
                 _ => throw Refusal.BadArgument("A condition has either a version or a value."),
             };
         }

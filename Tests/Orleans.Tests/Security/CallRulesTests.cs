@@ -21,8 +21,8 @@ public sealed class CallRulesTests
     [Fact]
     public void A_data_token_may_call_only_the_client_interfaces_of_the_store()
     {
-        Assert.Equal([nameof(IAuditGrain), nameof(IBundleGrain), nameof(IKvGrain), nameof(IRouterGrain),
-            "IStatesGrain"], StoreMethods
+        Assert.Equal([nameof(IAuditGrain), nameof(IBundleGrain), nameof(IKeyRingGrain), nameof(IKvGrain),
+            nameof(IRouterGrain), "IStatesGrain"], StoreMethods
             .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))
             .Select(method => method.DeclaringType!.Name).Distinct().Order());
         Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
