@@ -15,7 +15,7 @@ internal sealed partial class KeyRingCache(
     /// <summary>Data Protection keeps what it reads for a day, so it must not get a copy that is long out of date.
     /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
