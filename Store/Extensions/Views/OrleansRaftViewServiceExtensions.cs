@@ -11,13 +11,13 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class OrleansRaftViewServiceExtensions
 {
     /// <summary>Registers a <see cref="StoreView{T}"/> of JSON values, which the host loads when it starts.</summary>
-    /// <param name="json">Default: the rules of <c>GetJsonAsync</c>.</param>
+    /// <param name="json">Default: the rules of <c>GetJsonAsync</c>, and a misspelt member is an error.</param>
     /// <inheritdoc cref="AddOrleansRaftView{T}(IServiceCollection, KeyRange, Func{KeyValueEntry, T}, long, object)"/>
     [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
     public static IServiceCollection AddOrleansRaftView<T>(this IServiceCollection services, KeyRange range,
         JsonSerializerOptions? json = null, long maxBytes = StoreViewExtensions.DefaultMaxBytes,
         object? serviceKey = null) =>
-        services.AddOrleansRaftView(range, row => row.AsJson<T>(json)!, maxBytes, serviceKey);
+        services.AddOrleansRaftView(range, row => ViewJson.Parse<T>(row, json), maxBytes, serviceKey);
 
     /// <summary>
     /// Registers a <see cref="StoreView{T}"/>, which the host loads when it starts. If that fails, the host starts

@@ -13,13 +13,13 @@ public static class StoreViewExtensions
     /// <summary>
     /// Loads a range of JSON values into memory, and keeps them up to date until the view is disposed of.
     /// </summary>
-    /// <param name="json">Default: the rules of <c>GetJsonAsync</c>.</param>
+    /// <param name="json">Default: the rules of <c>GetJsonAsync</c>, and a misspelt member is an error.</param>
     /// <inheritdoc cref="OpenViewAsync{T}(IKeyValueStore, KeyRange, Func{KeyValueEntry, T}, long, ILogger, CancellationToken)"/>
     [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
     public static Task<StoreView<T>> OpenViewAsync<T>(this IKeyValueStore store, KeyRange range,
         JsonSerializerOptions? json = null, long maxBytes = DefaultMaxBytes, ILogger? logger = null,
         CancellationToken cancellationToken = default) =>
-        store.OpenViewAsync(range, row => row.AsJson<T>(json)!, maxBytes, logger, cancellationToken);
+        store.OpenViewAsync(range, row => ViewJson.Parse<T>(row, json), maxBytes, logger, cancellationToken);
 
     /// <summary>Loads a range into memory, and keeps it up to date until the view is disposed of.</summary>
     /// <param name="parse">Called once for each new value, with its key. If it throws or returns null, the row is one

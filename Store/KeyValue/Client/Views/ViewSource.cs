@@ -9,6 +9,8 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>What a view copies, and the clock and scheduler on which it runs.</summary>
 internal sealed partial class ViewSource
 {
+    private const int MaxNameBytes = 200;
+
     private readonly ILogger _logger;
     private readonly string _name;
 
@@ -18,7 +20,9 @@ internal sealed partial class ViewSource
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxBytes);
         (Store, Range, MaxBytes) = (store, new KeyRange(range.Start.ToArray(), range.End.ToArray()), maxBytes);
         _logger = logger ?? NullLogger.Instance;
-        _name = $"the keys from {Quote(Encoding.UTF8.GetString(range.Start.Span))}";
+        // Only the store knows how long a key may be, so the bound has not been checked yet.
+        string start = Encoding.UTF8.GetString(range.Start.Span[..Math.Min(range.Start.Length, MaxNameBytes)]);
+        _name = $"the keys from {Quote(start)}{(range.Start.Length > MaxNameBytes ? "..." : "")}";
         var client = store as KvClient;
 #pragma warning disable RS0030 // Another implementation of the store has no clock or scheduler to offer.
         (Time, Scheduler) = (client?.Time ?? TimeProvider.System, client?.Scheduler ?? TaskScheduler.Default);

@@ -25,15 +25,21 @@ internal static class JsonContracts
     public static readonly JsonSerializerOptions PublicSetters =
         Create(modify: null, options => options.PropertyNameCaseInsensitive = true);
 
-    private static readonly JsonSerializerOptions s_anyCase =
-        Create(CompleteForAnyCase, options => options.PropertyNameCaseInsensitive = true);
+    private static readonly JsonSerializerOptions s_exactCase =
+        Create(Complete, options => options.Converters.Add(new EnumNames()));
+
+    private static readonly JsonSerializerOptions s_anyCase = Create(CompleteForAnyCase, options =>
+    {
+        options.PropertyNameCaseInsensitive = true;
+        options.Converters.Add(new EnumNames());
+    });
 
     private static readonly ConditionalWeakTable<Type, JsonSerializerOptions> s_reading = [];
 
     /// <summary>Names match in any case, because <c>{"id":7}</c> would otherwise read as an empty object.</summary>
     public static JsonSerializerOptions ForReading(Type type) => s_reading.GetValue(type, static type =>
     {
-        if (HoldsNodes(type)) return ExactCase;
+        if (HoldsNodes(type)) return s_exactCase;
         try
         {
             return s_anyCase.GetTypeInfo(type).Options;
@@ -41,7 +47,7 @@ internal static class JsonContracts
         catch (InvalidOperationException)
         {
             // Two members differ only in case. If the type has another problem, the serializer reports it.
-            return ExactCase;
+            return s_exactCase;
         }
     });
 
@@ -117,6 +123,17 @@ internal static class JsonContracts
         {
             if (HoldsNodes(member.PropertyType) && member.ObjectCreationHandling is null) Exempt(member);
         }
+    }
+
+    /// <summary>Reads enums by name too, as people write them. An enum's own converter keeps its place.</summary>
+    [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
+    private sealed class EnumNames : JsonConverterFactory
+    {
+        public override bool CanConvert(Type type) =>
+            type.IsEnum && !type.IsDefined(typeof(JsonConverterAttribute), inherit: false);
+
+        public override JsonConverter CreateConverter(Type type, JsonSerializerOptions options) =>
+            new JsonStringEnumConverter().CreateConverter(type, options);
     }
 
     [RequiresUnreferencedCode(JsonValues.NeedsReflection), RequiresDynamicCode(JsonValues.NeedsReflection)]
