@@ -43,6 +43,13 @@ public sealed class RangeConditionTests
         Assert.Equal(("a", "", Digest), (Bytes.Text(stamp.Range.Start.Span), Bytes.Text(stamp.Range.End.Span), Convert.ToHexString(stamp.Digest.Span)));
     }
 
+    [Fact]
+    public void A_stamp_may_have_blanks_around_it_but_not_within()
+    {
+        Assert.NotNull(RangeStamp.Decode(" AQABYQAZy-qadPbsxjFaTnOoO-ls\r\n"));
+        Assert.Null(RangeStamp.Decode("AQABYQAZy-qadPbs\nxjFaTnOoO-ls"));
+    }
+
     [Theory]
     [MemberData(nameof(Changes))]
     public void Any_change_of_a_range_is_a_conflict(int change) => ChangeAfterRead(default, change);

@@ -14,12 +14,16 @@ internal static class StampFormat
     public const int DigestBytes = 16;
 
     private const byte Version = 1, LastFamily = 2;
+    private const string Blanks = " \t\r\n";
 
     /// <returns>Null if the text is not a stamp.</returns>
     public static (byte Family, byte[] Start, byte[] End, byte[] Digest)? Decode(string? text)
     {
-        if (text is null || !Base64Url.IsValid(text)
-            || Base64Url.DecodeFromChars(text) is not [Version, <= LastFamily and var family, ..] bytes) return null;
+        ReadOnlySpan<char> letters = text.AsSpan().Trim(Blanks);
+        // The decoder would skip blanks within the text, on a slow path that allocates many times the text's size.
+        if (letters.ContainsAny(Blanks) || !Base64Url.IsValid(letters)
+            || Base64Url.DecodeFromChars(letters) is not [Version, <= LastFamily and var family, ..] bytes)
+            return null;
         ReadOnlySpan<byte> rest = bytes.AsSpan(2);
         return TakeBound(ref rest) is [_, ..] start && TakeBound(ref rest) is { } end && rest.Length == DigestBytes
             && (end.Length == 0 || start.AsSpan().SequenceCompareTo(end) < 0)
