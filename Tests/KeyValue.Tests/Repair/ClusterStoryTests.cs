@@ -113,6 +113,30 @@ public sealed class ClusterStoryTests
         Assert.Equal(4, lines.Length);
     }
 
+    [Fact]
+    public void A_node_that_has_not_started_is_never_said_to_be_back()
+    {
+        StoreCluster cluster = Start(nodes: 3).Cluster;
+        foreach (int node in (int[])[1, 2, 3]) cluster.CrashNode(Node(node));
+        cluster.StartNode(Node(2));
+        cluster.RunFor(Seconds(20));
+        cluster.StartNode(Node(3));
+        cluster.RunFor(Seconds(20));
+        // A replica that watches the node only now must not make it look heard.
+        cluster.Nodes[Node(2)].Liveness.UnheardFor(Node(1));
+        cluster.RunFor(Seconds(10));
+        string[] lines = Take();
+        Assert.Equal(2, lines.Count(line => line.Contains("node-1 is down")));
+        Assert.DoesNotContain(lines, line => line.Contains("is back") || line.Contains("node-1 is up"));
+
+        cluster.StartNode(Node(1));
+        cluster.RunFor(Seconds(10));
+        Assert.Equal(2, Take().Count(line => line.StartsWith("Information: node-1 is up.", StringComparison.Ordinal)));
+        Assert.Collection(cluster.Nodes[Node(3)].GetStatus().Events!,
+            down => Assert.Equal("node-1 has not answered since node-3 started.", down.Text),
+            up => Assert.StartsWith("node-1 is up. node-3 has waited", up.Text));
+    }
+
     private PlatformStage Start(int nodes)
     {
         var stage = new PlatformStage(nodes, logger: _log);

@@ -131,7 +131,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         {
             GroupReplyStatus.NotLeader => "no leader found yet",
             GroupReplyStatus.Busy => reply.Reason ?? "the group is busy",
-            GroupReplyStatus.Unknown => "no answer",
+            GroupReplyStatus.Unknown => $"the leader of {Group} did not reply; it may be down, cut off or overloaded",
             GroupReplyStatus.Unavailable => reply.Reason ?? "the replica that got the request is not running",
             _ => reply.Status.ToString(),
         };

@@ -68,8 +68,14 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
 
     private bool HasAnnouncedStop(NodeName member) => notices?.HasAnnouncedStop(member) == true;
 
-    private TimeSpan SilenceOf(NodeName member, TimeSpan now) => member == node.Name ? TimeSpan.Zero
-        : TimeSpan.FromTicks(Math.Min(node.Liveness.PeekUnheardFor(member).Ticks, (now - _members[member]).Ticks));
+    private TimeSpan SilenceOf(NodeName member, TimeSpan now)
+    {
+        if (member == node.Name) return TimeSpan.Zero;
+        // The time of a node that was never heard begins anew when a replica first watches it.
+        if (_down.TryGetValue(member, out Absence? absence) && !node.Liveness.HasHadFrame(member))
+            return now - absence.Since;
+        return TimeSpan.FromTicks(Math.Min(node.Liveness.PeekUnheardFor(member).Ticks, (now - _members[member]).Ticks));
+    }
 
     private void FollowMembers(TimeSpan now)
     {
@@ -101,9 +107,11 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
         {
             _down.Remove(member, out Absence? ended);
             string time = Words(now - ended!.Since);
-            StoryLog.IsBack(logger, member, time);
-            AddEvent(member, isDown: false,
-                ended.IsInDoubt ? $"{node.Name} reaches {member} again after {time}." : $"{member} is back after {time}.");
+            if (ended.WasUp) StoryLog.IsBack(logger, member, time);
+            else StoryLog.IsUp(logger, member, node.Name, time);
+            AddEvent(member, isDown: false, !ended.WasUp ? $"{member} is up. {node.Name} has waited {time} for it."
+                : ended.IsInDoubt ? $"{node.Name} reaches {member} again after {time}."
+                : $"{member} is back after {time}.");
         }
         foreach (NodeName member in down)
         {
@@ -111,8 +119,11 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
             if (!_down.TryGetValue(member, out Absence? absence))
             {
                 bool isInDoubt = 2 * down.Length >= _members.Count && !HasAnnouncedStop(member);
-                _down[member] = new Absence(now - SilenceOf(member, now), its.Length, IsRebuilt: false, isInDoubt);
-                AddEvent(member, isDown: true, isInDoubt ? $"{member} went down, or {node.Name} is cut off from it."
+                bool wasUp = node.Liveness.HasHadFrame(member);
+                _down[member] =
+                    new Absence(now - SilenceOf(member, now), its.Length, IsRebuilt: false, isInDoubt, wasUp);
+                AddEvent(member, isDown: true, !wasUp ? $"{member} has not answered since {node.Name} started."
+                    : isInDoubt ? $"{member} went down, or {node.Name} is cut off from it."
                     : HasAnnouncedStop(member) ? $"{member} was shut down." : $"{member} went down.");
                 TellDown(member, its, down, groups.Length, now);
             }
@@ -172,5 +183,6 @@ internal sealed class ClusterStory(StoreNode node, ControllerOptions controller,
     /// <param name="Replicas">How many the node held when it was found to be down.</param>
     /// <param name="IsRebuilt">Whether the log has said that they are being rebuilt.</param>
     /// <param name="IsInDoubt">Whether this node then heard no majority, so that it may be the absent one.</param>
-    private sealed record Absence(TimeSpan Since, int Replicas, bool IsRebuilt, bool IsInDoubt);
+    /// <param name="WasUp">Whether this node had heard it before. If not, it may never have started.</param>
+    private sealed record Absence(TimeSpan Since, int Replicas, bool IsRebuilt, bool IsInDoubt, bool WasUp);
 }

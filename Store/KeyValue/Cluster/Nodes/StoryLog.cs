@@ -34,6 +34,9 @@ internal static partial class StoryLog
     [LoggerMessage(608, LogLevel.Information, "{Other} is back after {Time}.")]
     public static partial void IsBack(ILogger logger, NodeName other, string time);
 
+    [LoggerMessage(613, LogLevel.Information, "{Other} is up. {Node} has waited {Time} for it.")]
+    public static partial void IsUp(ILogger logger, NodeName other, NodeName node, string time);
+
     [LoggerMessage(609, LogLevel.Information, "The cluster is whole again: every group has all its replicas.")]
     public static partial void IsWhole(ILogger logger);
 

@@ -114,6 +114,12 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.WasAlive;
     }
 
+    /// <summary>Whether any frame has come from a node since this one started.</summary>
+    public bool HasHadFrame(NodeName node)
+    {
+        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasSentFrame;
+    }
+
     /// <summary>A number that changes when a node restarts; null if the node has not said that it is alive.</summary>
     public ulong? LifeOf(NodeName node)
     {
@@ -158,7 +164,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             Peer peer = Of(node);
             bool isNewLife = false;
             if (life is { } word && !peer.IsNews(word.BootNonce, word.Sequence, out isNewLife)) return;
-            peer.HeardAt = _ran;
+            (peer.HeardAt, peer.HasSentFrame) = (_ran, true);
             if (peer.IsSuspected || isNewLife) told = [.. peer.Watchers];
             peer.IsSuspected = false;
         }
@@ -191,6 +197,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 
         /// <summary>Measured in this node's running time.</summary>
         public TimeSpan HeardAt { get; set; }
+
+        public bool HasSentFrame { get; set; }
 
         public bool IsSuspected { get; set; }
 
