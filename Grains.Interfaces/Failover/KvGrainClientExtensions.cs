@@ -8,12 +8,11 @@ namespace Orleans.Hosting;
 /// <summary>Sets up an Orleans client that calls <see cref="IKvGrain"/> without the package <c>Orleans.Raft.Client</c>.</summary>
 public static class KvGrainClientExtensions
 {
-    private static readonly TimeSpan GatewayRefreshPeriod = TimeSpan.FromSeconds(2);
-
     /// <summary>
     /// Spreads the calls of <see cref="IKvGrain"/> over the gateways that serve, whatever grain key they use. If a gateway
-    /// is lost, its reads are repeated, and its writes fail with the code <c>OutcomeUnknown</c>. It also sets
-    /// <see cref="GatewayOptions.GatewayListRefreshPeriod"/> to 2 s. <c>AddOrleansRaftClient</c> includes all this.
+    /// is lost, its reads are repeated, and its writes fail with the code <c>OutcomeUnknown</c>. All calls then use
+    /// only gateways to which a connection is open, and <see cref="GatewayOptions.GatewayListRefreshPeriod"/> is 2 s by
+    /// default. <c>AddOrleansRaftClient</c> includes all this.
     /// </summary>
     /// <exception cref="OrleansConfigurationException">This version of Orleans cannot be extended in this way.</exception>
     public static IClientBuilder AddKvGrainFailover(this IClientBuilder builder)
@@ -28,16 +27,15 @@ public static class KvGrainClientExtensions
     /// <summary>
     /// Adds the table of gateways, and takes over the calls of <see cref="IKvGrain"/>. A second call does nothing.
     /// </summary>
-    /// <returns>False if Orleans' runtime for calls is not the known one.</returns>
+    /// <returns>False if Orleans' runtime for calls, or its manager of gateways, is not the known one.</returns>
     internal static bool TryAddFailover(IServiceCollection services)
     {
         if (services.Any(service => service.ServiceType == typeof(GatewayFailover))) return true;
         services.AddSingleton<GatewayProber>()
             .AddSingleton<IClusterConnectionStatusObserver>(provider => provider.GetRequiredService<GatewayProber>());
-        // A gateway that came back is used again after at most two refreshes.
-        services.Configure<GatewayOptions>(gateways => gateways.GatewayListRefreshPeriod = GatewayRefreshPeriod);
+        bool hasGatewayList = ConnectedGateways.TryAddTo(services);
         if (services.LastOrDefault(service => service.ServiceType == typeof(IGrainReferenceRuntime))?.ImplementationType is not { } orleans
-            || !OrleansRuntimes.CanCreate(orleans)) return false;
+            || !OrleansRuntimes.CanCreate(orleans) || !hasGatewayList) return false;
         services.AddSingleton(provider => new OrleansRuntimes(provider, orleans));
         // Orleans asks the providers in their order.
         services.Insert(0, ServiceDescriptor.Singleton<IGrainReferenceActivatorProvider, KvGrainReferences>());
