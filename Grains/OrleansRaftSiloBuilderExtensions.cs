@@ -28,7 +28,7 @@ public static class OrleansRaftSiloBuilderExtensions
     {
         IServiceCollection services = builder.Services;
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
-        services.AddOptions<ClusterMembershipOptions>().Configure<IOptions<OrleansRaftOptions>>(TuneMembership);
+        ProbeTuning.AddTo(services);
         ProtectionReport.AddTo(services);
         services.TryAddSingleton<IStoreHost>(s => s.GetRequiredService<ProtectionReport>());
         SiloEnd.AddTo(services);
@@ -69,23 +69,5 @@ public static class OrleansRaftSiloBuilderExtensions
         builder.AddPlacementDirector<SiloKeyPlacement, SiloKeyPlacementDirector>();
         builder.AddGrainService<SiloTransport>().Services.QuietGrainService<SiloTransport>();
         return builder;
-    }
-
-    /// <summary>
-    /// Speeds up failure detection, because a slot moves to another silo only after Orleans has declared its silo dead,
-    /// and its replicas are unavailable until then. Orleans declares a silo dead after three failed probes of at most
-    /// half a second each. If the silo's process has exited, its connections are closed and the probes take about a
-    /// second. If a connection still looks open, Orleans also waits until it has been idle for three times the longest
-    /// probe timeout. Detection therefore takes three seconds if a host is cut off or loses power. A silo that hangs
-    /// for three seconds is also declared dead, and shuts down. The application's configuration can override these
-    /// values.
-    /// </summary>
-    private static void TuneMembership(ClusterMembershipOptions membership, IOptions<OrleansRaftOptions> options)
-    {
-        if (options.Value.Slots is null) return;
-        membership.ProbeTimeout = TimeSpan.FromMilliseconds(500);
-        membership.MaxProbeTimeout = TimeSpan.FromSeconds(1);
-        membership.NumMissedProbesLimit = 3;
-        membership.TableRefreshTimeout = TimeSpan.FromSeconds(5);
     }
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
@@ -35,11 +36,11 @@ internal sealed record SiloEndpoints(
             if (endpoint is not null && LocalMachine.WhyNotFree(endpoint) is { } failure)
             {
                 string advice = failure.SocketErrorCode == SocketError.AddressNotAvailable
-                    ? "no network interface has that address: correct --address, or add --listen-any where others "
-                        + "reach this machine by an address that it does not have itself"
-                    : "stop the program that uses it, or choose another port";
-                return $"{SiloSettings.Section}:{key} ({option}) is {endpoint.Port}, and {endpoint} cannot be listened "
-                    + $"on ({failure.Message}); {advice}.";
+                    ? "Correct --address, or add --listen-any where others reach this machine by an address that it "
+                        + "does not have itself."
+                    : $"Or choose another port with {option}.";
+                return $"{SiloSettings.Section}:{key} ({option}) is {endpoint.Port}, but "
+                    + $"{LocalMachine.Explain(endpoint, failure)} {advice}";
             }
         }
         return null;
@@ -48,19 +49,9 @@ internal sealed record SiloEndpoints(
     private static async Task<IPAddress> ResolveAsync(string address, string? seeds, CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(address, out IPAddress? written)) return written;
-        IPAddress[] found;
-        try
-        {
-            found = await Dns.GetHostAddressesAsync(address, cancellationToken);
-        }
-        catch (SocketException failure)
-        {
-            throw new ArgumentException(
-                $"{SiloSettings.Section}:Address (--address) is '{address}', which cannot be resolved "
-                + $"({failure.Message}); write an IP address or a name that resolves.", failure);
-        }
-        return AddressChoice.For(seeds).FromSetting(found)
-            ?? throw new ArgumentException($"{SiloSettings.Section}:Address (--address) is '{address}', which resolves "
-                + "to no IP address; write an IP address or a name that resolves.");
+        HostAnswer found = await HostNames.OfMachine.ResolveAsync(address, cancellationToken);
+        return AddressChoice.For(seeds).FromSetting(found.Addresses) ?? throw new ArgumentException(
+            $"{SiloSettings.Section}:Address (--address) is '{address}', which cannot be resolved "
+            + $"({found.Failure!.Message}); write an IP address or a name that resolves.", found.Failure);
     }
 }

@@ -58,6 +58,7 @@ internal static class SiloHost
             options.GatewayListeningEndpoint = endpoints.Gateway;
         });
         silo.AddClustering(settings);
+        silo.Services.AddSiloCheck(isProgram: true);
         // Short, so that a frame to a host that is gone is soon dropped; but a busy process's first handshake is slow.
         silo.Configure<ConnectionOptions>(connections => connections.OpenConnectionTimeout = TimeSpan.FromSeconds(3));
         // No grain depends on the store, so the start does not wait for it. The gateway and the dashboard then also

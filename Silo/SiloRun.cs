@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -94,7 +95,7 @@ internal sealed class SiloRun(SiloSettings settings, IConfiguration configuratio
         }
         catch (OrleansConfigurationException failure)
         {
-            return Refuse("BadOption", failure.Message);
+            return Refuse(failure.InnerException is SocketException ? "PortInUse" : "BadOption", failure.Message);
         }
         catch (SiloNameTakenException failure)
         {

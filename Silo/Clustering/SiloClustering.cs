@@ -21,13 +21,7 @@ internal static class SiloClustering
 
     private static void AddSharedTable(ISiloBuilder silo, ProgramOptions settings)
     {
-        silo.Configure<ClusterMembershipOptions>(membership =>
-        {
-            // Raft elections do not depend on these timeouts, but startup does: a starting silo probes all other silos,
-            // and waits until the crashed ones have been declared dead.
-            membership.ProbeTimeout = TimeSpan.FromSeconds(2);
-            membership.NumMissedProbesLimit = 5;
-        });
+        ProbeTuning.AddTo(silo.Services, ProbeTuning.SharedTable);
         if (settings.Database is { } database)
             silo.Configure<AdoNetClusteringSiloOptions>(options =>
             {

@@ -12,6 +12,9 @@ namespace Orleans.Raft.Client;
 internal sealed class GatewayHostList(IReadOnlyList<HostAddress> hosts, IOptions<GatewayOptions> options)
     : IGatewayListProvider
 {
+    private readonly GatewayHost[] _hosts =
+        [.. hosts.Select(host => new GatewayHost(host, HostNames.OfMachine, TimeProvider.System))];
+
     public TimeSpan MaxStaleness => options.Value.GatewayListRefreshPeriod;
 
     public bool IsUpdatable => true;
@@ -19,6 +22,6 @@ internal sealed class GatewayHostList(IReadOnlyList<HostAddress> hosts, IOptions
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
     public async Task<IList<Uri>> GetGateways() =>
-        [.. (await Task.WhenAll(hosts.Select(host => host.ResolveAsync()))).SelectMany(found => found).Distinct()
+        [.. (await Task.WhenAll(_hosts.Select(host => host.FindAsync()))).SelectMany(found => found).Distinct()
             .Select(endpoint => endpoint.ToGatewayUri())];
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
 
@@ -41,6 +42,9 @@ internal sealed class SeedGroup : IAsyncDisposable
 
     /// <summary>Where other silos reach this one's port; null if it is not a seed.</summary>
     public HostAddress? Address => _own?.Address;
+
+    /// <summary>Null if this silo is not a seed.</summary>
+    public IPEndPoint? Listens => _own?.Listens;
 
     /// <inheritdoc cref="SeedListener.ServeLink"/>
     public void ServeLinks(Func<Guid, Stream, Task> serve) => _listener?.ServeLink = serve;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 
 namespace Orleans.Raft.Seeds;
 
@@ -20,34 +19,6 @@ internal sealed record HostAddress(string Host, int Port)
 
     /// <inheritdoc cref="ParseGateways"/>
     public static HostAddress[] ParseSeeds(string list) => ParseList(list, "seed", SeedPort);
-
-    /// <summary>The addresses that a host has now, for callers that cannot await; none if its name does not
-    /// resolve.</summary>
-    public static IPAddress[] Resolve(string host)
-    {
-        try
-        {
-            return Dns.GetHostAddresses(host);
-        }
-        catch (SocketException)
-        {
-            return [];
-        }
-    }
-
-    /// <summary>The addresses that the host has now; none if its name does not resolve.</summary>
-    public async Task<IPEndPoint[]> ResolveAsync()
-    {
-        if (IPAddress.TryParse(Host, out IPAddress? written)) return [new IPEndPoint(written, Port)];
-        try
-        {
-            return [.. (await Dns.GetHostAddressesAsync(Host)).Select(address => new IPEndPoint(address, Port))];
-        }
-        catch (SocketException)
-        {
-            return [];
-        }
-    }
 
     public override string ToString() => Host.Contains(':', StringComparison.Ordinal)
         ? $"[{Host}]:{Port}"

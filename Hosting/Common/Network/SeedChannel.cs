@@ -25,12 +25,11 @@ internal sealed class SeedChannel : IDisposable
     public static async Task<SeedChannel> ConnectAsync(HostAddress address, ClusterTls? tls,
         CancellationToken cancellationToken)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ConnectTimeout);
+        Socket socket = await HostDialer.ConnectAsync(address, HostNames.OfMachine, limit.Token);
         try
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            limit.CancelAfter(ConnectTimeout);
-            await socket.ConnectAsync(address.Host, address.Port, limit.Token);
             return new SeedChannel(
                 await SeedStream.OverAsync(socket, tls?.Begin(TlsPeer.Silo), isServer: false, limit.Token));
         }

@@ -55,7 +55,8 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
                     is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData;
                 Problem = failure is TimeoutException or OperationCanceledException ? "no answer" : failure.Message;
                 if (failure is IOException && _contact is null)
-                    Problem = $"{Problem.TrimEnd('.')} (the seed may require TLS or a different certificate)";
+                    Problem = $"{Problem.TrimEnd('.')} (this may not be a seed's port, or the seed may require TLS "
+                        + "or a different certificate)";
             }
             _contact = null;
             _tried.TrySetResult();

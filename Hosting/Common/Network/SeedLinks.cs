@@ -179,8 +179,7 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
     {
         while (!_stopping.IsCancellationRequested)
         {
-            // A failure of DNS looks like an empty answer, and must not end links that work.
-            if (shared.Find() is { Length: > 0 } addresses) Follow(addresses);
+            Follow(shared.Find());
             await Task.WhenAny(Task.Delay(Holders.Count == 0 ? QuickResolvePeriod : ResolvePeriod, _stopping.Token));
         }
     }
@@ -191,11 +190,14 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         {
             if (_stopping.IsCancellationRequested) return;
             // A seed that has left the name may still hold the table. It is then learned from the others.
-            foreach (SeedLink gone in _found.Where(link => !addresses.Contains(link.Address))) gone.End();
+            // If the whole name is gone, no others may be left, so the links that work stay.
+            SeedLink[] kept = Array.FindAll(
+                _found, link => addresses is [] ? link.Contact is not null : addresses.Contains(link.Address));
+            foreach (SeedLink gone in _found.Except(kept)) gone.End();
             SeedLink[] added = [.. addresses.Except(_found.Select(link => link.Address)).Take(MaxLearned)
                 .Select(address => new SeedLink(address, tls))];
             if (added.Length > 0) Volatile.Write(ref _lastFoundAt, TimeProvider.System.GetTimestamp());
-            _found = [.. _found.Where(link => addresses.Contains(link.Address)), .. added];
+            _found = [.. kept, .. added];
             _runs.RemoveAll(run => run.IsCompletedSuccessfully);
             foreach (SeedLink link in added) Run(link);
         }

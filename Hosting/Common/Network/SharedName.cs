@@ -3,7 +3,7 @@ using System.Net;
 namespace Orleans.Raft.Seeds;
 
 /// <summary>A DNS name that may stand for many seeds, and for others from one moment to the next.</summary>
-/// <param name="Resolve">The addresses of a host now; none if its name does not resolve.</param>
+/// <param name="Resolve">As <see cref="HostNames.Resolve"/>.</param>
 internal sealed record SharedName(HostAddress Name, Func<string, IPAddress[]> Resolve)
 {
     /// <summary>Null unless the list consists of one name. A list of several names has one for each seed.</summary>

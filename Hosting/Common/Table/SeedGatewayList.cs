@@ -19,7 +19,7 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
     {
         _links = new SeedLinks(clusterId, seeds, keepsGroup: false, tls)
         {
-            Shared = SharedName.Of(seeds, HostAddress.Resolve),
+            Shared = SharedName.Of(seeds, HostNames.OfMachine.Resolve),
         };
         _store = SeedConnection.CreateClient(_links, options);
         _table = new SeedMembershipTable(_store, clusterId);

@@ -15,7 +15,7 @@ internal sealed class MoveManifest(string name, IServiceCollection registered, S
 
     /// <param name="move">If given, the silo must move everything that this move has.</param>
     public static bool TakesPart(GrainManifest manifest, string name, FoundMove? move) =>
-        StoreManifest.PropertyOf(manifest, PropertyOf(name)) switch
+        SiloProperties.Read(manifest, PropertyOf(name)) switch
         {
             null => false,
             OnlyStates => move is not { HasReminders: true },
@@ -25,7 +25,7 @@ internal sealed class MoveManifest(string name, IServiceCollection registered, S
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
-        if (grainClass.FullName != StoreManifest.Carrier) return;
+        if (!SiloProperties.AreOn(grainClass)) return;
         properties[PropertyOf(name)] = !IsInUse(reminders) ? OnlyStates : IsInUse(states) ? Both : OnlyReminders;
     }
 

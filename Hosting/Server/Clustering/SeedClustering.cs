@@ -15,8 +15,8 @@ internal static class SeedClustering
     {
         if (services.Has<SeedGroup>() || services.Has<WithoutSeeds>()) return;
         services.KeepSiloName(_ => true);
-        services.AddSingleton(provider =>
-            new SeedList(provider.GetOptions<OrleansRaftSiloOptions>(), Dns.GetHostName(), HostAddress.Resolve));
+        services.AddSingleton(provider => new SeedList(
+            provider.GetOptions<OrleansRaftSiloOptions>(), Dns.GetHostName(), HostNames.OfMachine.Resolve));
         services.Complete<EndpointOptions>((endpoints, provider) => provider.GetRequiredService<SeedList>()
             .Complete(endpoints, provider.GetRequiredService<SiloFolder>().LastRun?.Endpoint.Address));
         services.AddSingleton<SeedEpoch>().AddSingleton(CreateGroup);
@@ -35,21 +35,8 @@ internal static class SeedClustering
         SiloEnd.AddTo(services);
         services.AddSingleton(provider =>
             new StorageFailures(() => [provider.GetRequiredService<SeedGroup>().StorageFailure]));
-        services.ConfigureFirst<ClusterMembershipOptions>(TuneFailover);
+        ProbeTuning.AddTo(services, ProbeTuning.Seeds);
         services.AddHealthChecks().AddCheck<SeedHealthCheck>("orleans-raft-seeds", tags: ["live", "ready"]);
-    }
-
-    /// <summary>
-    /// Speeds up failure detection. A silo is declared dead after three failed probes. If its process has exited, its
-    /// connections are closed and the probes take about a second. If a connection is still open, Orleans also waits
-    /// until it has been idle for three times the longest probe timeout. A silo can therefore pause for up to nine
-    /// seconds, for example for a garbage collection, without being declared dead.
-    /// </summary>
-    private static void TuneFailover(ClusterMembershipOptions membership)
-    {
-        membership.ProbeTimeout = TimeSpan.FromMilliseconds(400);
-        membership.MaxProbeTimeout = TimeSpan.FromSeconds(3);
-        membership.NumMissedProbesLimit = 3;
     }
 
     private static SeedGroup CreateGroup(IServiceProvider services)

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -31,6 +32,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
         // SiloEntrance treats every earlier silo at this endpoint as dead, so none may still be listening there.
         RequireFree("SiloPort", endpoints.Value.SiloListeningEndpoint ?? silo.Endpoint);
         RequireFree("GatewayPort", endpoints.Value.GatewayListeningEndpoint ?? silo.GatewayAddress?.Endpoint);
+        RequireFree("SeedPort", seeds.Listens);
         await folder.RememberAsync(silo.Name);
         await seeds.StartAsync(cancellationToken);
         await WhenSeedsAnswerAsync(TakeAddressAsync, cancellationToken);
@@ -102,10 +104,12 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
 
     private static void RequireFree(string key, IPEndPoint? endpoint)
     {
-        if (endpoint is not null && LocalMachine.WhyNotFree(endpoint) is { } failure)
-            throw OrleansRaftSiloOptions.Refuse(key, endpoint.Port,
-                $"a port on which this silo can listen at its address {endpoint.Address} ({failure.Message}). "
-                + "If this application is still running, stop it first. For a second instance, which starts without "
-                + "the first one's data, set OrleansRaft:Instance to 1");
+        if (endpoint is null || LocalMachine.WhyNotFree(endpoint) is not { } failure) return;
+        string advice = failure.SocketErrorCode == SocketError.AddressNotAvailable ? "Correct OrleansRaft:Address."
+            : key == "SeedPort" ? "Or choose another port, here and in every list of seeds."
+            : "Or choose another port. For a second instance, which starts without the first one's data, set "
+                + "OrleansRaft:Instance to 1.";
+        throw new OrleansConfigurationException(
+            $"OrleansRaft:{key} is '{endpoint.Port}', but {LocalMachine.Explain(endpoint, failure)} {advice}", failure);
     }
 }

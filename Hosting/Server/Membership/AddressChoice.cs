@@ -16,8 +16,9 @@ internal sealed class AddressChoice(LocalMachine machine, IReadOnlyList<IPAddres
         [.. "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 fc00::/7".Split(' ').Select(IPNetwork.Parse)];
 
     /// <summary>Resolves a list of seeds, which may be null, on this machine.</summary>
-    public static AddressChoice For(string? list) => new(new LocalMachine(),
-        list is null ? [] : [.. HostAddress.ParseSeeds(list).Select(seed => HostAddress.Resolve(seed.Host))]);
+    public static AddressChoice For(string? list) => new(new LocalMachine(), list is null
+        ? []
+        : [.. HostAddress.ParseSeeds(list).Select(seed => HostNames.OfMachine.Resolve(seed.Host))]);
 
     /// <summary>For a silo without an address in its settings. Null if the seeds give no hint.</summary>
     public IPAddress? FromSeeds() =>

@@ -51,6 +51,19 @@ internal sealed class LocalMachine(Func<IEnumerable<(IPAddress Address, int Pref
         }
     }
 
+    /// <summary>Turns a failure of <see cref="WhyNotFree"/> into the end of a sentence.</summary>
+    public static string Explain(IPEndPoint endpoint, SocketException failure) => failure.SocketErrorCode switch
+    {
+        SocketError.AddressAlreadyInUse => $"another process already listens on {endpoint}. If that is an earlier "
+            + $"run of this silo, stop it first; `{CommandThatShows(endpoint.Port)}` shows the process.",
+        SocketError.AddressNotAvailable => $"no network interface of this machine has the address {endpoint.Address}.",
+        _ => $"this silo cannot listen on {endpoint} ({failure.Message}).",
+    };
+
+    private static string CommandThatShows(int port) => OperatingSystem.IsLinux() ? $"ss -ltnp sport = :{port}"
+        : OperatingSystem.IsWindows() ? $"netstat -ano | findstr :{port}"
+        : $"lsof -i :{port}";
+
     /// <summary>Why this process cannot listen on an endpoint; null if it can.</summary>
     public static SocketException? WhyNotFree(IPEndPoint endpoint)
     {

@@ -18,6 +18,7 @@ internal static class MembershipServices
                 provider.GetOptions<ClusterMembershipOptions>().NumVotesForDeathDeclaration),
             TimeProvider.System, provider.GetRequiredService<ILogger<HeartbeatMembershipTable>>()));
         services.AddSingleton<SiloIdentity>();
+        BreakpointAllowance.AddTo(services);
         services.AddSingleton<ILocalSiloDetails>(provider => provider.GetRequiredService<SiloIdentity>());
         services.ConfigureFirst<ClusterMembershipOptions>(membership =>
         {

@@ -15,19 +15,16 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
     public const string Own = "orleans-raft";
     public const string Other = "other";
 
-    /// <summary>The grain class whose properties describe the silo.</summary>
-    public const string Carrier = "Orleans.Raft.Grains.KvGrain";
-
     private const string Property = "orleans-raft-directory";
 
     /// <summary>Null for a silo that has no store.</summary>
-    public static string? DirectoryOf(GrainManifest manifest) => PropertyOf(manifest, Property);
+    public static string? DirectoryOf(GrainManifest manifest) => SiloProperties.Read(manifest, Property);
 
     public static bool LacksStore(GrainManifest manifest) => DirectoryOf(manifest) is null;
 
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
-        if (grainClass.FullName != Carrier) return;
+        if (!SiloProperties.AreOn(grainClass)) return;
         ServiceDescriptor? last = services.LastOrDefault(service => service.ServiceType == typeof(IGrainDirectory)
             && GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY.Equals(service.ServiceKey));
         properties[Property] = services.Any(service =>
@@ -35,15 +32,11 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
             ? Own
             : Other;
     }
-
-    public static string? PropertyOf(GrainManifest manifest, string name) => manifest.Grains.Keys
-        .Where(type => GrainTypeCheck.ClassOf(manifest, type) == Carrier)
-        .Select(type => manifest.Grains[type].Properties.GetValueOrDefault(name)).FirstOrDefault();
 }
 
 /// <summary>
 /// Refuses to start a silo if it keeps the default grain directory in the store and an active silo does not, or the
-/// reverse. Neither would see the other's activations.
+/// reverse. Neither would see the other's activations. It also applies the rule of <see cref="ProgramSilos"/>.
 /// </summary>
 internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<DirectoryCheck> logger)
     : ILifecycleParticipant<ISiloLifecycle>
@@ -63,16 +56,17 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         var manifests = services.GetRequiredService<IClusterManifestProvider>();
         var silos = services.GetRequiredService<SiloAddresses>();
         SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         // The active silos are alike, so one manifest is enough.
         if (!await ManifestArrival.TryWaitAsync(
             services, all => Others() is var others && (others is [] || others.Any(all.Silos.ContainsKey)), token))
         {
             _silent = Others();
-            LogNotChecked(logger);
+            if (here is not null) LogNotChecked(logger);
         }
-        string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
         {
+            ProgramSilos.Check(manifests.LocalGrainManifest, silo, other);
             string there = StoreManifest.DirectoryOf(other) ?? StoreManifest.Other;
             if (here is not null && there != here) throw Refuse(silo, here);
         }

@@ -41,7 +41,7 @@ internal static class StoreServices
         services.KeepSiloName(provider => provider.GetService<ExplicitStore>() is null);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
+        services.AddSiloCheck(isProgram: false);
         services.AddSingleton<Job>(provider => new ServingJob(provider, "formation",
             _ => provider.GetRequiredService<StoreFormation>().MayBeLate, driver => driver.State.AwaitsStore
                 ? new JobWaitsException($"The store has not formed yet: {provider.GetRequiredService<SiloNodes>().WhyNotReady}")
@@ -64,6 +64,11 @@ internal static class StoreServices
             .Add(Check("jobs", HealthStatus.Degraded, (_, provider) => provider.GetRequiredService<JobBoard>().Problem))
             .Add(Check("redundancy", HealthStatus.Degraded, (health, _) => health.WhyNotRedundant));
     }
+
+    /// <summary>Makes the silo refuse to join silos with which it cannot work.</summary>
+    public static void AddSiloCheck(this IServiceCollection services, bool isProgram) => services
+        .AddSingleton<IGrainPropertiesProvider>(new ProgramSilos(services, isProgram))
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
 
     /// <summary>False if the application has set the store up with <c>AddOrleansRaft</c>.</summary>
     private static bool IsOwn(OrleansRaftOptions store) => !store.HasStorage && store.Slots is null;

@@ -1,5 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -91,18 +94,29 @@ public sealed class SharedNameTests : IAsyncLifetime
         Assert.Equal("old", await _seeds.Connect(again.Links).GetTextAsync("key"));
     }
 
-    [Fact]
-    public async Task A_failure_of_DNS_ends_no_link_and_a_seed_without_a_table_lets_no_silo_be_forgotten()
+    [Theory]
+    [InlineData(SocketError.TryAgain, true)]
+    [InlineData(SocketError.HostNotFound, false)]
+    public async Task Only_a_deleted_name_loses_its_links_and_a_seed_without_a_table_lets_no_silo_be_forgotten(
+        SocketError failure, bool keepsLinks)
     {
         int asked = 0;
+        var time = new VirtualTime();
+        var names = new HostNames(_ =>
+        {
+            time.Advance(HostNames.MissingLimit);
+            return Interlocked.Increment(ref asked) == 1
+                ? [IPAddress.Parse("127.0.0.2")]
+                : throw new SocketException((int)failure);
+        }, time);
         SeedGroup seed = _seeds.CreateBehindName(1, _port, firstSilos: 2,
-            () => Interlocked.Increment(ref asked) == 1 ? [2] : []);
+            () => Array.ConvertAll(names.Resolve("seeds"), address => (int)address.GetAddressBytes()[3]));
         using var waiting = new CancellationTokenSource();
         Task starting = seed.StartAsync(waiting.Token);
 
-        await RaftTestCluster.WaitAsync("the name has failed to resolve", () => Volatile.Read(ref asked) > 2);
+        await RaftTestCluster.WaitAsync("the name has failed to resolve", () => Volatile.Read(ref asked) > 3);
 
-        Assert.True(seed.Links.IsResolved);
+        Assert.Equal(keepsLinks, seed.Links.IsResolved);
         Assert.True(seed.HasReplicaOn("s2"));
         await waiting.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => starting);
