@@ -38,6 +38,8 @@ internal static class KvTool
         {
             security = host.Services.GetRequiredService<ClientSecurity>();
             Task starting = host.StartAsync(cancellationToken);
+            _ = host.Services.GetRequiredService<StartWatch>()
+                .WarnIfUnansweredAsync(starting, security, WaysOf(request));
             if (!await EndsWithinAsync(starting, request.ConnectWithinSeconds))
                 return await RefuseOtherClusterAsync(request, security) ?? await GiveUpAsync(request, security.Problem);
             await starting;
@@ -56,6 +58,7 @@ internal static class KvTool
             or ArgumentException || security?.OtherCluster is not null)
         {
             if (await RefuseOtherClusterAsync(request, security) is { } refused) return refused;
+            if (await RefuseWrongPortAsync(request, security) is { } wrong) return wrong;
             string advice = request.Database is null ? "Start one, or name its gateway with --gateways."
                 : "Start one, and check that --database and --cluster-id are those that the silos use.";
             await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} can be reached "
@@ -91,8 +94,7 @@ internal static class KvTool
     /// <param name="problem">The last failure that may be due to TLS, the token or a restore; null if there was none.</param>
     private static async Task<int> GiveUpAsync(KvRequest request, string? problem)
     {
-        string advice = problem ?? "Check that one runs, and that this is not its silo port. Connect to the address and "
-            + "gateway port that it advertises, or to a tunnel on a loopback address with the same port number.";
+        string advice = problem ?? $"Check that one runs. {StartWatch.Advice}";
         await Console.Error.WriteLineAsync($"ERR Start: no silo of cluster {request.ClusterId} has answered "
             + $"{WaysOf(request)} within {request.ConnectWithinSeconds} s (--connect-within). {advice}");
         return BadStart;
@@ -104,6 +106,17 @@ internal static class KvTool
         if (security?.OtherCluster is not { } found) return null;
         await Console.Error.WriteLineAsync($"ERR Start: the silo {WaysOf(request)} belongs to cluster '{found}', not to "
             + $"'{request.ClusterId}'. If that is the cluster you mean, add --cluster-id {found}.");
+        return BadStart;
+    }
+
+    /// <summary>Reports an open port that is no gateway, and returns the exit code; null if none is.</summary>
+    private static async Task<int?> RefuseWrongPortAsync(KvRequest request, ClientSecurity? security)
+    {
+        if (request.Database is not null || security is not { Problem: null }) return null;
+        string?[] found = await Task.WhenAll(
+            request.Gateways.Select(gateway => StartWatch.DescribeAsync(gateway, request.ClusterId, security.Tls)));
+        if (found.FirstOrDefault(text => text is not null) is not { } first) return null;
+        await Console.Error.WriteLineAsync($"ERR Start: {first}");
         return BadStart;
     }
 
@@ -128,6 +141,8 @@ internal static class KvTool
                 cluster.ServiceId = request.ClusterId;
             });
             client.UseConnectionRetryFilter<Retries>();
+            client.Services.AddSingleton<StartWatch>()
+                .AddSingleton<IClusterConnectionStatusObserver>(services => services.GetRequiredService<StartWatch>());
             client.AddOrleansRaftClient(options =>
                 options.Client = options.Client with { Timeout = TimeSpan.FromSeconds(request.TimeoutSeconds) });
         });
@@ -136,12 +151,13 @@ internal static class KvTool
     }
 
     /// <summary>Waits for silos that are starting, but not for one that has refused this client.</summary>
-    private sealed class Retries(ClientSecurity security) : IClientConnectionRetryFilter
+    private sealed class Retries(ClientSecurity security, StartWatch watch) : IClientConnectionRetryFilter
     {
         private int _retries;
 
         public async Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken)
         {
+            watch.NoteFailure(exception);
             await Task.Delay(ConnectRetry, cancellationToken);
             if ((security.Refusal ?? security.OtherCluster) is not null) return false;
             if (security.TakeStartState() is not { } state) return ++_retries < MostRetries;

@@ -1,5 +1,5 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Text;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -10,6 +10,7 @@ internal sealed class ProgramProcess : IDisposable
     private static readonly TimeSpan Deadline = RaftTestCluster.Deadline;
 
     private readonly Process _process;
+    private readonly ConcurrentQueue<string> _errorLines = new();
     private readonly Task<string> _errors;
 
     private ProgramProcess(Process process)
@@ -55,6 +56,9 @@ internal sealed class ProgramProcess : IDisposable
         return (_process.ExitCode, output, errors);
     }
 
+    /// <summary>What the program has written to standard error so far.</summary>
+    public string Errors => string.Concat(_errorLines.Select(line => line + Environment.NewLine));
+
     public bool HasEnded => _process.HasExited;
 
     /// <summary>Sends SIGTERM if the program still runs.</summary>
@@ -73,14 +77,13 @@ internal sealed class ProgramProcess : IDisposable
         _process.Dispose();
     }
 
-    private static async Task<string> ReadErrorsAsync(StreamReader errors, string source)
+    private async Task<string> ReadErrorsAsync(StreamReader errors, string source)
     {
-        var text = new StringBuilder();
         while (await errors.ReadLineAsync() is { } line)
         {
             TestLog.Current?.Add(source, line);
-            text.AppendLine(line);
+            _errorLines.Enqueue(line);
         }
-        return text.ToString();
+        return Errors;
     }
 }
