@@ -9,12 +9,18 @@ public sealed partial class EmbeddedCluster
     public Task KillAsync(NodeName node, CancellationToken cancellationToken = default) => ControlAsync(async () =>
     {
         StoreNode store = RequireUp(node);
+        // This may be the last node that knows the members and the groups.
+        _lastMembers = MembersNow();
+        LearnRoutes();
         _network.Detach(node);
         _nodes.TryRemove(node, out _);
         await store.CrashAsync();
     }, cancellationToken);
 
     /// <inheritdoc/>
+    /// <remarks>
+    /// A node that reaches no other node returns at once, and opens its replicas when it reaches one.
+    /// </remarks>
     /// <exception cref="KeyValueException">The node cannot be started; the message says why, and what to
     /// do.</exception>
     public Task StartAsync(NodeName node, CancellationToken cancellationToken = default) => ControlAsync(async () =>
@@ -71,6 +77,8 @@ public sealed partial class EmbeddedCluster
         return Task.CompletedTask;
     }, cancellationToken);
 
+    bool IFaultControl.IsIsolated(NodeName node) => _network.IsIsolated(node);
+
     /// <summary>
     /// Runs a recovery on a node that is not isolated. An isolated node would consider all other nodes lost.
     /// </summary>
@@ -92,12 +100,14 @@ public sealed partial class EmbeddedCluster
         return new AdministrationRefusedException(lost.Describe(IsMember(lost.Name)));
     }
 
-    /// <summary>Whether the nodes that are up list a node as a member of the cluster.</summary>
+    /// <summary>Whether the nodes that are up, or were up last, list a node as a member of the cluster.</summary>
     private bool IsMember(NodeName node) => MembersNow().Contains(node);
 
-    private NodeName[] MembersNow() => [.. _nodes.Values
+    private NodeName[] MembersNow() => _nodes.Values
         .Where(node => node.Formed.IsCompletedSuccessfully && node.Refusal is null)
-        .SelectMany(node => node.Directory.Nodes).Select(node => node.Name).Distinct()];
+        .SelectMany(node => node.Directory.Nodes).Select(node => node.Name).Distinct().ToArray() is [_, ..] members
+            ? members
+            : _lastMembers;
 
     private async Task<bool> WasRemovedAsync(NodeName node, CancellationToken cancellationToken)
     {

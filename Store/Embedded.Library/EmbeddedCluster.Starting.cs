@@ -138,7 +138,15 @@ public sealed partial class EmbeddedCluster
     private async Task StartNodeAsync(NodeName name, CancellationToken cancellationToken)
     {
         OpenedNode opened = await OpenAsync(name, cancellationToken);
-        StoreNode node = await RunNodeAsync(opened, MembersNow());
+        NodeName[] members = MembersNow();
+        StoreNode node = await RunNodeAsync(opened, members);
+        // Another member must check the folder first, and this call would keep that member from starting.
+        if (opened.Record is not null && members.Length > 1 && members.Contains(name) && !ReachesAny(name, members))
+        {
+            _lost.TryRemove(name, out _);
+            _ = OpenReplicasLaterAsync(node);
+            return;
+        }
         try
         {
             await WaitUntilFormedAsync(node, cancellationToken);
@@ -156,6 +164,23 @@ public sealed partial class EmbeddedCluster
             if (failure is IOException or FormationException || node.Refusal is not null)
                 throw Refuse(_folders.Failed(name, failure) with { HasRemains = opened.Record is not null });
             throw;
+        }
+    }
+
+    private bool ReachesAny(NodeName name, NodeName[] members) => !_network.IsIsolated(name)
+        && members.Any(other => other != name && _nodes.ContainsKey(other) && !_network.IsIsolated(other));
+
+    private async Task OpenReplicasLaterAsync(StoreNode node)
+    {
+        try
+        {
+            await node.Formed;
+            await OpenReplicasAsync(node);
+        }
+        // The node was killed meanwhile, its disk failed, or its folder is an older copy. The status shows each.
+        catch (Exception failure) when (failure is InvalidOperationException or IOException or FormationException)
+        {
+            EmbeddedLog.Lost(_logger, $"{node.Name} could not open its replicas: {failure.Message}");
         }
     }
 

@@ -32,6 +32,9 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     private readonly ILogger _logger;
     private readonly Timer _ticker;
     private volatile NodeName[] _names;
+
+    // The members when a node was last killed. They count while no running node knows the cluster.
+    private volatile NodeName[] _lastMembers = [];
     private RouteTable? _routes;
     private FormationRecord? _formation;
     private KvClient? _client;
@@ -106,7 +109,8 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
         FormationRecord formation = _formation ?? throw new InvalidOperationException("The cluster is not started.");
         ClusterStatus status = ClusterView.Merge(formation, [.. _names.Select(name =>
             _nodes.TryGetValue(name, out StoreNode? node) ? ClusterView.Of(node) : new NodeView(name, new NodeStatus(
-                name, IsUp: false, LogBytes: 0, Snapshots: 0, MemoryBytes: 0, ProblemOf(name))))]);
+                name, IsUp: false, LogBytes: 0, Snapshots: 0, MemoryBytes: 0, ProblemOf(name))))],
+            _routes?.Routes.Ranges);
         return Task.FromResult(status with { Members = [.. status.Members.Select(WithOwnBounds)] });
     }
 

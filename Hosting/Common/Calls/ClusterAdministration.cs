@@ -41,7 +41,7 @@ internal sealed class ClusterAdministration(
             }
             wasAnswered = true;
             if (view.Formation is not { } formation) continue;
-            return ClusterView.Merge(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
+            return await MergeAsync(FormationRecord.Decode(formation), [.. view.Silos.Select(ToView)]) with
             {
                 Jobs = [.. (view.Jobs ?? []).Select(job => new JobStatus(job.Name, job.Silo, job.LastSuccess,
                     FailureText.WithoutStackTrace(job.LastError), job.LastErrorAt, job.IsFailing))],
@@ -60,6 +60,18 @@ internal sealed class ClusterAdministration(
         AdministrationRequest request, CancellationToken cancellationToken = default) =>
         new AdministrationClient(connection, TimeProvider.System, timeout)
             .AskAsync(request, cancellationToken);
+
+    /// <summary>
+    /// If so many nodes are down that a group may have no replica left, only the routes still name it.
+    /// </summary>
+    private async Task<ClusterStatus> MergeAsync(FormationRecord formation, NodeView[] views)
+    {
+        ClusterStatus status = ClusterView.Merge(formation, views);
+        int down = views.Count(view => view.Status is null);
+        return status.Members.Any(group => group.Descriptor.Replicas.Count <= down)
+            ? ClusterView.Merge(formation, views, (await connection.GetRoutesAsync())?.Ranges)
+            : status;
+    }
 
     private static NodeView ToView(SiloViewMessage silo)
     {

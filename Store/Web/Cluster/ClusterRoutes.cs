@@ -31,7 +31,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
         group.Leader?.Value, known?.Bytes, known?.Keys, known?.OperationsPerSecond, known?.Operation,
         Wire.Text(group.Start), Wire.Base64(group.Start), Wire.Text(group.End), Wire.Base64(group.End), next);
 
-    private static NodeRow Describe(NodeStatus node, ClusterPicture cluster)
+    private NodeRow Describe(NodeStatus node, ClusterPicture cluster)
     {
         NodeOverview? known = cluster.Nodes?.FirstOrDefault(one => one.Name == node.Node);
         return new NodeRow(
@@ -39,7 +39,9 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             cluster.CountReplicas(node.Node),
             cluster.Status.Groups.Count(group => group.Leader == node.Node), node.LogBytes, node.MemoryBytes,
             known?.Bytes, known?.Zone is [_, ..] zone ? zone : null, node.Silo, node.Problem, node.Health,
-            cluster.WhyNoDrain(node.Node), cluster.Groups?.Where(group => group.Leader == node.Node).Sum(group => group.OperationsPerSecond));
+            cluster.WhyNoDrain(node.Node),
+            cluster.Groups?.Where(group => group.Leader == node.Node).Sum(group => group.OperationsPerSecond),
+            backend.Faults?.IsIsolated(node.Node));
     }
 
     private async Task<ClusterRow> ClusterAsync(Call call)
@@ -113,9 +115,11 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
 
     /// <param name="WhyNoDrain">Missing if the other nodes can take its replicas.</param>
     /// <param name="OperationsPerSecond">Of the groups that it leads.</param>
+    /// <param name="Isolated">Missing unless nodes can be isolated.</param>
     private sealed record NodeRow(string Name, string State, int Replicas, int Leaders, long LogBytes, long MemoryBytes,
         long? Bytes = null, string? Zone = null, string? Silo = null, string? Problem = null,
-        NodeHealth? Health = null, string? WhyNoDrain = null, double? OperationsPerSecond = null);
+        NodeHealth? Health = null, string? WhyNoDrain = null, double? OperationsPerSecond = null,
+        bool? Isolated = null);
 
     private sealed record GroupList(int Total, GroupRow[] Rows);
 

@@ -21,7 +21,11 @@ internal static class ClusterView
     /// The cluster as its nodes see it. If a group has several leaders, the one with the highest term counts. It
     /// counts only while a majority of the voters has answered and can follow it, because otherwise it cannot serve.
     /// </summary>
-    public static ClusterStatus Merge(FormationRecord formation, IReadOnlyList<NodeView> views)
+    /// <param name="lastKnown">
+    /// The groups that the caller knows of. They stand in for those whose nodes are down.
+    /// </param>
+    public static ClusterStatus Merge(
+        FormationRecord formation, IReadOnlyList<NodeView> views, RangeMap? lastKnown = null)
     {
         var groups = new List<GroupStatus>();
         var replicas = new List<ReplicaStatus>();
@@ -29,7 +33,10 @@ internal static class ClusterView
         ILookup<GroupId, ReplicaView> byGroup = views.SelectMany(v => v.Replicas ?? [])
             .Where(replica => replica.Status.Group != GroupId.Meta)
             .ToLookup(r => r.Status.Group);
-        foreach (GroupDescriptor descriptor in NewestDescriptors(formation, byGroup))
+        HashSet<NodeName> up = [.. views.Where(v => v.Replicas is [_, ..]).Select(v => v.Name)];
+        IEnumerable<GroupDescriptor> unheard =
+            (lastKnown?.Groups ?? []).Where(group => !group.Replicas.Any(place => up.Contains(place.Node)));
+        foreach (GroupDescriptor descriptor in NewestDescriptors(formation, byGroup, unheard))
         {
             ReplicaView[] known = [.. byGroup[descriptor.Group]];
             ReplicaStatus? leader =
@@ -61,11 +68,11 @@ internal static class ClusterView
     /// new, empty replicas know of is left out.
     /// </summary>
     private static SortedDictionary<GroupId, GroupDescriptor>.ValueCollection NewestDescriptors(
-        FormationRecord formation, ILookup<GroupId, ReplicaView> replicas)
+        FormationRecord formation, ILookup<GroupId, ReplicaView> replicas, IEnumerable<GroupDescriptor> unheard)
     {
         var newest = new SortedDictionary<GroupId, GroupDescriptor>();
         foreach (GroupDescriptor formed in formation.Groups) newest[formed.Group] = formed;
-        foreach (GroupDescriptor told in replicas.SelectMany(of => of).Select(replica => replica.Descriptor))
+        foreach (GroupDescriptor told in replicas.SelectMany(of => of).Select(r => r.Descriptor).Concat(unheard))
         {
             if (told.Replicas.Count == 0) continue;
             if (!newest.TryGetValue(told.Group, out GroupDescriptor? known)

@@ -33,6 +33,9 @@ public interface IFaultControl
 
     /// <summary>Ends every isolation.</summary>
     Task HealAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>Whether a node is cut off. The status cannot tell that while the controller has no majority.</summary>
+    internal bool IsIsolated(NodeName node) => false;
 }
 
 /// <summary>Adds nodes to an embedded cluster. A silo needs no such call, since it joins when it starts.</summary>
