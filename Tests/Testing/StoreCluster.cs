@@ -252,7 +252,7 @@ internal sealed partial class StoreCluster : IStoreConnection
                 return GroupReply.Of(GroupReplyStatus.Unavailable);
             return await AttemptAsync(replicas[_random.Next(replicas.Count)].Node, group, request);
         }
-        if (LogEndsRequest.FindNode(request) is { } asked) return await AttemptAsync(asked, group, request);
+        if (ActivityQuestion.FindNode(request) is { } asked) return await AttemptAsync(asked, group, request);
         if (group == GroupId.Meta) Refresh(routes);
         if (routes.Leaders.Pick(group) is not { } node) return GroupReply.Of(GroupReplyStatus.Unavailable);
         GroupReply reply = await AttemptAsync(node, group, request);

@@ -14,7 +14,7 @@ internal static class CommandTable
             new TransactionCommand(), new WatchCommand(),
         ]),
         ("Files", [new ImportCommand(), new ExportCommand()]),
-        ("Monitoring", [new StatusCommand(), new TopCommand()]),
+        ("Monitoring", [new StatusCommand(), new TopCommand(), new DiskUsageCommand()]),
         ("Grains and streams", [new StreamsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand()]),
         ("Backups and the standby", [new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new PromoteCommand(), new DemoteCommand()]),
         ("Groups and nodes",

@@ -24,4 +24,9 @@ internal static class TextTable
             ? ScreenText.Padding(cell, widths[column]) + cell
             : cell + ScreenText.Padding(cell, widths[column]))).TrimEnd());
     }
+
+    /// <summary>Lays out columns of numbers, and then one of keys, which are escaped but not shortened.</summary>
+    public static IEnumerable<string> LinesWithKeys(string[] header, IReadOnlyList<string[]> rows) =>
+        Lines(header[..^1], [.. Enumerable.Range(0, header.Length)], rows.Select(row => row[..^1]))
+            .Zip(rows.Prepend(header), (numbers, row) => $"{numbers}  {ScreenText.Escape(row[^1])}");
 }

@@ -8,7 +8,7 @@ internal static class DataDirectory
     public const string IdentityFile = "store";
 
     /// <summary>Belongs to the engine that keeps rows on disk.</summary>
-    private const string RowDirectory = "rows";
+    public const string RowDirectory = "rows";
 
     /// <summary>The suffix of a file that is still being written.</summary>
     public const string TemporarySuffix = ".tmp";

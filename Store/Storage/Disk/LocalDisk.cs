@@ -131,6 +131,25 @@ public sealed class LocalDisk : IDisk
     /// <summary>A file that this disk has used, and that something else has deleted or replaced since.</summary>
     internal ValueTask<string?> FindMissingAsync() => Other("check the files in", "", _expected.FindMissing);
 
+    /// <summary>Adds up the lengths of the files of rows and snapshots, of the log's, and of all others.</summary>
+    public ValueTask<(long Rows, long Log, long Other)> MeasureFilesAsync() => Other("measure the files in", "", () =>
+    {
+        var everywhere = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = 0 };
+        (long Rows, long Log, long Other) sum = default;
+        foreach (string path in Directory.EnumerateFiles(_root, "*", everywhere))
+        {
+            // A compaction may have deleted the file meanwhile.
+            long length = new FileInfo(path) is { Exists: true } file ? file.Length : 0;
+            switch (Path.GetRelativePath(_root, path).Split(Path.DirectorySeparatorChar)[0])
+            {
+                case DataDirectory.RowDirectory or DataDirectory.SnapshotDirectory: sum.Rows += length; break;
+                case DataDirectory.LogDirectory: sum.Log += length; break;
+                default: sum.Other += length; break;
+            }
+        }
+        return sum;
+    });
+
     private ValueTask<T> Other<T>(string operation, string path, Func<T> call) =>
         new(_otherThread.RunAsync(operation, Full(path), call));
 

@@ -8,16 +8,22 @@ namespace Orleans.Raft.Web;
 /// <summary>Adds up what the nodes remember of their load, and of the changes of their groups.</summary>
 internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
 {
-    /// <summary>The nodes together send about so many keys of reads, and of writes, for each slice of time.</summary>
+    /// <summary>The nodes together send about so many keys of each kind of operation for each slice of time.</summary>
     private const int KeysPerSlice = 384;
 
     private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(2);
 
-    public Route Route => Route.Get("/v1/activity",
-        "Returns load and latency in slices of time, and the latest elections, splits, merges and moves.", ReadAsync,
-        new Parameter("span", "`minutes` (default), `hour` or `day`. Each has 60 slices."),
-        new("since", "Leaves out slices and events before this time, in milliseconds since 1970.", "integer"),
-        new("keys", "Whether to add a sample of the keys, cut to their first 160 bytes.", "boolean"));
+    public Route[] All =>
+    [
+        Route.Get("/v1/activity",
+            "Returns load and latency in slices of time, and the latest elections, splits, merges and moves.",
+            ReadAsync, new Parameter("span", "`minutes` (default), `hour` or `day`. Each has 60 slices."),
+            new("since", "Leaves out slices and events before this time, in milliseconds since 1970.", "integer"),
+            new("keys", "Whether to add a sample of the keys, cut to their first 160 bytes.", "boolean")),
+        Route.Get("/v1/hot-keys",
+            $"Lists the keys with the most conflicts and requests in the last {HotKeys.Seconds} s, from a sample.",
+            HotAsync),
+    ];
 
     private static Load Add(OperationSample[] parts, double seconds)
     {
@@ -38,7 +44,28 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
         // The last slice of an hour or a day is still filling.
         double seconds = ofNodes.Max(slice => slice.Milliseconds) / 1000.0;
         return new SliceRow(ofNodes.Key, Add([.. ofNodes.Select(slice => slice.Reads)], seconds),
-            Add([.. ofNodes.Select(slice => slice.Writes)], seconds));
+            Add([.. ofNodes.Select(slice => slice.Writes)], seconds),
+            Add([.. ofNodes.Select(slice => slice.Conflicts).OfType<OperationSample>()], seconds));
+    }
+
+    /// <summary>Any replica answers for its node. The meta group comes first, and is awake anyway.</summary>
+    private static GroupId? FindGroupOn(NodeName node, ClusterStatus status) => status.Members.FirstOrDefault(group =>
+        group.Replicas.Any(replica => replica.Node == node && replica.Role is not ("failed" or "starting")))
+        ?.Descriptor.Group;
+
+    private async Task<HotKeyList> HotAsync(Call call)
+    {
+        ClusterPicture cluster = await watch.GetAsync(call.Token);
+        IEnumerable<(NodeName, GroupId)> nodes =
+            from node in cluster.Status.Nodes
+            let any = FindGroupOn(node.Node, cluster.Status)
+            where any is not null
+            select (node.Node, any.Value);
+        HotKeys hot = await HotKeys.AskAsync(backend.Client, nodes, TimeProvider.System, call.Token);
+        return new HotKeyList(
+            [.. hot.Keys.Select(key =>
+                new HotKeyRow(key.Reads, key.Writes, key.Conflicts, Wire.Text(key.Key), Wire.Base64(key.Key)))],
+            hot.Conflicts, [.. hot.Missing.Select(node => node.Value), .. FindTooBusy(cluster)]);
     }
 
     private async Task<ActivityRow> ReadAsync(Call call)
@@ -69,13 +96,10 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
     private async Task<NodeActivity?> AskAsync(
         NodeName node, ClusterStatus status, ActivityQuestion question, CancellationToken token)
     {
-        // Any replica answers for its node. The meta group comes first, and is awake anyway.
-        if (status.Members.FirstOrDefault(group => group.Replicas.Any(
-            replica => replica.Node == node && replica.Role is not ("failed" or "starting"))) is not { } any)
-            return new NodeActivity([], []);
+        if (FindGroupOn(node, status) is not { } any) return new NodeActivity([], []);
         try
         {
-            return await question.AskAsync(backend.Client, node, any.Descriptor.Group).WaitAsync(NodeTimeout, token);
+            return await question.AskAsync(backend.Client, node, any).WaitAsync(NodeTimeout, token);
         }
         catch (TimeoutException)
         {
@@ -87,7 +111,13 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
     private sealed record ActivityRow(
         long Time, long SliceMilliseconds, SliceRow[] Slices, GroupEvent[] Events, string[] Missing);
 
-    private sealed record SliceRow(long Start, Load Reads, Load Writes);
+    /// <param name="Conflicts">The writes that a failed condition or a locked key has refused.</param>
+    private sealed record SliceRow(long Start, Load Reads, Load Writes, Load Conflicts);
+
+    private sealed record HotKeyList(HotKeyRow[] Rows, double ConflictsPerSecond, string[] Missing);
+
+    private sealed record HotKeyRow(double ReadsPerSecond, double WritesPerSecond, double ConflictsPerSecond,
+        string? Key = null, string? KeyBase64 = null);
 
     private sealed record Load(
         double PerSecond, double? P50Milliseconds = null, double? P99Milliseconds = null, KeyLoad[]? Keys = null);

@@ -80,7 +80,8 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
             .. new StateRoutes(backend, names).All, .. new IndexRoutes(names).All,
             .. HistoryRoutes.All, RecordersRoute.Route, .. new ProviderRoutes(backend, names).All,
-            .. new ClusterRoutes(backend, watch).All, new ActivityRoute(backend, watch).Route,
+            .. new ClusterRoutes(backend, watch).All, .. new ActivityRoute(backend, watch).All,
+            new UsageRoute(backend, lifetime.ApplicationStopping).Route,
             .. new ActionRoutes(backend, watch).All, new BackupRoute(backend).Route,
             MetricsRoute.Of(endpoints, lifetime),
         ];

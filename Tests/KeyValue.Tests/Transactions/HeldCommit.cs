@@ -93,7 +93,7 @@ internal sealed class HeldCommit
         }
     }
 
-    private static bool Carries(GroupRequest request, OperationKind step)
+    public static bool Carries(GroupRequest request, OperationKind step)
     {
         var commands = new CommandBatchReader(request.Batch.Span);
         while (commands.MoveNext())

@@ -43,6 +43,8 @@ internal sealed class StoreMetrics : IDisposable
         Count("raft.read_batches", "{batch}", StoreCount.ReadBatches, "Batches of reads that were served.");
         Count("raft.busy_requests", "{request}", StoreCount.BusyRequests,
             "Requests refused because too many were waiting.");
+        Count("raft.conflicting_writes", "{write}", StoreCount.ConflictingWrites,
+            "Attempts to write that this node's leaders refused because a condition failed or a key was locked.");
         Count("raft.elections", "{election}", StoreCount.Elections, "Elections in which a replica here campaigned.");
         Count("raft.timeout_elections", "{election}", StoreCount.TimeoutElections,
             "Those of the elections that followed a timeout, and not a transfer or a split.");

@@ -22,6 +22,8 @@ internal sealed class DiskRowView : IRowView
 
     public long CountOf(ColumnFamily family) => _families[(int)family].Totals.Count;
 
+    public long BytesOf(ColumnFamily family) => _families[(int)family].Totals.Bytes;
+
     public IRowCursor Cursor(ColumnFamily family)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);

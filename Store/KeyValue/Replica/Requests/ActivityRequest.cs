@@ -7,6 +7,10 @@ namespace Orleans.Raft.KeyValue;
 /// A batch of <see cref="RequestKind.Maintain"/> that asks a node for its <see cref="NodeActivity"/>. Its first byte is
 /// no <see cref="MaintenanceStep"/>, so older nodes answer Malformed.
 /// </summary>
+/// <param name="Since">
+/// In milliseconds since 1970. A negative time counts back from the end of the node's last slice, so that it does not
+/// depend on the caller's clock. Version 0.7.0 then sends all slices.
+/// </param>
 internal sealed record ActivityRequest(NodeName Node, byte Span, long Since, int MostKeys)
 {
     private const byte Mark = 0x80;

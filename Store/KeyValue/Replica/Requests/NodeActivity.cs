@@ -4,11 +4,15 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a node remembers of the requests that it has answered, and of the groups that it has led.</summary>
 /// <param name="Slices">Oldest first. A slice without requests is left out.</param>
-internal sealed record NodeActivity(IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events);
+/// <param name="End">When its last slice has ended, in milliseconds since 1970. Version 0.7.0 sends none.</param>
+internal sealed record NodeActivity(
+    IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events, long? End = null);
 
 /// <param name="Start">In milliseconds since 1970.</param>
 /// <param name="Milliseconds">How much of the slice has passed.</param>
-internal sealed record ActivitySlice(long Start, long Milliseconds, OperationSample Reads, OperationSample Writes);
+/// <param name="Conflicts">The writes that a condition or a lock has refused. Version 0.7.0 sends none.</param>
+internal sealed record ActivitySlice(
+    long Start, long Milliseconds, OperationSample Reads, OperationSample Writes, OperationSample? Conflicts = null);
 
 /// <param name="Latencies">How many operations were answered within each step of a logarithmic scale.</param>
 /// <param name="Keys">The starts of the keys of some operations, each of which was as likely to be chosen.</param>
@@ -41,5 +45,7 @@ internal sealed record OperationSample(long Count, IReadOnlyList<long> Latencies
 internal sealed record GroupEvent(long Time, string Kind, string Group, string Text);
 
 [JsonSerializable(typeof(NodeActivity))]
+[JsonSerializable(typeof(DirectoryUsage))]
+[JsonSerializable(typeof(UsagePage))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class ActivityJson : JsonSerializerContext;

@@ -14,6 +14,9 @@ internal interface IRowView : IDisposable
 
     long CountOf(ColumnFamily family);
 
+    /// <summary>A family's part of <see cref="KeyValueBytes"/>.</summary>
+    long BytesOf(ColumnFamily family);
+
     /// <summary>Opens a cursor, which must be disposed before the view.</summary>
     IRowCursor Cursor(ColumnFamily family);
 

@@ -25,6 +25,8 @@ internal sealed class MemoryRowView : IRowView
 
     public long CountOf(ColumnFamily family) => _families[(int)family].Count;
 
+    public long BytesOf(ColumnFamily family) => _families[(int)family].Root.Bytes;
+
     public IRowCursor Cursor(ColumnFamily family) => new MapRowCursor(_families[(int)family].Cursor());
 
     public IRows Fork()

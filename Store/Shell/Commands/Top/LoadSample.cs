@@ -17,12 +17,25 @@ internal sealed record LoadSample(DateTimeOffset Time, IReadOnlyList<(NodeOvervi
 
     public int GroupsWithoutLeader => Groups.Count(group => group.Leader is null);
 
-    public static Task<LoadSample> TakeAsync(ShellContext context, CancellationToken cancellationToken) =>
+    /// <summary>Null if the nodes were not asked, or may not be.</summary>
+    public HotKeys? Hot { get; init; }
+
+    /// <summary>Whether the nodes name their keys only to an administrator, which this client is not.</summary>
+    public bool IsDeniedKeys { get; init; }
+
+    /// <param name="last">
+    /// The sample before this one. A refused request is not repeated, because silos log each.
+    /// </param>
+    public static Task<LoadSample> TakeAsync(
+        ShellContext context, LoadSample? last, CancellationToken cancellationToken) =>
         context.WithinAsync("the load", context.Options.StatusTimeout, async token =>
         {
             AdministrationAnswer[] answers = await Task.WhenAll(
                 context.AskAsync(new ListNodesRequest(), token), context.AskAsync(new ListGroupsRequest(), token));
-            return Of(context.Options.TimeProvider.GetUtcNow(), answers[0].Nodes, answers[1].Groups);
+            LoadSample sample = Of(context.Options.TimeProvider.GetUtcNow(), answers[0].Nodes, answers[1].Groups);
+            return last is { IsDeniedKeys: true }
+                ? sample with { IsDeniedKeys = true }
+                : await sample.WithKeysAsync(context, token);
         }, cancellationToken);
 
     public static LoadSample Of(DateTimeOffset time, IEnumerable<NodeOverview> nodes, IEnumerable<GroupOverview> groups)
@@ -42,5 +55,29 @@ internal sealed record LoadSample(DateTimeOffset Time, IReadOnlyList<(NodeOvervi
         .Number("keys", Keys).Number("bytes", Bytes).Number("groupCount", Groups.Count)
         .Number("groupsWithoutLeader", GroupsWithoutLeader)
         .List("nodes", Nodes, node => NodesCommand.Describe(json, node.Node).Fraction("operationsPerSecond", node.Load))
-        .List("groups", Groups.Take(limit), group => ListGroupsCommand.Describe(json, group));
+        .List("groups", Groups.Take(limit), group => ListGroupsCommand.Describe(json, group))
+        .Fraction("conflictsPerSecond", Hot?.Conflicts)
+        .List("hotKeys", Hot?.Keys ?? [], hot => json.Bytes("key", hot.Key.Span).Fraction("readsPerSecond", hot.Reads)
+            .Fraction("writesPerSecond", hot.Writes).Fraction("conflictsPerSecond", hot.Conflicts));
+
+    private async Task<LoadSample> WithKeysAsync(ShellContext context, CancellationToken token)
+    {
+        if (context.Store is not KvClient client) return this;
+        // Each node is asked through its busiest group, which is awake anyway.
+        IEnumerable<(NodeName Node, GroupId Group)> asked =
+            from node in Nodes
+            where node.Node.State is NodeState.Up or NodeState.Draining
+            let any = Groups.FirstOrDefault(one => one.Leader == node.Node.Name)
+                ?? Groups.FirstOrDefault(one => one.Descriptor.Replicas.Any(place => place.Node == node.Node.Name))
+            where any is not null
+            select (node.Node.Name, any.Descriptor.Group);
+        try
+        {
+            return this with { Hot = await HotKeys.AskAsync(client, asked, context.Options.TimeProvider, token) };
+        }
+        catch (AccessDeniedException)
+        {
+            return this with { IsDeniedKeys = true };
+        }
+    }
 }

@@ -10,13 +10,16 @@ internal sealed class TopCommand : ShellCommand
 
     public override string Usage => "top [--interval SECONDS] [--count N] [--limit N]";
 
-    public override string Summary => "Shows the load of the nodes and of the busiest groups, live on a terminal.";
+    public override string Summary => "Shows the load of the nodes, the busiest groups and the hottest keys, live.";
 
     public override string Details => $"""
         On a terminal it draws the view again every second, or every --interval, until q, Ctrl-C or --count views.
         To a pipe, or with --json, it prints one view, or --count views.
         --limit is the number of groups: by default as many as fit on the terminal, and otherwise {DefaultLimit}.
         OPS/S counts reads and writes, as the leaders last reported them. A node's are those of the groups it leads.
+        The keys come from a sample of the last {HotKeys.Seconds} s, and only an administrator sees them.
+        A conflict is an attempt to write that a failed condition or a locked key has refused.
+        A transaction counts as a write of its first key.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
@@ -68,10 +71,11 @@ internal sealed class TopCommand : ShellCommand
 
     private static async Task PrintAsync(ShellContext context, Plan plan, CancellationToken token)
     {
+        LoadSample? sample = null;
         for (long done = 0; done < plan.Count; done++)
         {
             if (done > 0) await Task.Delay(plan.Interval, context.Options.TimeProvider, token);
-            LoadSample sample = await LoadSample.TakeAsync(context, token);
+            sample = await LoadSample.TakeAsync(context, sample, token);
             if (context.Output.Json is { } json)
             {
                 sample.Describe(json, plan.Limit);
@@ -96,7 +100,7 @@ internal sealed class TopCommand : ShellCommand
             string heading = $"Every {plan.Interval.TotalSeconds} s. q quits.";
             try
             {
-                sample = await LoadSample.TakeAsync(context, token);
+                sample = await LoadSample.TakeAsync(context, sample, token);
             }
             catch (Exception failure) when (failure is UnavailableException or ShellException { Code: "Timeout" })
             {

@@ -18,7 +18,8 @@ internal static class TopView
     /// <param name="isForScreen">Whether a person reads it. A pipe's view keeps the form that scripts rely on.</param>
     public static IEnumerable<string> Lines(LoadSample sample, int limit, int height, bool isForScreen = false)
     {
-        int room = Math.Max(2, height - FixedLines);
+        string[] keys = [.. KeyLines(sample, maxKeys: Math.Max(1, height / 5), isForScreen)];
+        int room = Math.Max(2, height - FixedLines - keys.Length);
         int groups = Math.Min(limit, sample.Groups.Count);
         int nodes = Math.Min(sample.Nodes.Count, Math.Max(room / 2, room - groups));
         groups = Math.Min(groups, room - nodes);
@@ -32,7 +33,25 @@ internal static class TopView
             "",
             .. TextTable.Lines([Heading("GROUP", groups, sample.Groups.Count), .. s_groupColumns],
                 numbers: [2, 4, 5], sample.Groups.Take(groups).Select(group => Row(group, sample.Load))),
+            .. keys,
         ];
+    }
+
+    private static IEnumerable<string> KeyLines(LoadSample sample, int maxKeys, bool isForScreen)
+    {
+        if (sample.IsDeniedKeys && isForScreen) return ["", "Only an administrator sees the hottest keys."];
+        if (sample.Hot is not { } hot || (hot.Keys.Count == 0 && hot.Missing.Count == 0)) return [];
+        string missing = hot.Missing.Count == 0
+            ? ""
+            : $" (without those of {string.Join(", ", hot.Missing.Select(node => Fields.Of(node.Value)))})";
+        return TextTable.LinesWithKeys(["CONFLICTS/S", "WRITES/S", "READS/S", $"KEY{missing}"],
+            [.. hot.Keys.Take(maxKeys).Select(string[] (key) =>
+                [$"{key.Conflicts:N0}", $"{key.Writes:N0}", $"{key.Reads:N0}", NameOf(key)])]).Prepend("");
+
+        // The screen would cut a state's key before the part that names the grain.
+        string NameOf(HotKey key) => isForScreen && StateSplits.FindGrain(key.Key.Span) is { } grain
+            ? $"state of {Fields.Of(grain)}"
+            : Fields.Typed(key.Key);
     }
 
     private static string Summary(LoadSample sample)

@@ -20,6 +20,7 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
     private SplitMix64 _random = new(seed);
     private Slice? _open;
     private TimeSpan _openUntil;
+    private byte[] _lastLocked = [];
 
     private long WallTime => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -30,7 +31,7 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
         if (request.Kind > RequestKind.StaleRead) return;
         lock (_lock)
         {
-            Slice slice = _open is not null && now < _openUntil ? _open : Open(now);
+            Slice slice = SliceAt(now);
             if (request.Kind == RequestKind.Write)
             {
                 var commands = new CommandBatchReader(request.Batch.Span);
@@ -49,6 +50,12 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
                 if (slice.Reads.Wants() && (reads.IsScan ? reads.Start : reads.Key) is [_, ..] key)
                     slice.Reads.Keep(key);
         }
+    }
+
+    /// <summary>Samples the keys on which an answered batch of writes has conflicts, and counts those.</summary>
+    public int NoteConflicts(ReadOnlySpan<byte> batch, ReadOnlySpan<byte> answers, GroupState state, TimeSpan now)
+    {
+        lock (_lock) return Conflicts.Note(batch, answers, state, SliceAt(now).Conflicts, ref _lastLocked);
     }
 
     /// <param name="before">Null if this node has just begun to lead.</param>
@@ -74,12 +81,14 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
         }
     }
 
+    /// <param name="since">See <see cref="ActivityRequest.Since"/>.</param>
     /// <returns>Null if there is no such span.</returns>
     public NodeActivity? Describe(int span, long since, int mostKeys, TimeSpan now)
     {
         if (span >= _spans.Length) return null;
         (long width, long wall) = (SliceMilliseconds[span], WallTime);
         long closed = wall - (wall % SliceMilliseconds[0]);
+        if (since < 0) since += closed;
         lock (_lock)
         {
             if (now >= _openUntil) Close();
@@ -87,8 +96,9 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
                 [.. _spans[span].Where(slice => slice.Start >= Math.Max(since, wall - ((Slices + 1) * width)))
                     .Select(slice =>
                     new ActivitySlice(slice.Start, Math.Clamp(closed - slice.Start, SliceMilliseconds[0], width),
-                        slice.Reads.Describe(mostKeys), slice.Writes.Describe(mostKeys)))],
-                [.. _events.Where(one => one.Time >= since)]);
+                        slice.Reads.Describe(mostKeys), slice.Writes.Describe(mostKeys),
+                        slice.Conflicts.Describe(mostKeys)))],
+                [.. _events.Where(one => one.Time >= since)], closed);
         }
     }
 
@@ -96,8 +106,9 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
         group.Replicas.Where(place => place.Role != ReplicaRole.Learner).Select(place => place.Node).Order());
 
     /// <summary>Slices begin at round times of the wall clock, so that those of all nodes can be added.</summary>
-    private Slice Open(TimeSpan now)
+    private Slice SliceAt(TimeSpan now)
     {
+        if (_open is not null && now < _openUntil) return _open;
         Close();
         (long wall, long width) = (WallTime, SliceMilliseconds[0]);
         _openUntil = now + TimeSpan.FromMilliseconds(width - (wall % width));
@@ -115,10 +126,12 @@ internal sealed class ActivityLog(NodeName node, TimeProvider time, ulong seed)
             if (slices.Count > Slices) slices.RemoveAt(0);
             slices[^1].Reads.Add(ended.Reads);
             slices[^1].Writes.Add(ended.Writes);
+            slices[^1].Conflicts.Add(ended.Conflicts);
         }
     }
 
-    private Slice NewSlice(long start) => new(start, new(_random.Next()), new(_random.Next()));
+    private Slice NewSlice(long start) => new(start, new(_random.Next()), new(_random.Next()), new(_random.Next()));
 
-    private sealed record Slice(long Start, OperationSampler Reads, OperationSampler Writes);
+    private sealed record Slice(
+        long Start, OperationSampler Reads, OperationSampler Writes, OperationSampler Conflicts);
 }

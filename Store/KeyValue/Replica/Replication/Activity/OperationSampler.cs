@@ -1,8 +1,9 @@
+using System.Text.Unicode;
 using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>Counts the reads or the writes of one slice of time, and keeps the keys of a few.</summary>
+/// <summary>Counts the reads, writes or conflicts of one slice of time, and keeps the keys of a few.</summary>
 /// <remarks>
 /// Each operation has a random rank, and those with the lowest stay. So two samples can be joined, and the lowest of
 /// any sample are a fair sample too. Ranks that are too high are never drawn: their operations are skipped.
@@ -33,12 +34,19 @@ internal sealed class OperationSampler(ulong seed)
         return false;
     }
 
+    /// <summary>Counts one operation that has no latency.</summary>
+    public void Add(ReadOnlySpan<byte> key)
+    {
+        Count++;
+        if (Wants()) Keep(key);
+    }
+
     /// <summary>Whether the next operation's key must be kept.</summary>
     public bool Wants() => _skip-- <= 0;
 
     public void Keep(ReadOnlySpan<byte> key)
     {
-        Keep(key[..Math.Min(key.Length, KeyBytes)].ToArray(), Bound * _random.NextUnit());
+        Keep(Shorten(key).ToArray(), Bound * _random.NextUnit());
         _skip = Bound is < 1 and var bound ? (long)(Math.Log(1 - _random.NextUnit()) / Math.Log(1 - bound)) : 0;
     }
 
@@ -51,6 +59,15 @@ internal sealed class OperationSampler(ulong seed)
 
     public OperationSample Describe(int mostKeys) => new(Count, _latencies[..(_latencies.LastIndexOfAnyExcept(0) + 1)],
         [.. _keys.UnorderedItems.OrderByDescending(item => item.Priority).Take(mostKeys).Select(item => item.Element)]);
+
+    /// <summary>Cuts a text before a character, so that it stays a text.</summary>
+    private static ReadOnlySpan<byte> Shorten(ReadOnlySpan<byte> key)
+    {
+        if (key.Length <= KeyBytes) return key;
+        for (int length = KeyBytes; length > KeyBytes - 4; length--)
+            if (Utf8.IsValid(key[..length])) return key[..length];
+        return key[..KeyBytes];
+    }
 
     private void Keep(byte[] key, double rank)
     {

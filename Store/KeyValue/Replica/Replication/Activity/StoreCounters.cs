@@ -30,6 +30,7 @@ internal enum StoreCount
     AppliedEntries,
     ReadBatches,
     BusyRequests,
+    ConflictingWrites,
 
     /// <summary>Times that a leader has found a client that had long been in its waiting line, or got a <see cref="BacklogNotice"/>.</summary>
     LongWaits,

@@ -37,6 +37,11 @@ internal sealed class ReplicaMaintenance(Replica replica)
 
     public void OnRequest(RequestInput input)
     {
+        if (UsageRequest.Decode(input.Request) is { } usage)
+        {
+            _ = UsageReader.AnswerAsync(replica, input, usage);
+            return;
+        }
         MaintenanceRequest? request = MaintenanceRequest.Decode(input.Request.Batch.Span);
         // A group that stays awake writes the time into its log, and would so cause the next mark.
         if (request?.Step is not (MaintenanceStep.Locate or MaintenanceStep.Hold or MaintenanceStep.Mark

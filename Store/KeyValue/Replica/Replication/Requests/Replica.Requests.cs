@@ -33,7 +33,14 @@ internal sealed partial class Replica
     {
         // The caller may use the batch's bytes again once it has the reply.
         if (request.ArrivedAt is { } arrived && reply.Status == GroupReplyStatus.Answered && Now is var now)
+        {
             Host.Activity!.NoteAnswered(request.Request, State.Limits, now - arrived, now);
+            if (request.Request.Kind == RequestKind.Write && Conflicts.MayBeIn(reply.Answers.Span))
+            {
+                Host.Counters.Add(StoreCount.ConflictingWrites,
+                    Host.Activity.NoteConflicts(request.Request.Batch.Span, reply.Answers.Span, State, now));
+            }
+        }
         if (request.TryComplete(reply with { Claim = request.Claim })) _inbox.Release(request.Request);
     }
 

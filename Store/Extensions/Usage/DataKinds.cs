@@ -1,0 +1,30 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Extensions;
+
+/// <summary>Sorts rows into the kinds of data that an operator tells apart.</summary>
+internal static class DataKinds
+{
+    /// <summary>The position of the application's own keys among the <see cref="Names"/>.</summary>
+    public const int Keys = 0;
+
+    public static readonly string[] Names =
+        ["keys", "states", "indexes", "histories", "queues", "cache", "large values", "other providers"];
+
+    /// <summary>The position of a kind among the <see cref="Names"/>.</summary>
+    /// <param name="prefix">The start of a key. For one of the store's own keys, it includes the folder.</param>
+    public static int Of(ColumnFamily family, ReadOnlySpan<byte> prefix)
+    {
+        if (!prefix.StartsWith("~orleans/"u8)) return Keys;
+        return Array.IndexOf(Names, ProviderKeys.Describe(prefix.ToArray()).Split('/')[1] switch
+        {
+            _ when HistoryKey.IsOfHistory(family, prefix) => "histories",
+            "grains" or "state" or "transactional" or "deadlines" => "states",
+            "indexes" => "indexes",
+            "streams" => "queues",
+            "cache" => "cache",
+            "chunks" or "uploads" => "large values",
+            _ => "other providers",
+        });
+    }
+}
