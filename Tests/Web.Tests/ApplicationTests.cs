@@ -79,7 +79,9 @@ public sealed class Application : IAsyncLifetime
         protected override Task<AuthenticateResult> HandleAuthenticateAsync() => Task.FromResult(
             (string?)Request.Headers["Role"] is { } role
                 ? AuthenticateResult.Success(
-                new(new(new ClaimsIdentity([new(ClaimTypes.Role, role), new(ClaimTypes.Name, $"{role}-user")],
+                new(new(new ClaimsIdentity(
+                    [.. role.Split(' ').Select(one => new Claim(ClaimTypes.Role, one)),
+                        new(ClaimTypes.Name, $"{role}-user")],
                     "roles")), "roles"))
                 : AuthenticateResult.NoResult());
     }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Deque.AxeCore.Playwright;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Playwright;
 using Orleans.Raft.Extensions;
@@ -12,35 +11,20 @@ namespace Orleans.Raft.Web.Tests;
 
 /// <summary>Uses the page's views of histories and queries in a real browser, with a real silo.</summary>
 [Trait(Tier.Name, Tier.All)]
-public sealed class HistoryPageTests(Application application) : IClassFixture<Application>
+public sealed class HistoryPageTests(Application application) : BrowserTest, IClassFixture<Application>
 {
-    private IPage _page = null!;
-
     private IGrainFactory Grains => application.Web.Services.GetRequiredService<IGrainFactory>();
 
-    private ILocator Dialog => _page.GetByRole(AriaRole.Dialog);
-
-    private ILocator Changes => _page.GetByRole(AriaRole.Group, new() { Name = "Changes" }).Locator("tbody tr");
+    private ILocator Changes => Page.GetByRole(AriaRole.Group, new() { Name = "Changes" }).Locator("tbody tr");
 
     [ProgramFact("chromium")]
     public async Task A_person_compares_versions_restores_one_and_finds_the_highest_values()
     {
-        using IPlaywright playwright = await Playwright.CreateAsync();
-        await using IBrowser browser = await playwright.Chromium.LaunchAsync(new()
-        {
-            ExecutablePath = InstalledProgram.Find("chromium"),
-            Args = ["--disable-gpu", "--disable-quic", "--no-proxy-server"],
-            Timeout = (float)Wait.Deadline.TotalMilliseconds,
-        });
-        _page = await browser.NewPageAsync(new() { ViewportSize = new() { Width = 1280, Height = 860 }, Locale = "en-GB", TimezoneId = "Asia/Tokyo" });
-        _page.SetDefaultTimeout((float)Wait.Deadline.TotalMilliseconds);
-        SetDefaultExpectTimeout((float)Wait.Deadline.TotalMilliseconds);
         await UndoAsync(await CompareAsync());
         await QueryAsync();
         // This comes last, because the index cannot read its binary state.
         await CompareSizesAsync();
         await SwitchAsync();
-        Assert.Empty(await _page.PageErrorsAsync());
     }
 
     /// <returns>The version before the clear.</returns>
@@ -56,29 +40,29 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
             "Titlechanged\"plain\"\"<b>bold</b>\"", "Rankchanged90071992547409929007199254740993", "Tags/0added\"new\"",
             "Votes/bobremoved1",
         ]);
-        await Expect(_page.Locator("main b")).ToHaveCountAsync(0);
-        string shown = await _page.Locator("td[data-name=Written]").Nth(1).InnerTextAsync();
+        await Expect(Page.Locator("main b")).ToHaveCountAsync(0);
+        string shown = await Page.Locator("td[data-name=Written]").Nth(1).InnerTextAsync();
         Assert.Contains("9007199254740993", (await application.Api.SendAsync($"GET /raft/v1/state-version?type=draft&key=ada&at={shown}")).Text);
         return versions[1];
     }
 
     private async Task UndoAsync(long version)
     {
-        await _page.SetExtraHTTPHeadersAsync([new("Role", "read")]);
+        await Page.SetExtraHTTPHeadersAsync([new("Role", "read")]);
         await OpenAsync("guarded", $"type=draft&key=ada&version={version}");
         await RestoreAsync(version, "lack the right");
 
         await OpenAsync("raft", $"type=draft&key=ada&version={version}");
         await RestoreAsync(version, "Done.");
-        await Expect(_page.Locator(".tree")).ToContainTextAsync("9007199254740993");
-        await Expect(_page.GetByRole(AriaRole.Group, new() { Name = "Versions" }).GetByRole(AriaRole.Link)).ToHaveCountAsync(4);
+        await Expect(Page.Locator(".tree")).ToContainTextAsync("9007199254740993");
+        await Expect(Group("Versions").GetByRole(AriaRole.Link)).ToHaveCountAsync(4);
         await CheckAsync("history");
 
         await Button($"Restore version {version}").ClickAsync();
         long present = (await Grains.GetGrain<IDraftGrain>("ada").Write(new Draft { Title = "meanwhile" }))[0];
         await Button("Restore").PressAsync("Enter");
         await Expect(Dialog).ToContainTextAsync("has changed meanwhile");
-        await _page.Keyboard.PressAsync("Escape");
+        await Page.Keyboard.PressAsync("Escape");
         await Link($"Version {present}").ClickAsync();
         await Expect(Changes.First).ToContainTextAsync("meanwhile");
         await Expect(Button($"Restore version {present}")).ToHaveCountAsync(0);
@@ -89,7 +73,7 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         await Button($"Restore version {version}").ClickAsync();
         await Button("Restore").PressAsync("Enter");
         await Expect(Dialog).ToContainTextAsync(result);
-        await _page.Keyboard.PressAsync("Escape");
+        await Page.Keyboard.PressAsync("Escape");
     }
 
     private async Task CompareSizesAsync()
@@ -100,18 +84,18 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         await edits.ChangeAsync(address, new byte[3], (_, _) => true, default);
         RecordWrite second = await edits.ChangeAsync(address, new byte[5], (_, _) => true, default);
         await OpenAsync("raft", $"type=draft&key=binary&version={second.Version.Number}");
-        await Expect(_page.GetByText("3 B before, 5 B after")).ToBeVisibleAsync();
-        await Expect(_page.GetByText("Only sizes are compared")).ToBeVisibleAsync();
+        await Expect(Page.GetByText("3 B before, 5 B after")).ToBeVisibleAsync();
+        await Expect(Page.GetByText("Only sizes are compared")).ToBeVisibleAsync();
 
         await Grains.GetGrain<ILedgerGrain>(1).Write(new Ledger());
         await OpenAsync("raft", "type=ledger&key=1");
-        await Expect(_page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/1"]);
+        await Expect(Page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/1"]);
 
         await Grains.GetGrain<ILedgerGrain>(26).Write(new Ledger());
         await OpenAsync("raft", "type=ledger&key=1A");
-        await Expect(_page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/26"]);
-        await _page.GetByText("Commands for kv").ClickAsync();
-        await Expect(_page.GetByText("state del ledger 26 --app-keys")).ToBeVisibleAsync();
+        await Expect(Page.GetByRole(AriaRole.Heading, new() { Level = 2 })).ToHaveTextAsync(["ledger/26"]);
+        await Page.GetByText("Commands for kv").ClickAsync();
+        await Expect(Page.GetByText("state del ledger 26 --app-keys")).ToBeVisibleAsync();
         await CheckAsync("commands");
     }
 
@@ -119,10 +103,10 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
     {
         foreach (int rank in Enumerable.Range(1, 3)) await Grains.GetGrain<IDraftGrain>($"d{rank}").Write(new Draft { Rank = rank });
         await OpenAsync("raft", "show=indexes&index=rank&from=1");
-        ILocator keys = _page.GetByRole(AriaRole.Group, new() { Name = "Matches" }).GetByRole(AriaRole.Link);
+        ILocator keys = Page.GetByRole(AriaRole.Group, new() { Name = "Matches" }).GetByRole(AriaRole.Link);
         await Expect(keys).ToHaveTextAsync(["d1", "d2", "d3"]);
-        await Expect(_page.GetByText("3 matches")).ToBeVisibleAsync();
-        await _page.GetByLabel("Order").SelectOptionAsync("Highest first");
+        await Expect(Page.GetByText("3 matches")).ToBeVisibleAsync();
+        await Page.GetByLabel("Order").SelectOptionAsync("Highest first");
         await Button("Find").ClickAsync();
         await Expect(keys).ToHaveTextAsync(["d3", "d2", "d1"]);
         await CheckAsync("query");
@@ -134,34 +118,27 @@ public sealed class HistoryPageTests(Application application) : IClassFixture<Ap
         JsonNode cluster = JsonNode.Parse((await application.Api.SendAsync("GET /raft/v1/cluster")).Text)!;
         cluster["backup"]!["continuous"] = new JsonObject { ["atRiskSeconds"] = 1 };
         string answer = cluster.ToJsonString();
-        await _page.RouteAsync("**/v1/cluster", route => route.FulfillAsync(new() { ContentType = "application/json", Body = answer }));
-        await _page.GotoAsync($"{application.Api.Address}/raft/");
+        await Page.RouteAsync("**/v1/cluster",
+            route => route.FulfillAsync(new() { ContentType = "application/json", Body = answer }));
+        await Page.GotoAsync($"{application.Api.Address}/raft/");
         await Button("Demote…").ClickAsync();
         await Button("Review").ClickAsync();
         await Expect(Dialog).ToContainTextAsync("not this cluster's name");
         await Dialog.GetByRole(AriaRole.Textbox).FillAsync((string)cluster["name"]!);
         await Button("Review").PressAsync("Enter");
         await Expect(Dialog).ToContainTextAsync("no continuous backup");
-        await _page.Keyboard.PressAsync("Escape");
+        await Page.Keyboard.PressAsync("Escape");
         await CheckAsync("demote");
 
         cluster["standby"] = new JsonObject { ["state"] = "following", ["moment"] = "2026-03-01T14:30:00Z" };
         answer = cluster.ToJsonString();
         await Button("Promote").ClickAsync();
         await Dialog.GetByRole(AriaRole.Combobox).SelectOptionAsync("true");
-        await _page.RunAndWaitForRequestAsync(() => Button("Review").ClickAsync(), request => request.Url.Contains("thisHistory=true"));
+        await Page.RunAndWaitForRequestAsync(() => Button("Review").ClickAsync(),
+            request => request.Url.Contains("thisHistory=true"));
         await Expect(Dialog).ToContainTextAsync("not a standby");
     }
 
-    private async Task OpenAsync(string site, string place) => await _page.GotoAsync($"{application.Api.Address}/{site}/#data?{place}");
-
-    private ILocator Button(string name) => _page.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
-
-    private ILocator Link(string name) => _page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
-
-    private async Task CheckAsync(string name)
-    {
-        await _page.ScreenshotAsync(new() { Path = Path.Combine(AppContext.BaseDirectory, "pictures", $"{name}.png"), FullPage = true });
-        Assert.Empty((await _page.RunAxe()).Violations.Select(rule => $"{rule.Help}: {rule.Nodes[0].Html}"));
-    }
+    private async Task OpenAsync(string site, string place) =>
+        await Page.GotoAsync($"{application.Api.Address}/{site}/#data?{place}");
 }

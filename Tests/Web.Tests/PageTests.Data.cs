@@ -20,15 +20,15 @@ public sealed partial class PageTests
         StateAddress state = Shop.AddressOf("account", "ada");
         await shop.WriteAsync(state, Account);
         foreach (string step in new[] { "Data", "account" }) await Link(step).ClickAsync();
-        await Expect(_page.GetByRole(AriaRole.Columnheader))
+        await Expect(Page.GetByRole(AriaRole.Columnheader))
             .ToHaveTextAsync(["Stored key", "Id", "Plan", "<b>7</b>", "Home", "Work", "Tags", "Size"]);
-        await Expect(_page.GetByRole(AriaRole.Cell)).ToContainTextAsync(
+        await Expect(Page.GetByRole(AriaRole.Cell)).ToContainTextAsync(
             ["ada", "9007199254740993", "free", "1.50", "City: Leeds", "same as Home", "1 item"]);
 
         await Link("ada").ClickAsync();
-        await Expect(_page.Locator(".tree")).ToContainTextAsync("binary, 3 B");
-        await Expect(_page.Locator(".tree")).Not.ToContainTextAsync("$");
-        await Expect(_page.Locator("main b")).ToHaveCountAsync(0);
+        await Expect(Page.Locator(".tree")).ToContainTextAsync("binary, 3 B");
+        await Expect(Page.Locator(".tree")).Not.ToContainTextAsync("$");
+        await Expect(Page.Locator("main b")).ToHaveCountAsync(0);
         await Expect(Button("Edit 0")).ToHaveCountAsync(0);
         await EditValueAsync("City", "York");
         await EditValueAsync("Visits", "9007199254740995");
@@ -38,14 +38,14 @@ public sealed partial class PageTests
         await CheckAsync("state");
 
         await Link("Raw JSON").ClickAsync();
-        await Expect(_page.Locator("pre")).ToContainTextAsync("$defaults");
+        await Expect(Page.Locator("pre")).ToContainTextAsync("$defaults");
         await Button("Edit JSON").ClickAsync();
         ILocator text = Dialog.GetByRole(AriaRole.Textbox);
         await text.FillAsync((await text.InputValueAsync()).Replace("free", "paid").Replace("new", "old"));
         await Button("Review").ClickAsync();
         await Expect(Dialog).ToContainTextAsync("You have changed /Tags");
-        await ConfirmAsync("Save");
-        await Expect(_page.Locator("pre")).ToContainTextAsync("paid");
+        await FinishAsync("Save");
+        await Expect(Page.Locator("pre")).ToContainTextAsync("paid");
         Assert.EndsWith(WithoutSpace(edited.Replace("free", "paid").Replace("new", "old")),
             WithoutSpace((await site.Cluster.Client.ReadAsync(state.RowKey))!.Text));
 
@@ -57,8 +57,8 @@ public sealed partial class PageTests
         await Button($"Edit {member}").ClickAsync();
         await Dialog.GetByRole(AriaRole.Textbox).FillAsync(value);
         await Button("Review").ClickAsync();
-        await ConfirmAsync("Save");
-        await Expect(_page.Locator(".tree")).ToContainTextAsync(value);
+        await FinishAsync("Save");
+        await Expect(Page.Locator(".tree")).ToContainTextAsync(value);
     }
 
     private async Task HandleBackgroundWorkAsync()
@@ -67,8 +67,8 @@ public sealed partial class PageTests
         await Shop.AddDeadLetterAsync(store);
         await Link("Streams").ClickAsync();
         await Button("Discard mail/ada").ClickAsync();
-        await ConfirmAsync("Discard");
-        await Expect(_page.GetByText("There are none.")).ToBeVisibleAsync();
+        await FinishAsync("Discard");
+        await Expect(Page.GetByText("There are none.")).ToBeVisibleAsync();
         await Shop.AddDeadLetterAsync(store);
 
         var move = new MoveRows(store, new RecordStore(store), new MoveKeys("elsewhere", "Default"));
@@ -78,7 +78,8 @@ public sealed partial class PageTests
         await store.PutAsync(IndexCatalog.KeyOf("shop"), new IndexCatalog(1, [], [index], []).Encode());
         await store.PutAsync(ProviderKeys.Encode($"{StateLayout.Root}shop"), new[] { (byte)LayoutStage.Moved });
         await Link("Jobs").ClickAsync();
-        await Expect(_page.GetByRole(AriaRole.Progressbar, new() { Name = "700 states so far" })).ToBeVisibleAsync();
-        await Expect(_page.GetByRole(AriaRole.Progressbar, new() { NameRegex = new(@"^0 of about \d+ states$") })).ToBeVisibleAsync();
+        await Expect(Page.GetByRole(AriaRole.Progressbar, new() { Name = "700 states so far" })).ToBeVisibleAsync();
+        await Expect(Page.GetByRole(AriaRole.Progressbar, new() { NameRegex = new(@"^0 of about \d+ states$") }))
+            .ToBeVisibleAsync();
     }
 }

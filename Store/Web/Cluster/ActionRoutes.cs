@@ -17,6 +17,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         Of<SplitBody>("split", "Splits a group, so that a new one begins at the key.", Split),
         Of<MergeBody>("merge", "Merges two neighbouring groups.", Merge),
         Of<MoveBody>("move", "Moves a group's replica to another node.", Move),
+        Of<TransferBody>("transfer", "Makes a group's replica on a node its leader.", Transfer),
+        Of<GrowBody>("grow", "Divides the groups with the most load and data, until there are so many.", Grow),
         Of<NodeBody>("drain", "Moves all replicas off a node.", (body, cluster) => Drain(body, cluster, undo: false)),
         Of<NodeBody>("undrain", "Lets a node get replicas again.", (body, cluster) => Drain(body, cluster, undo: true)),
         Of<EmptyBody>("backup", "Makes the next scheduled backup due now.", (_, cluster) => BackUp(cluster)),
@@ -168,6 +170,18 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         + $"{body.From} is deleted. Requests continue meanwhile.",
         new MoveReplicaRequest(GroupOf(body.Group), NodeOf(body.From, cluster), NodeOf(body.To, cluster)));
 
+    private Plan Transfer(TransferBody body, ClusterPicture cluster) => ByController(
+        $"The replica on {body.Node} becomes the leader of {GroupOf(body.Group)}, whose writes wait for a moment. "
+        + "While balancing is on, the cluster may choose another leader later.",
+        new TransferLeaderRequest(GroupOf(body.Group), NodeOf(body.Node, cluster)));
+
+    private Plan Grow(GrowBody body, ClusterPicture cluster) => body.Groups is < 1 or > StoreNodeOptions.MaxGroups
+        ? throw Refusal.BadArgument($"A store has 1 to {StoreNodeOptions.MaxGroups} groups.")
+        : ByController(body.Groups <= cluster.Status.Groups.Count
+            ? $"There are {cluster.Status.Groups.Count} groups already, so nothing changes."
+            : $"The groups with the most load and data are divided, until there are {body.Groups} instead of "
+                + $"{cluster.Status.Groups.Count}. Requests continue meanwhile.", new GrowGroupsRequest(body.Groups));
+
     private Plan Drain(NodeBody body, ClusterPicture cluster, bool undo)
     {
         NodeName node = NodeOf(body.Node, cluster);
@@ -246,6 +260,11 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     private sealed record MergeBody(string Left, string Right);
 
     private sealed record MoveBody(string Group, string From, string To);
+
+    private sealed record TransferBody(string Group, string Node);
+
+    /// <param name="Groups">How many there should be in all, so that a repeated request adds no further ones.</param>
+    private sealed record GrowBody(int Groups);
 
     private sealed record NodeBody(string Node);
 

@@ -13,7 +13,7 @@ import { button, input, notice, row, select, valuesOf } from "./parts.js";
  * @property {string} verb
  * @property {boolean} [isDangerous]
  * @property {Child[]} [fields]
- * @property {(values: Values) => Promise<string> | string} plan
+ * @property {(values: Values) => Promise<Child> | Child} plan
  * @property {(values: Values, report: (progress: string) => boolean) => Promise<string>} run
  *   The report returns false once nobody is looking.
  */

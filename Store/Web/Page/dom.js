@@ -11,7 +11,8 @@ const HANDLERS = ["onclick", "onsubmit", "onchange"];
 function nodesOf(child) {
   if (Array.isArray(child)) return child.flatMap(nodesOf);
   if (child instanceof Node) return [child];
-  return child === false || child === null || child === undefined ? [] : [document.createTextNode(`${child}`)];
+  // An absent child keeps its position, so that its later siblings stay the same elements when it appears.
+  return [document.createTextNode(child === false || child === null || child === undefined ? "" : `${child}`)];
 }
 
 /** @template {HTMLElement | SVGElement} T @param {T} element @param {Attributes} attributes @param {Child} children */

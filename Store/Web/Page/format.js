@@ -3,6 +3,18 @@
 const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 const STRICT = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const UNKNOWN = "–";
+const LETTERS = new Intl.Segmenter();
+
+/** Invisible characters that belong to what is seen: those in emoji, and the joiners of Persian or Indic scripts. */
+const JOINED = [
+  /\p{Extended_Pictographic}(?:[\p{Emoji_Modifier}\p{Variation_Selector}]?\u200d\p{Extended_Pictographic})+/u,
+  /\u{1f3f4}[\u{e0061}-\u{e007a}]{3,6}\u{e007f}/u,
+  /\p{Join_Control}(?<=[^\P{L}\p{sc=Latin}\p{sc=Cyrillic}\p{sc=Greek}]\p{M}*.)(?=\p{L})/u,
+]
+  .map((pattern) => pattern.source)
+  .join("|");
+const HIDDEN = new RegExp(`(${JOINED})|[\\p{Cc}\\p{Cf}]|\\\\(?=x)`, "gu");
+const HIDDEN_IN_LINES = new RegExp(`(${JOINED}|[\\n\\t]|\\r(?=\\n))|[\\p{Cc}\\p{Cf}]|\\\\(?=x)`, "gu");
 
 /** @param {number | undefined} count */
 export const number = (count) => (count === undefined ? UNKNOWN : SHORT.format(count));
@@ -52,22 +64,59 @@ export function escapes(bytes) {
   return Array.from(bytes, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`).join("");
 }
 
-/** Writes bytes as the shell does. Invisible characters become escapes. @param {string} bytes */
-export function show(bytes) {
+/** @param {string} bytes */
+export const arrayOf = (bytes) => Uint8Array.from(bytes, (byte) => byte.charCodeAt(0));
+
+/** Nothing unless the bytes are UTF-8. @param {string} bytes */
+export function decode(bytes) {
   try {
-    const text = STRICT.decode(Uint8Array.from(bytes, (byte) => byte.charCodeAt(0)));
-    return text.replace(/[\p{Cc}\p{Cf}]|\\(?=x)/gu, (hidden) => escapes(encode(hidden)));
+    return STRICT.decode(arrayOf(bytes));
   } catch {
-    return bytes.replace(/[^ -~]|\\(?=x)/g, escapes);
+    return undefined;
   }
 }
 
+/** Writes bytes as the shell does. Invisible characters become escapes.
+ * @param {string} bytes @param {boolean} keepsLines Whether line breaks and tabs stay, as they do in a value. */
+export function show(bytes, keepsLines = false) {
+  const text = decode(bytes);
+  return text === undefined ? bytes.replace(/[^ -~]|\\(?=x)/g, escapes) : visible(text, keepsLines);
+}
+
 /** Like show, for text. @param {string} text */
-export const visible = (text) => show(encode(text));
+export const visible = (text, keepsLines = false) =>
+  text.replace(keepsLines ? HIDDEN_IN_LINES : HIDDEN, (hidden, kept) => kept ?? escapes(encode(hidden)));
+
+/** Where the letter or emoji begins that covers a position. @param {string} text @param {number} position */
+export const letterAt = (text, position) => LETTERS.segment(text).containing(position)?.index ?? text.length;
+
+/** Cuts a long text between two letters. @param {string} text @param {number} most */
+export const shorten = (text, most) => (text.length > most ? `${text.slice(0, letterAt(text, most))}…` : text);
+
+/** Shows the start of bytes that may be very many. @param {string} bytes @param {number} most */
+export function showStart(bytes, most, keepsLines = false) {
+  const text = decode(bytes);
+  if (text !== undefined) return visible(shorten(text, most), keepsLines);
+  const start = bytes.slice(0, most).replace(/[^ -~]|\\(?=x)/g, escapes);
+  return start.length > most || bytes.length > most ? `${start.slice(0, most).replace(/\\(x.?)?$/, "")}…` : start;
+}
 
 /** The reverse of show. @param {string} text */
 export function typed(text) {
-  return encode(text).replace(/\\x([0-9a-f]{2})/gi, (_, digits) => String.fromCharCode(Number.parseInt(digits, 16)));
+  return encode(text).replace(/\\x([0-9a-fA-F]{2})/g, (_, digits) => String.fromCharCode(Number.parseInt(digits, 16)));
+}
+
+/** Removes the white space between the tokens of JSON. @param {string} json */
+export const compact = (json) => json.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, "$1");
+
+/** @param {string} text */
+export function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Indents JSON without parsing it, which would round large numbers. @param {string} json */

@@ -7,6 +7,7 @@ import { latest, timeline, withSilos } from "./charts.js";
 import { h } from "./dom.js";
 import { bytesOf, number, size, typed } from "./format.js";
 import {
+  address,
   badge,
   button,
   card,
@@ -16,6 +17,7 @@ import {
   input,
   link,
   notice,
+  pageLink,
   quiet,
   row,
   search,
@@ -105,11 +107,30 @@ async function all(cluster, place) {
     ),
     total > PAGE_GROUPS &&
       row(
+        pageLink("Previous page", skip > 0 && address("groups", { ...place, skip: Math.max(0, skip - PAGE_GROUPS) })),
+        pageLink("Next page", skip + PAGE_GROUPS < total && address("groups", { ...place, skip: skip + PAGE_GROUPS })),
         quiet(`${skip + 1} to ${skip + rows.length}`),
-        skip > 0 && link("Previous page", "groups", { ...place, skip: Math.max(0, skip - PAGE_GROUPS) }),
-        skip + PAGE_GROUPS < total && link("Next page", "groups", { ...place, skip: skip + PAGE_GROUPS }),
       ),
+    row(button("Add groups", () => offerGrowth(cluster))),
   );
+}
+
+/** @param {Cluster} cluster */
+function offerGrowth(cluster) {
+  /** @param {Record<string, string>} values */
+  function bodyOf({ more }) {
+    if (!/^[1-9]\d{0,5}$/.test(more.trim())) throw new Problem(400, "Write a whole number, from 1 on.");
+    return { groups: cluster.groups + Number(more) };
+  }
+  offerAction("grow", "Add groups", bodyOf, input(`How many to add to the ${cluster.groups}`, "more", "1"));
+}
+
+/** @param {Cluster} cluster @param {string} id */
+function explainAbsence(cluster, id) {
+  const text = cluster.nodes.some((node) => node.state === "down")
+    ? `No silo that answers knows a group ${id}. Its replicas may be on the silos that are down. `
+    : `There is no group ${id}. It may have been merged. `;
+  return notice("warning", [text, link("All groups", "groups", {})]);
 }
 
 /** @param {Cluster} cluster @param {string} id */
@@ -118,8 +139,8 @@ async function one(cluster, id) {
   const {
     rows: [group],
   } = await get("groups", { group: id });
-  if (!group)
-    return notice("warning", [`There is no group ${id}. It may have been merged. `, link("All groups", "groups", {})]);
+  if (!group) return explainAbsence(cluster, id);
+  const followers = group.replicas.filter((replica) => replica.role === "follower").map((replica) => [replica.node]);
   const holders = group.replicas.map((replica) => [replica.node]);
   const others = cluster.nodes.filter((node) => !holders.flat().includes(node.name)).map((node) => [node.name]);
   const split = () =>
@@ -138,6 +159,13 @@ async function one(cluster, id) {
       select("From", "from", undefined, holders),
       select("To", "to", undefined, others),
     );
+  const transfer = () =>
+    offerAction(
+      "transfer",
+      `Move the leader of ${id}`,
+      ({ node }) => ({ group: id, node }),
+      select("To", "node", undefined, followers),
+    );
   return columns(
     card(
       `Group ${id}`,
@@ -152,7 +180,12 @@ async function one(cluster, id) {
         ["Requests per second", number(group.operationsPerSecond)],
         ["Under way", group.operation],
       ]),
-      row(button("Split", split), group.next && button("Merge", merge), others.length > 0 && button("Move", move)),
+      row(
+        button("Split", split),
+        group.next && button("Merge", merge),
+        others.length > 0 && button("Move a replica", move),
+        group.leader && followers.length > 0 && button("Move the leader", transfer),
+      ),
     ),
     card(
       "Replicas",

@@ -4,7 +4,7 @@ import { SLICES, readActivity } from "./activity.js";
 import { lately } from "./api.js";
 import { drawing, timeAxis } from "./charts.js";
 import { h, svg } from "./dom.js";
-import { bytesOf, number, show, typed, visible } from "./format.js";
+import { bytesOf, decode, encode, number, show, typed, visible } from "./format.js";
 import { address, card, code, columns, link, quiet, row, table, tabs } from "./parts.js";
 
 /** @typedef {{key: string, column: number, perSecond: number}} Sample */
@@ -36,14 +36,15 @@ const unescaped = (part) =>
 function labelOf(key) {
   const type = /^~orleans\/grains\/[^/]*\/[^/]*\/([^/]*)\//.exec(key)?.[1];
   if (type) return `${show(unescaped(type))} grains`;
+  const first = encode([...(decode(key) ?? "")][0] ?? "") || key[0];
   return show(
-    /^(~orleans\/[^/]*\/|[^/:]{1,24}[/:])/.exec(key)?.[0] ?? `${/^[A-Za-z_-]{0,12}/.exec(key)?.[0] || key[0]}*`,
+    /^(~orleans\/[^/]*\/|[^/:]{1,24}[/:])/.exec(key)?.[0] ?? `${/^[A-Za-z_-]{0,12}/.exec(key)?.[0] || first}*`,
   );
 }
 
 /** @param {Cluster} _ @param {Place} place */
 export async function heat(_, place) {
-  const kind = place.kind === "reads" ? "reads" : "writes";
+  const kind = place.kind === "reads" || place.kind === "conflicts" ? place.kind : "writes";
   const span = place.span ?? "minutes";
   const activity = await readActivity(span, true);
   const samples = activity.slices.flatMap((slice, column) =>
@@ -65,6 +66,7 @@ export async function heat(_, place) {
         tabs("Requests", [
           ["Writes", address("heat", { span }), kind === "writes"],
           ["Reads", address("heat", { span, kind: "reads" }), kind === "reads"],
+          ["Conflicts", address("heat", { span, kind: "conflicts" }), kind === "conflicts"],
         ]),
         tabs(
           "Time",
@@ -76,6 +78,7 @@ export async function heat(_, place) {
         : map(bandsOf(samples), kind, SLICES * activity.sliceMilliseconds),
       row(
         quiet([
+          kind === "conflicts" && "A conflict is an attempt to write that a failed condition or a lock has refused. ",
           "The figures are estimated from a sample of the requests. ",
           activity.missing.length > 0 && `These silos have not sent theirs: ${activity.missing.join(", ")}.`,
         ]),
@@ -100,7 +103,7 @@ export async function heat(_, place) {
           "Hottest keys",
           hottest(samples, busySlices),
           {
-            Key: ([key]) => link(code(key), "data", { show: "keys", prefix: show(key) }),
+            Key: ([key]) => keyLink(key),
             "Per second": ([, load]) => number(load),
           },
           `There were no ${kind}.`,
@@ -109,6 +112,12 @@ export async function heat(_, place) {
     ),
   ];
 }
+
+/** A sampled key may be cut short, so its link lists the keys that begin so. @param {string} key */
+const keyLink = (key) => link(code(key), "data", { show: "keys", prefix: show(key) });
+
+/** Names a sampled key, or the grain whose state it holds. @param {string} key */
+export const hotLink = (key) => (STATE.test(key) ? grainLink(key) : keyLink(key));
 
 /** @param {string} rowKey */
 function grainLink(rowKey) {

@@ -4,9 +4,9 @@ import { offer } from "./actions.js";
 import { Problem, get, send } from "./api.js";
 import { changesBetween } from "./diff.js";
 import { h } from "./dom.js";
-import { count, exactDate, size, visible } from "./format.js";
+import { count, exactDate, letterAt, shorten, size, visible } from "./format.js";
 import { parse } from "./json.js";
-import { address, badge, button, card, notice, pager, quiet, row, table } from "./parts.js";
+import { address, badge, button, card, notice, pager, quiet, revealed, row, table } from "./parts.js";
 
 /** @typedef {import("./api.js").Query} Query */
 /** @typedef {import("./diff.js").Change} Change */
@@ -50,9 +50,8 @@ function excerpt(text, other = "") {
   if (text === undefined) return "";
   let same = 0;
   while (text.length > MOST_LETTERS && same < text.length && text[same] === other[same]) same++;
-  const start = Math.max(0, same - MOST_LETTERS / 10);
-  const end = start + MOST_LETTERS;
-  return h("code", {}, start > 0 && "…", visible(text.slice(start, end)), end < text.length && "…");
+  const start = letterAt(text, Math.max(0, same - MOST_LETTERS / 10));
+  return h("code", {}, start > 0 && "…", visible(shorten(text.slice(start), MOST_LETTERS)));
 }
 
 /** @param {Change} change */
@@ -154,6 +153,7 @@ export async function history(place, subject) {
       ),
       pager("data", place, page.next),
     ),
-    chosen !== undefined && card(`Changes in version ${chosen}`, await changesOf(subject, chosen).catch(explain)),
+    chosen !== undefined &&
+      revealed(`${chosen}`, card(`Changes in version ${chosen}`, await changesOf(subject, chosen).catch(explain))),
   ];
 }

@@ -1,8 +1,22 @@
 // The indexes of states, their builds, and queries on them.
 
 import { get, lately } from "./api.js";
-import { bytesOf, number } from "./format.js";
-import { badge, card, code, input, link, notice, pager, progress, quiet, search, select, table } from "./parts.js";
+import { bytesOf, isJson, number } from "./format.js";
+import {
+  badge,
+  card,
+  code,
+  input,
+  link,
+  notice,
+  pager,
+  progress,
+  quiet,
+  revealed,
+  search,
+  select,
+  table,
+} from "./parts.js";
 import { countOf, stateLink } from "./states.js";
 
 /** A count reads all matching entries, so it is repeated less often than the query. */
@@ -20,14 +34,7 @@ export function stageOf(index) {
 }
 
 /** Text that is no JSON stands for a string. @param {string | undefined} text */
-function asJson(text) {
-  try {
-    JSON.parse(text ?? "");
-    return text;
-  } catch {
-    return text && JSON.stringify(text);
-  }
-}
+const asJson = (text) => (text && !isJson(text) ? JSON.stringify(text) : text);
 
 /** @param {Place} place */
 export async function indexes(place) {
@@ -54,7 +61,7 @@ export async function indexes(place) {
         "There is none. Silos add them with AddStateIndex.",
       ),
     ),
-    place.index !== undefined && (await query(place)),
+    place.index !== undefined && revealed(JSON.stringify(place), await query(place)),
   ];
 }
 

@@ -1,8 +1,9 @@
 // Keys by prefix, and their changes as they happen.
 
 import { get, pause, watch } from "./api.js";
-import { bytesOf, date, typed } from "./format.js";
-import { badge, button, card, code, input, notice, pager, row, search, table } from "./parts.js";
+import { bytesOf, date, show, typed } from "./format.js";
+import { key } from "./key.js";
+import { badge, button, card, code, input, link, notice, pager, preview, row, search, table } from "./parts.js";
 
 const MOST_CHANGES = 30;
 const RETRY_MILLISECONDS = 2000;
@@ -51,15 +52,19 @@ async function follow(prefix) {
 
 /** @param {Place} place */
 export async function keys(place) {
+  if (place.key !== undefined) return key(place);
   const prefix = typed(place.prefix ?? "");
   /** @type {{rows: object[], next?: string}} */
   const { rows, next } = await get("scan", { prefixBase64: btoa(prefix), after: place.after, limit: 20 });
-  const value = (/** @type {object} */ one) => code(bytesOf(one, "value").slice(0, 2000));
+  const value = (/** @type {object} */ one) => preview(bytesOf(one, "value"));
+  const name = (/** @type {object} */ one) =>
+    bytesOf(one, "key") &&
+    link(code(bytesOf(one, "key")), "data", { ...place, show: "keys", key: show(bytesOf(one, "key")) });
   return [
     card(
       "Keys",
       search("data", { show: "keys" }, "List", input("Prefix (\\xHH is a byte)", "prefix", place.prefix)),
-      table("Keys", rows, { Key: (one) => code(bytesOf(one, "key")), Value: value }, "No key begins so."),
+      table("Keys", rows, { Key: name, Value: value }, "No key begins so."),
       pager("data", place, next),
     ),
     card(
@@ -73,7 +78,7 @@ export async function keys(place) {
           {
             Seen: (change) => date(change.time),
             Change: (change) => badge({ put: "good", delete: "failure" }[change.event] ?? "", change.event),
-            Key: (change) => code(bytesOf(change.data, "key")),
+            Key: (change) => name(change.data),
             Value: (change) => value(change.data),
           },
           "Waiting for the watch to start.",

@@ -6,6 +6,7 @@ import { Problem, lately } from "./api.js";
 import { chart, joinElections, latest, withSilos } from "./charts.js";
 import { h } from "./dom.js";
 import { ago, bytesOf, date, duration, milliseconds, number, show, size } from "./format.js";
+import { hotLink } from "./heat.js";
 import { badge, button, card, columns, facts, link, notice, progress, quiet, row, table } from "./parts.js";
 import { census, countOf, keyOf, stateLink } from "./states.js";
 
@@ -20,7 +21,7 @@ export async function overview(cluster) {
   });
   const isKnown = !(activity instanceof Problem);
   return [
-    h("div", { role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
+    h("div", { id: "verdict", role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
     longWork(cluster),
     tiles(cluster, isKnown && activity.missing.length === 0 ? activity : undefined),
     isKnown &&
@@ -44,9 +45,32 @@ export async function overview(cluster) {
       card("Latest events", latest(joinElections(withSilos(cluster, isKnown ? activity.events : [])), 6)),
       cluster.standby ? standby(cluster.standby) : backups(cluster),
     ),
+    hottest(),
     slowest(),
     cluster.backup.continuous && !cluster.standby && !cluster.retired && demotion(cluster),
   ];
+}
+
+function hottest() {
+  /** @type {{answer?: HotKeys, failure?: Error}} */
+  const { answer, failure } = lately("hot-keys");
+  return card(
+    "Hottest keys, per second",
+    answer
+      ? table(
+          "Hottest keys",
+          answer.rows,
+          {
+            Key: (one) => hotLink(bytesOf(one, "key")),
+            Conflicts: (one) => number(one.conflictsPerSecond),
+            Writes: (one) => number(one.writesPerSecond),
+            Reads: (one) => number(one.readsPerSecond),
+          },
+          "No key has stood out in the last ten seconds.",
+        )
+      : quiet(failure ? `They are unknown. ${failure.message}` : "Asking the silos…"),
+    answer && answer.missing.length > 0 && quiet(`These silos have not sent theirs: ${answer.missing.join(", ")}.`),
+  );
 }
 
 function slowest() {
@@ -101,19 +125,20 @@ function tiles(cluster, activity) {
 /** @param {ClusterNode} node @param {Cluster} cluster */
 function silo(node, cluster) {
   const { health, name } = node;
-  const tone = node.state === "down" || node.problem ? "failure" : node.state === "up" ? "good" : "warning";
+  const state = node.isolated && node.state !== "down" ? "isolated" : node.state;
+  const tone = state === "down" || node.problem ? "failure" : state === "up" ? "good" : "warning";
   const share = Math.min(1, MOST_SQUARES / Math.max(1, node.replicas));
   const limit = health?.memoryLimitBytes;
   const act = (/** @type {string} */ action, /** @type {string} */ verb) =>
     button(verb, () => offerAction(action, `${verb} ${name}`, () => (action === "heal" ? {} : { node: name })), name);
-  const faults =
-    node.state === "down"
-      ? [act("start", "Start")]
-      : [act("kill", "Kill"), act("isolate", "Isolate"), node.state !== "up" && act("heal", "Reconnect")];
+  const faults = [
+    state === "down" ? act("start", "Start") : act("kill", "Kill"),
+    node.isolated ? act("heal", "Reconnect") : state !== "down" && act("isolate", "Isolate"),
+  ];
   return h(
     "article",
     { class: `card node ${tone}`, "aria-label": name },
-    h("div", { class: "row apart" }, h("h2", {}, name), badge(tone, node.state)),
+    h("div", { class: "row apart" }, h("h2", {}, name), badge(tone, state)),
     h(
       "div",
       { class: "replicas" },

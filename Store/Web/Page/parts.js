@@ -2,11 +2,11 @@
 
 import { queryText } from "./api.js";
 import { h } from "./dom.js";
-import { show } from "./format.js";
+import { showStart } from "./format.js";
 
 /** @typedef {import("./dom.js").Child} Child */
 
-const MOST_SHOWN_BYTES = 300;
+const MOST_LETTERS = 300;
 
 /** @param {string} view @param {import("./api.js").Query} place */
 export const address = (view, place = {}) => `#${view}${queryText(place)}`;
@@ -15,7 +15,14 @@ export const address = (view, place = {}) => `#${view}${queryText(place)}`;
 export const link = (text, view, place) => h("a", { href: address(view, place) }, text);
 
 /** @param {string} title @param {Child[]} content */
-export const card = (title, ...content) => h("section", { class: "card" }, h("h2", {}, title), content);
+export const card = (title, ...content) => h("section", { class: "card" }, h("h2", { tabindex: -1 }, title), content);
+
+/** Marks the answer to a choice, so that the page scrolls to it once.
+ * @param {string} choice @param {HTMLElement} element */
+export function revealed(choice, element) {
+  element.dataset.choice = choice;
+  return element;
+}
 
 /** @param {Child[]} content */
 export const row = (...content) => h("div", { class: "row" }, content);
@@ -42,8 +49,18 @@ export const button = (text, onclick, target) =>
   h("button", { type: "button", onclick, "aria-label": target && `${text} ${target}` }, text);
 
 /** @param {string} bytes */
-export const code = (bytes) =>
-  h("code", {}, show(bytes).slice(0, MOST_SHOWN_BYTES), show(bytes).length > MOST_SHOWN_BYTES && "…");
+export const code = (bytes) => h("code", {}, showStart(bytes, MOST_LETTERS));
+
+/** The start of a value, with its line breaks. @param {string} bytes */
+export const preview = (bytes) => h("code", { class: "preview" }, showStart(bytes, MOST_LETTERS, true));
+
+/** A whole text that scrolls. @param {string} label @param {string} text */
+export const block = (label, text) =>
+  h("pre", { class: "scrolls", tabindex: 0, role: "group", "aria-label": label }, text);
+
+/** @param {string} label @param {string} name @param {string} text */
+export const textarea = (label, name, text) =>
+  h("label", {}, label, h("textarea", { name, rows: 14, spellcheck: "false" }, text));
 
 /** @param {[string, Child][]} pairs A pair without a value is left out. */
 export const facts = (pairs) =>
@@ -131,9 +148,15 @@ export function search(view, kept, verb, ...fields) {
   return h("form", { class: "row", onsubmit }, fields, h("button", {}, verb));
 }
 
+/** Each link keeps its place while it leads nowhere, so that a second click or key press cannot hit another.
+ * @param {string} text @param {string | false} href */
+export const pageLink = (text, href) =>
+  h("a", { href, role: !href && "link", "aria-disabled": !href && "true", tabindex: href ? 0 : -1 }, text);
+
 /** @param {string} view @param {Place} place @param {string | undefined} next */
 export const pager = (view, place, next) =>
+  (place.after !== undefined || next !== undefined) &&
   row(
-    place.after !== undefined && link("First page", view, { ...place, after: undefined }),
-    next !== undefined && link("Next page", view, { ...place, after: next }),
+    pageLink("First page", place.after !== undefined && address(view, { ...place, after: undefined })),
+    pageLink("Next page", next !== undefined && address(view, { ...place, after: next })),
   );

@@ -1,21 +1,25 @@
 // One grain state, as a tree or as JSON, and its editing.
 
 import { offer } from "./actions.js";
-import { Problem, get, send } from "./api.js";
+import { Problem, get } from "./api.js";
 import { commands } from "./commands.js";
 import { h } from "./dom.js";
-import { indent, size, typed, visible } from "./format.js";
+import { indent, shorten, size, typed, visible } from "./format.js";
 import { history } from "./history.js";
-import { parse, textOf, voidedBy, withValue } from "./json.js";
-import { address, button, card, input, link, notice, quiet, row, tabs } from "./parts.js";
-import { tree } from "./tree.js";
+import { entriesOf, parse, textOf, voidedBy, withValue } from "./json.js";
+import { address, block, button, card, input, link, notice, quiet, row, tabs, textarea } from "./parts.js";
+import { tree, unwrapped } from "./tree.js";
+import { Edit, read } from "./versioned.js";
 
 /** @typedef {import("./json.js").State} State */
-/** @typedef {{title: string, consequence: string, save: (json: string) => Promise<string>}} Target */
+/** @typedef {import("./json.js").Entry} Entry */
+/** @typedef {{title: string, remark: string, edit: Edit}} Target */
 
 /** A browser is slow with more text than this. */
 const MOST_SHOWN_BYTES = 1 << 20;
 
+const JSON_TYPE = "application/json";
+const IF_ACTIVE = "If the grain is active, its next write fails.";
 const UNADJUSTED =
   " $defaults may not be adjusted, because no silo has told the grain's class. Silos read your values, but may " +
   "ignore a null that $defaults does not name in a class that they leave to Json.NET.";
@@ -27,21 +31,6 @@ export const queryOf = ({ type, name, provider, service }) => ({
   provider,
   service,
 });
-
-/** @type {{id: string, version: string, content: Blob} | undefined} */
-let lastRead;
-
-/** Downloads a state only if it has changed. @param {import("./api.js").Query} query */
-async function read(query) {
-  const id = JSON.stringify(query);
-  const known = lastRead?.id === id ? lastRead : undefined;
-  const response = await send("state", query, { headers: known ? { "If-None-Match": known.version } : {} });
-  if (known && response.status === 304) return known;
-  // A proxy that compresses may have made the tag weak.
-  const version = `"${/\d+/.exec(response.headers.get("ETag") ?? "")?.[0]}"`;
-  lastRead = { id, version, content: await response.blob() };
-  return lastRead;
-}
 
 /** @param {string} json @param {string} advice */
 function requireJson(json, advice) {
@@ -62,38 +51,84 @@ function describeLoss(state, json) {
         "The edit is refused if that cannot be kept.";
 }
 
+/** @param {Blob} content */
+const isShown = (content) => content.type === JSON_TYPE && content.size <= MOST_SHOWN_BYTES;
+
+/** @param {Blob} content */
+const describe = async (content) => (isShown(content) ? indent(await content.text()) : size(content.size));
+
+/** @param {Edit} edit @param {string} json */
+const save = (edit, json) => edit.save(new Blob([json], { type: JSON_TYPE }));
+
 /** @param {Target} target @param {string} text @param {State | undefined} state */
-function editWhole({ title, consequence, save }, text, state) {
+function editWhole({ title, remark, edit }, text, state) {
   offer({
     title: `Edit ${title}`,
     verb: "Save",
-    fields: [
-      h("label", {}, "State as JSON", h("textarea", { name: "json", rows: 14, spellcheck: "false" }, indent(text))),
-    ],
-    plan: ({ json }) => {
+    fields: [textarea("State as JSON", "json", indent(text))],
+    plan: async ({ json }) => {
       requireJson(json, "");
-      return `This replaces the state and updates its indexes, ${consequence}${describeLoss(state, json)}`;
+      return [
+        `This replaces the state and updates its indexes, ${edit.condition}. ${remark}${describeLoss(state, json)}`,
+        await edit.warning(describe),
+      ];
     },
-    run: ({ json }) => save(json),
+    run: ({ json }) => save(edit, json),
   });
 }
 
-/** @param {Target} target @param {State} state @param {import("./json.js").Entry} entry */
-function editValue({ title, consequence, save }, state, entry) {
-  const text = textOf(entry.value);
+/** Finds a member in the state that an edit is now based on.
+ * @param {Edit} edit @param {string[]} names Those that lead to it in the tree. */
+async function locate({ base }, names) {
+  const state = base && isShown(base.content) ? parse(await base.content.text()) : undefined;
+  /** @type {Entry | undefined} */
+  let entry;
+  for (let [depth, owner] = [0, state?.root]; depth < names.length; depth++, owner = entry?.value)
+    entry = owner && entriesOf(unwrapped(owner)).find((one) => one.name === names[depth]);
+  if (state && entry && (entry.value?.kind ?? "leaf") === "leaf") return { state, entry };
+  throw new Problem(
+    409,
+    `The state no longer has the value ${visible(names.join("/"))}. Cancel, and look at it again.`,
+  );
+}
+
+/** Changes one member, and keeps what others have changed meanwhile.
+ * @param {Target} target @param {Entry} chosen @param {string[]} names */
+function editValue({ title, remark, edit }, chosen, names) {
+  const text = textOf(chosen.value);
   // A field would drop line breaks, and halves of surrogate pairs.
   const isText = text !== undefined && !/[\p{Cc}\p{Cs}]/u.test(text);
   const jsonOf = (/** @type {string} */ value) => (isText ? JSON.stringify(value) : value.trim());
   offer({
-    title: `Edit ${visible(entry.name)} of ${title}`,
+    title: `Edit ${visible(chosen.name)} of ${title}`,
     verb: "Save",
-    fields: [isText ? input("Text", "value", text) : input("Value as JSON", "value", entry.value?.token)],
-    plan: ({ value }) => {
+    fields: [isText ? input("Text", "value", text) : input("Value as JSON", "value", chosen.value?.token)],
+    plan: async ({ value }) => {
       requireJson(jsonOf(value), "Write a number, true, false, null, or text in double quotes.");
-      const loss = describeLoss(state, withValue(state, entry, jsonOf(value)));
-      return `This sets ${visible(entry.name)} to ${jsonOf(value).slice(0, 200)} and updates the indexes, ${consequence}${loss}`;
+      const { state, entry } = await locate(edit, names);
+      const before = edit.isRebased ? ` from ${shorten(entry.value?.token ?? entry.implied ?? "", 200)}` : "";
+      return (
+        `This sets ${visible(entry.name)}${before} to ${shorten(jsonOf(value), 200)} and updates the indexes, ` +
+        `${edit.condition}. ${remark}${describeLoss(state, withValue(state, entry, jsonOf(value)))}`
+      );
     },
-    run: ({ value }) => save(withValue(state, entry, jsonOf(value))),
+    run: async ({ value }) => {
+      const { state, entry } = await locate(edit, names);
+      return save(edit, withValue(state, entry, jsonOf(value)));
+    },
+  });
+}
+
+/** @param {Target} target */
+function offerDelete({ title, edit }) {
+  offer({
+    title: `Delete ${title}`,
+    verb: "Delete",
+    plan: async () => [
+      `This clears the state and its index entries, ${edit.condition}. ${IF_ACTIVE}`,
+      await edit.warning(describe),
+    ],
+    run: () => edit.save(undefined),
   });
 }
 
@@ -112,46 +147,29 @@ export async function state(place, cluster) {
     version: undefined,
     after: undefined,
   });
-  const found = await read(query).catch((failure) => {
+  const found = await read("state", query).catch((failure) => {
     if (failure instanceof Problem && [400, 404].includes(failure.status)) return failure;
     throw failure;
   });
-  const versions = await history(place, { title, query, tag: found instanceof Problem ? undefined : found.version });
+  const versions = await history(place, {
+    title,
+    query,
+    tag: found instanceof Problem ? undefined : `"${found.version}"`,
+  });
   const forKv = commands(cluster, place, spelled, versions !== undefined);
   if (found instanceof Problem)
     return [card(title, notice("warning", found.message), back, versions && forKv), versions];
   const { version, content } = found;
-  const isShown = content.type === "application/json" && content.size <= MOST_SHOWN_BYTES;
-  const text = isShown ? await content.text() : "";
+  const text = isShown(content) ? await content.text() : "";
   const parsed = parse(text);
-  const consequence = `unless it has changed since version ${version.slice(1, -1)}. If the grain is active, its next write fails.`;
-  const change = async (/** @type {string} */ method, /** @type {string | undefined} */ body) => {
-    await send("state", query, { method, body, headers: { "If-Match": version } }).catch((failure) => {
-      if (!(failure instanceof Problem) || failure.status !== 412) throw failure;
-      throw new Problem(412, "The state has changed meanwhile, so nothing was written. Cancel, and open it again.");
-    });
-    return "Done.";
-  };
-  const target = {
-    title,
-    consequence: consequence + (spelled === undefined ? UNADJUSTED : ""),
-    save: (/** @type {string} */ json) => change("PUT", json),
-  };
-  const clear = () =>
-    offer({
-      title: `Delete ${title}`,
-      verb: "Delete",
-      plan: () => `This clears the state and its index entries, ${consequence}`,
-      run: () => change("DELETE", undefined),
-    });
+  const remark = IF_ACTIVE + (spelled === undefined ? UNADJUSTED : "");
+  const target = () => ({ title, remark, edit: new Edit("state", query, found) });
   const present = card(
     title,
     h(
       "div",
       { class: "row apart" },
-      quiet(
-        `${place.name ? `Name “${place.name}”, version` : "Version"} ${version.slice(1, -1)}, ${size(content.size)}`,
-      ),
+      quiet(`${place.name ? `Name “${place.name}”, version` : "Version"} ${version}, ${size(content.size)}`),
       parsed &&
         tabs("Form of the state", [
           ["Tree", address("data", { ...place, raw: undefined }), !place.raw],
@@ -159,11 +177,15 @@ export async function state(place, cluster) {
         ]),
     ),
     parsed && !place.raw
-      ? tree(parsed, (entry) => editValue(target, parsed, entry))
-      : isShown
-        ? h("pre", { class: "scrolls", tabindex: 0, role: "group", "aria-label": "The state" }, indent(text))
-        : quiet(content.type === "application/json" ? "It is too large to show; use kv state get." : "It is not JSON."),
-    row(isShown && button("Edit JSON", () => editWhole(target, text, parsed)), button("Delete", clear), back),
+      ? tree(parsed, (entry, names) => editValue(target(), entry, names))
+      : isShown(content)
+        ? block("The state", indent(text))
+        : quiet(content.type === JSON_TYPE ? "It is too large to show; use kv state get." : "It is not JSON."),
+    row(
+      isShown(content) && button("Edit JSON", () => editWhole(target(), text, parsed)),
+      button("Delete", () => offerDelete(target())),
+      back,
+    ),
     forKv,
   );
   return [present, versions];

@@ -2,7 +2,7 @@
 
 import { get, lately } from "./api.js";
 import { h } from "./dom.js";
-import { bytesOf, number, show, size, visible } from "./format.js";
+import { bytesOf, number, shorten, show, size, visible } from "./format.js";
 import { entriesOf, isDictionary, itemsOf, parse } from "./json.js";
 import { card, code, input, link, pager, quiet, search, table } from "./parts.js";
 import { queryOf, state } from "./state.js";
@@ -24,7 +24,7 @@ export const keyOf = (grain) => (grain.appKey === undefined ? show(bytesOf(grain
 
 /** @param {StateName} state @param {string} text */
 export const stateLink = (state, text = keyOf(state)) =>
-  link(h("code", {}, text.length > 300 ? `${text.slice(0, 300)}…` : text), "data", {
+  link(h("code", {}, shorten(text, 300)), "data", {
     ...kindOf(state),
     key: show(bytesOf(state, "key")),
   });
@@ -104,7 +104,7 @@ async function list(place) {
   const unread = h("span", { class: "quiet" }, "…");
   /** @type {[string, (row: typeof shown[0]) => import("./dom.js").Child][]} */
   const members = columnsOf(shown.map((one) => one.entries ?? [])).map((column) => [
-    visible(column).slice(0, MOST_LETTERS),
+    visible(shorten(column, MOST_LETTERS)),
     ({ state, entries }) => {
       const entry = entries?.find((one) => one.name === column);
       return state ? entry && summary(state, entry, MOST_LETTERS) : unread.cloneNode(true);

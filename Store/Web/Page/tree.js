@@ -1,7 +1,7 @@
 // Shows the values of a state: in a few words for a table, or whole as a tree.
 
 import { h } from "./dom.js";
-import { count, size, visible } from "./format.js";
+import { count, shorten, size, visible } from "./format.js";
 import { entriesOf, headOf, isInsideExact, itemsOf, pairsOf, textOf, wrappedIn } from "./json.js";
 import { quiet } from "./parts.js";
 
@@ -20,7 +20,7 @@ const OPEN_DEPTH = 2;
 const remark = (text) => h("span", { class: "quiet" }, text);
 
 /** @param {string} text @param {number} most */
-const cut = (text, most) => (text.length > most ? `${visible(text.slice(0, most))}…` : visible(text));
+const cut = (text, most) => visible(shorten(text, most), true);
 
 /** @param {Value} value The size of a value that is stored in Base64. */
 export function binarySize(value) {
@@ -55,36 +55,36 @@ export function summary(state, { value: stored, implied }, letters) {
   return remark(text ? cut(text, Math.min(letters, 60)) : entries.length > 0 ? "…" : "empty");
 }
 
-/** @param {State} state @param {(entry: Entry) => void} edit */
+/** @param {State} state @param {(entry: Entry, names: string[]) => void} edit Also gets the names that lead there. */
 export function tree(state, edit) {
   let linesLeft = MOST_LINES;
 
-  /** @param {Entry} entry @param {number} depth @returns {Child} */
-  function line(entry, depth) {
+  /** @param {Entry} entry @param {string[]} names @returns {Child} */
+  function line(entry, names) {
     const value = entry.value && unwrapped(entry.value);
     const name = h("span", { class: "name" }, cut(entry.name, 200));
     if (value && hasEntries(value)) {
-      const open = depth < OPEN_DEPTH && entriesOf(value).length <= OPEN_ENTRIES;
-      return h("details", { open }, h("summary", {}, name, summary(state, entry, 60)), branch(value, depth + 1));
+      const open = names.length <= OPEN_DEPTH && entriesOf(value).length <= OPEN_ENTRIES;
+      return h("details", { open }, h("summary", {}, name, summary(state, entry, 60)), branch(value, names));
     }
     const isEditable = (!entry.value || entry.value.kind === "leaf") && !isInsideExact(state, entry);
     const change = h(
       "button",
-      { type: "button", onclick: () => edit(entry), "aria-label": `Edit ${entry.name}` },
+      { type: "button", onclick: () => edit(entry, names), "aria-label": `Edit ${entry.name}` },
       "Edit",
     );
     return h("div", {}, name, h("span", { class: "value" }, summary(state, entry, MOST_LETTERS)), isEditable && change);
   }
 
-  /** @param {Value} owner @param {number} depth */
-  function branch(owner, depth) {
+  /** @param {Value} owner @param {string[]} names */
+  function branch(owner, names) {
     const entries = entriesOf(owner);
-    const shown = entries.slice(0, depth === 0 ? MOST_LINES : Math.max(0, Math.min(MOST_ENTRIES, linesLeft)));
+    const shown = entries.slice(0, names.length === 0 ? MOST_LINES : Math.max(0, Math.min(MOST_ENTRIES, linesLeft)));
     linesLeft -= shown.length;
     return h(
       "ul",
       {},
-      shown.map((entry) => h("li", {}, line(entry, depth))),
+      shown.map((entry) => h("li", {}, line(entry, [...names, entry.name]))),
       shown.length < entries.length && h("li", {}, quiet(`${entries.length - shown.length} more are in the raw JSON.`)),
     );
   }
@@ -93,6 +93,6 @@ export function tree(state, edit) {
   return h(
     "div",
     { class: "tree", role: "group", "aria-label": "The state" },
-    hasEntries(root) ? branch(root, 0) : summary(state, { value: root }, MOST_LETTERS),
+    hasEntries(root) ? branch(root, []) : summary(state, { value: root }, MOST_LETTERS),
   );
 }

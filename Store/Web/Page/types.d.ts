@@ -33,6 +33,7 @@ interface ClusterNode {
   silo?: string;
   problem?: string;
   whyNoDrain?: string;
+  isolated?: boolean;
   operationsPerSecond?: number;
   health?: {
     version: string;
@@ -70,6 +71,30 @@ interface Slice {
   start: number;
   reads: Load;
   writes: Load;
+  conflicts: Load;
+}
+
+interface HotKeys {
+  rows: { readsPerSecond: number; writesPerSecond: number; conflictsPerSecond: number }[];
+  conflictsPerSecond: number;
+  missing: string[];
+}
+
+interface UsagePart {
+  name: string;
+  bytes: number;
+}
+
+interface Usage {
+  time: string;
+  bytes: number;
+  prefixes: { keys: number; bytes: number }[];
+  otherKeys: number;
+  otherBytes: number;
+  unreadBytes: number;
+  data: UsagePart[];
+  nodes: { node: string; bytes: number; parts: UsagePart[] }[];
+  missing: string[];
 }
 
 interface GroupEvent {
