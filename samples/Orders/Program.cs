@@ -2,9 +2,14 @@ using Orleans.Streams;
 using Orleans.Streams.Core;
 
 var builder = WebApplication.CreateBuilder(args);
-builder.UseOrleans(silo => silo.UseOrleansRaft().AddOrleansRaftStreams("shop"));
+builder.UseOrleans(silo => silo.UseOrleansRaft().AddOrleansRaftStreams("shop")
+    .AddStateHistory<OrderState>(TimeSpan.FromDays(30)));
 var app = builder.Build();
+// Without a policy, the dashboard serves only this machine, and only in the Development environment.
+app.MapOrleansRaft("/raft");
 app.MapPost("/orders/{id:long}", (long id, IGrainFactory grains) => grains.GetGrain<IOrder>(id).Place());
+app.MapPost("/orders/{id:long}/ship", async (long id, IGrainFactory grains) =>
+    await grains.GetGrain<IOrder>(id).Ship() ? Results.Ok() : Results.NotFound());
 app.MapGet("/orders/{id:long}", (long id, IGrainFactory grains) => grains.GetGrain<IOrder>(id).IsPlaced());
 app.MapGet("/announced", (IGrainFactory grains) => grains.GetGrain<IWarehouse>("main").GetAnnounced());
 app.MapHealthChecks("/health");
@@ -13,6 +18,9 @@ app.Run();
 public interface IOrder : IGrainWithIntegerKey
 {
     Task Place();
+
+    /// <summary>Returns false if the order was never placed.</summary>
+    Task<bool> Ship();
 
     Task<bool> IsPlaced();
 }
@@ -29,6 +37,8 @@ public sealed record OrderPlaced(long Id);
 public sealed class OrderState
 {
     [Id(0)] public DateTimeOffset Placed { get; set; }
+
+    [Id(1)] public DateTimeOffset? Shipped { get; set; }
 }
 
 /// <summary>Stores an order and announces it: both, or neither.</summary>
@@ -41,6 +51,14 @@ public sealed class OrderGrain([PersistentState("order")] IPersistentState<Order
         IAsyncStream<OrderPlaced> placed = this.GetStreamProvider("shop").GetStream<OrderPlaced>("placed", "main");
         this.StageEvent(placed, new OrderPlaced(this.GetPrimaryKeyLong()));
         await order.WriteStateAsync();
+    }
+
+    public async Task<bool> Ship()
+    {
+        if (!await IsPlaced()) return false;
+        order.State.Shipped ??= DateTimeOffset.UtcNow;
+        await order.WriteStateAsync();
+        return true;
     }
 
     public async Task<bool> IsPlaced()
