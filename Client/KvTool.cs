@@ -50,8 +50,8 @@ internal static class KvTool
         }
         catch (OrleansException) when (security?.Refusal is { } refusal)
         {
-            await Console.Error.WriteLineAsync($"ERR {AccessDeniedException.ErrorCode}: {refusal} Check --tls-ca, "
-                + "--tls-cert and --token-file.");
+            await Console.Error.WriteLineAsync($"ERR {AccessDeniedException.ErrorCode}: {refusal} kv reads "
+                + "OrleansRaft__Token, OrleansRaft__Secret, --token-file, --secret-file and the --tls options.");
             return BadStart;
         }
         catch (Exception failure) when (failure is OrleansException or TimeoutException or IOException or NpgsqlException
@@ -70,6 +70,7 @@ internal static class KvTool
         {
             States = host.Services.GetRequiredService<IStateEditor>(),
             AuditLog = host.Services.GetRequiredService<IAuditLog>(),
+            Access = host.Services.GetRequiredService<IAccessAdministration>(),
         };
         int code = request.Command.Count > 0
             ? await session.ExecuteAsync(request.Command, cancellationToken: cancellationToken)

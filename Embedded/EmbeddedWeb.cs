@@ -15,7 +15,7 @@ internal static class EmbeddedWeb
         WebServer server = await WebServer.StartAsync(new ServiceCollection()
                 .AddSingleton<IKeyValueStore>(cluster.Client).AddSingleton<IClusterAdministration>(cluster)
                 .AddSingleton<IFaultControl>(cluster).BuildServiceProvider(),
-            new OpenGate(), new IPEndPoint(IPAddress.Loopback, port), loggers);
+            new OwnAccountGate(), new IPEndPoint(IPAddress.Loopback, port), loggers);
         await Console.Error.WriteLineAsync($"The dashboard is at {server.Address}/");
         return server;
     }

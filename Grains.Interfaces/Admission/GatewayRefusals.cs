@@ -6,7 +6,7 @@ using Orleans.Runtime.Messaging;
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
-/// Tells a plain client why a gateway refuses it. Orleans takes the refusal for a broken connection, and would retry
+/// Tells a client why a gateway refuses it. Orleans takes the refusal for a broken connection, and would retry
 /// for three minutes before the start fails. Thread-safe.
 /// </summary>
 internal sealed class GatewayRefusals(GatewayRefusals.HandledByLibrary? library = null)
@@ -17,6 +17,8 @@ internal sealed class GatewayRefusals(GatewayRefusals.HandledByLibrary? library 
     private volatile string? _refusal;
 
     public bool IsNeeded => library is null;
+
+    private string? Refusal => library?.Refusal() ?? _refusal;
 
     /// <summary>A second call does nothing. A retry filter of the application stays as it is.</summary>
     public static void AddTo(IServiceCollection services)
@@ -42,13 +44,14 @@ internal sealed class GatewayRefusals(GatewayRefusals.HandledByLibrary? library 
     }
 
     /// <summary>The client library registers this, because it answers the gateway's greetings itself.</summary>
-    internal sealed class HandledByLibrary;
+    /// <param name="Refusal">Returns why a gateway has refused the client for good; null if none has.</param>
+    internal sealed record HandledByLibrary(Func<string?> Refusal);
 
     private sealed class Retries(GatewayRefusals refusals, IClientConnectionRetryFilter orleans)
         : IClientConnectionRetryFilter
     {
         public Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken) =>
-            refusals._refusal is { } refusal
+            refusals.Refusal is { } refusal
                 ? Task.FromException<bool>(new ConnectionFailedException(refusal, exception))
                 : orleans.ShouldRetryConnectionAttempt(exception, cancellationToken);
     }

@@ -1,36 +1,59 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Grains;
 
 /// <summary>A service that is registered only if the silo applies the security settings.</summary>
-/// <param name="CertificateEnd">Returns when the silo's certificate expires; null without TLS.</param>
-/// <param name="Notice">Returns what the node's status should say about the certificate; null if nothing.</param>
+/// <param name="CertificateEnd">Returns when the silo's certificate expires; null without one.</param>
+/// <param name="Notice">Returns what the node's status should say about its protection; null if nothing.</param>
 internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func<string?> Notice)
 {
-    private static readonly string[] KeyPrefixes = ["Tls", "Admin", "DataToken", "DataName"];
+    public const string OpenByChoice = "the cluster is open, because OrleansRaft:Secret says 'none'";
+
+    private static readonly string[] KeyPrefixes = ["Secret", "EarlierSecret", "Tls", "Admin", "DataToken", "DataName"];
 
     /// <summary>Whether a key of the section OrleansRaft is meant for security, even if it is misspelt.</summary>
     public static bool IsSecurityKey(string key) =>
         KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>An address beyond loopback on which a silo listens; null if there is none.</summary>
+    public static IPAddress? FindOpenAddress(EndpointOptions ports)
+    {
+        IPAddress?[] listening =
+        [
+            ports.SiloListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
+            ports.GatewayPort == 0 ? null : ports.GatewayListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
+        ];
+        return listening.FirstOrDefault(address => address is not null && !IPAddress.IsLoopback(address));
+    }
+
+    /// <param name="setting">The name under which the silo should get its secret.</param>
+    /// <param name="first">What else the silo needs, as a sentence with a space after it.</param>
+    public static OrleansConfigurationException RefuseOpen(IPAddress address, string setting, string first = "") => new(
+        $"This silo would listen on {address} without a secret, so anybody who reaches it could read and change all "
+        + $"data. {first}Make a secret with '{SecretSetting.Recipe}', and give it to every silo in the environment "
+        + $"variable {setting}, or in a file that {setting}File names. If a service mesh or your own UseTls protects "
+        + $"the ports, set {setting}=none. See docs/operate/security.md.");
 }
 
 /// <summary>
-/// Reports the silo's security setup in the log and in the node's status. Fails the silo's startup if security settings
-/// are present but would be ignored. It is the whole host of a silo that only calls <c>AddOrleansRaft</c>.
+/// Reports the silo's protection in the node's status. It is the whole host of a silo that only calls
+/// <c>AddOrleansRaft</c>, and fails that silo's start if it would be open, or would ignore security settings.
 /// </summary>
-internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoints,
-    ILogger<ProtectionReport> logger, IConfiguration? configuration = null, SiloProtection? protection = null)
+internal sealed class ProtectionReport(
+    IOptions<EndpointOptions> endpoints, IConfiguration? configuration = null, SiloProtection? protection = null)
     : ILifecycleParticipant<ISiloLifecycle>, IStoreHost
 {
-    private IPAddress? _exposed;
+    private const string Advice = "Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.";
+
+    private bool _isOpen;
 
     public (DateTimeOffset? CertificateEnd, string? Notice) Protection =>
-        (protection?.CertificateEnd(), _exposed is { } open ? $"listens on {open} without TLS" : protection?.Notice());
+        (protection?.CertificateEnd(), _isOpen ? SiloProtection.OpenByChoice : protection?.Notice());
 
     /// <summary>A second call does nothing.</summary>
     public static void AddTo(IServiceCollection services)
@@ -42,25 +65,21 @@ internal sealed partial class ProtectionReport(IOptions<EndpointOptions> endpoin
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        if (protection is null && configuration?.GetSection("OrleansRaft").GetChildren()
-            .FirstOrDefault(setting => SiloProtection.IsSecurityKey(setting.Key)) is { } ignored)
-            throw new OrleansConfigurationException($"{ignored.Path} is set, but AddOrleansRaft alone does not apply "
-                + "it. Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.");
-        _exposed = protection?.CertificateEnd() is null ? FindOpenAddress(endpoints.Value) : null;
-        if (_exposed is not null) LogExposed(logger, _exposed);
-    }
-
-    private static IPAddress? FindOpenAddress(EndpointOptions ports)
-    {
-        IPAddress?[] listening =
+        if (protection is not null) return;
+        IConfigurationSection[] given = configuration is null ? [] :
         [
-            ports.SiloListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
-            ports.GatewayPort == 0 ? null : ports.GatewayListeningEndpoint?.Address ?? ports.AdvertisedIPAddress,
+            .. configuration.GetSection("OrleansRaft").GetChildren().Where(key => SiloProtection.IsSecurityKey(key.Key)),
+            .. configuration.GetChildren().Where(key => key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
         ];
-        return listening.FirstOrDefault(address => address is not null && !IPAddress.IsLoopback(address));
+        if (given.FirstOrDefault(setting => !IsNone(setting)) is { } ignored)
+            throw new OrleansConfigurationException(
+                $"{ignored.Path} is set, but AddOrleansRaft alone does not apply it. {Advice}");
+        _isOpen = given.Length > 0;
+        if (!_isOpen && SiloProtection.FindOpenAddress(endpoints.Value) is { } address)
+            throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret", $"{Advice} ");
     }
 
-    [LoggerMessage(303, LogLevel.Warning, "This silo listens on {Address} without TLS. Unless something else protects "
-        + "its ports, anybody who reaches them can read and change everything. Set OrleansRaft:TlsCert and TlsCa.")]
-    private static partial void LogExposed(ILogger logger, IPAddress address);
+    private static bool IsNone(IConfigurationSection setting) =>
+        setting.Key.EndsWith("Secret", StringComparison.OrdinalIgnoreCase)
+        && SecretSetting.None.Equals(setting.Value, StringComparison.OrdinalIgnoreCase);
 }

@@ -44,6 +44,9 @@ public static class OrleansRaftClientBuilderExtensions
             provider.GetRequiredService<IGrainFactory>()));
         services.AddSingleton(provider => new ClusterName(provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
         services.AddSingleton<IStateEditor, RemoteStateEditor>().AddSingleton<IAuditLog, RemoteAuditLog>();
+        services.AddSingleton<IAccessAdministration>(provider => new RemoteAccessAdministration(
+            provider.GetRequiredService<IGrainFactory>(),
+            isEncrypted: () => !provider.GetRequiredService<ClientSecurity>().Tls.AllowsPlain));
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
         services.AddSingleton<IKeyRingCipher, RemoteKeyRingCipher>();
         if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton<IConfigurationValidator, NoFailoverWarning>();

@@ -39,10 +39,11 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/space" => Answer("room", health.WhyShortOfSpace),
             "/health/load" => Answer("keeps up", health.WhyStrained),
             "/health/redundancy" => Answer("redundant", health.WhyNotRedundant),
+            "/health/security" => Answer("closed", health.WhyOpen),
             "/health/backup" => Answer(health.BackupSummary, health.WhyNotBackedUp),
             _ => (StatusCodes.Status404NotFound,
                 "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/may-stop, "
-                + "/health/space, /health/load, /health/redundancy, /health/backup and /metrics."),
+                + "/health/space, /health/load, /health/redundancy, /health/security, /health/backup and /metrics."),
         };
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

@@ -5,15 +5,19 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Web;
+using Refusal = Orleans.Raft.Web.Refusal;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Serves the dashboard and the API with the TLS and the access rules of the silo's gateway.</summary>
-internal sealed class SiloWeb(AccessRules rules, IEnumerable<string> hosts) : Gate
+/// <summary>Serves the dashboard and the API with the certificates and the access rules of the silo's gateway.</summary>
+internal sealed class SiloWeb(SiloSecurity security, IEnumerable<string> hosts) : Gate
 {
+    private readonly SecurityLog _log = new(security.Logger);
+
     protected override IEnumerable<string> Hosts => hosts;
 
     protected override string HostsSetting => "the silo's option Hosts (--hosts)";
@@ -22,37 +26,71 @@ internal sealed class SiloWeb(AccessRules rules, IEnumerable<string> hosts) : Ga
     public static Task<WebServer> StartAsync(IServiceProvider services, IPEndPoint endpoint, IEnumerable<string> hosts)
     {
         var security = services.GetRequiredService<SiloSecurity>();
-        if (security.Rules.Everybody != Access.None && security.Tls is not { Clients: TlsPeer.Certified })
+        if (security.Secret.Current is null && security.Rules.Everybody != Access.None
+            && security.Tls is not { Authority: not null, Clients: TlsPeer.Certified })
             endpoint = new IPEndPoint(
                 IPAddress.IsLoopback(endpoint.Address) ? endpoint.Address : IPAddress.Loopback, endpoint.Port);
-        return WebServer.StartAsync(services, new SiloWeb(security.Rules, hosts), endpoint,
+        return WebServer.StartAsync(services, new SiloWeb(security, hosts), endpoint,
             services.GetRequiredService<ILoggerFactory>(), listener =>
             {
-                if (security.Tls is not { } tls) return;
+                if (security.Certificates is null) return;
                 listener.UseHttps(new TlsHandshakeCallbackOptions
                 {
-                    OnConnection = connection =>
-                    {
-                        TlsHandshake handshake = tls.Begin(tls.Clients);
-                        connection.Connection.Features.Set(handshake);
-                        return new(handshake.AsServer(new SslServerAuthenticationOptions()));
-                    },
+                    OnConnection = connection => new(Begin(security, connection)),
                 });
             });
     }
 
-    public override string Describe(HttpContext context) => $"{base.Describe(context)} with "
-        + new GatewayCaller(rules, address: null, context.Features.Get<TlsHandshake>(), TokenOf(context)).Credentials;
+    public override string Describe(HttpContext context) =>
+        $"{base.Describe(context)} with {CallerOf(context).Credentials}";
 
     protected override bool Identify(HttpContext context, Right right)
     {
-        Access byToken = TokenOf(context) is { } token ? rules.OfToken(AccessRules.Hash(token)) : Access.None;
-        Access needed = right switch { Right.None => Access.None, Right.Admin => Access.Administration,
-            _ => Access.Data };
-        return byToken >= needed || rules.OfCertificate(context.Features.Get<TlsHandshake>()?.Peer) >= needed
-            ? byToken != Access.None
-            : throw new Refusal(byToken == Access.None ? 401 : 403, "AccessDenied",
-                $"This needs {(right == Right.Admin ? "an administrator's" : "a known")} token or certificate.");
+        GatewayCaller caller = CallerOf(context);
+        (Access needed, string role) = right switch
+        {
+            Right.None => (Access.None, ""),
+            Right.Read => (Access.Read, "a token"),
+            Right.Write => (Access.Data, "the token of an application or an administrator"),
+            _ => (Access.Administration, "an administrator's token or certificate"),
+        };
+        bool hasToken = caller.OfToken != Access.None;
+        if (caller.Access >= needed)
+        {
+            // So 'kv secret' can name the callers that a closing or a new secret would cut off.
+            if (right != Right.None && (caller.Key is { IsSecret: true } || (!hasToken && security.Tls.AllowsPlain)))
+                security.Tls.Callers.Note(
+                    new Caller("HTTP", context.Connection.RemoteIpAddress, IsPlain: !hasToken, caller.Key));
+            return hasToken;
+        }
+        if (!hasToken && TokenOf(context) is not null && security is { Secret.Current: not null, Rules.Stored: null })
+            throw new Refusal(503, "Unavailable", "This silo cannot read the cluster's tokens yet.");
+        _log.RefusedCall($"{context.Connection.RemoteIpAddress} with {caller.Credentials}", "an HTTP request",
+            $"a caller with {role}");
+        throw new Refusal(hasToken ? 403 : 401, "AccessDenied", $"This needs {role}, and the request has "
+            + $"{caller.Credentials}. " + (security.Secret.Current is null
+                ? "Callers of another account, and those behind a proxy, need one even on this machine. Give the silo "
+                    + "a secret, and make a token with 'kv token'."
+                : "'kv token' makes one."));
+    }
+
+    private static SslServerAuthenticationOptions Begin(SiloSecurity security, TlsHandshakeCallbackContext connection)
+    {
+        if (security.Tls.Authority is null)
+            return new() { ServerCertificateContext = security.Certificates!.Certificates.Own };
+        // With a secret, a browser needs only a token.
+        TlsHandshake handshake =
+            security.Tls.Begin(security.Secret.Current is null ? security.Tls.Clients : TlsPeer.Anybody);
+        connection.Connection.Features.Set(handshake);
+        return handshake.AsServer(new SslServerAuthenticationOptions());
+    }
+
+    private GatewayCaller CallerOf(HttpContext context)
+    {
+        TlsHandshake? tls = context.Features.Get<TlsHandshake>();
+        bool isTrusted = (tls is not null || (security.Tls.AllowsPlain && IsOnLoopback(context)))
+            && security.Trusts(tls, isStranger: () => !IsOwnAccount(context));
+        return new GatewayCaller(security.Rules, address: null, tls, TokenOf(context), isTrusted);
     }
 
     private static string? TokenOf(HttpContext context)

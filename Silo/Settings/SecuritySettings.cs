@@ -5,12 +5,18 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>The options for TLS and access. The silo reads them from its configuration, as any application's silo
+/// <summary>The options for the secret, TLS and access. The silo reads them from its configuration, as any application's silo
 /// does.</summary>
 internal static class SecuritySettings
 {
     public static IReadOnlyList<Setting> All { get; } =
     [
+        new("Secret") { IsSecret = true },
+        new("SecretFile", "The file with the cluster's secret, from 'openssl rand -hex 32'. Needed beyond loopback. "
+            + "OrleansRaft__Secret may hold the secret instead."),
+        new("EarlierSecret") { IsSecret = true },
+        new("EarlierSecretFile", "After a restore: the file with the secret of the cluster that made the backup. It "
+            + "only decrypts the keys of logins."),
         new("TlsCert", "The file with this silo's certificate and its intermediates, in PEM or PFX. It switches "
             + "mutual TLS on."),
         new("TlsKey", "The PEM file with the private key, unless that is in --tls-cert."),
@@ -33,12 +39,12 @@ internal static class SecuritySettings
     ];
 
     /// <summary>Reads the settings and their files, and returns the first problem; null if there is none.</summary>
-    public static string? FindProblem(IConfigurationSection section)
+    public static string? FindProblem(IConfiguration configuration)
     {
         try
         {
             var options = new OrleansRaftSiloSecurityOptions();
-            options.Read(section);
+            options.Read(configuration);
             new SiloSecurity(options, NullLogger.Instance).Dispose();
             return null;
         }

@@ -39,7 +39,7 @@ internal sealed class SettingsReader(IConfiguration configuration)
             ? Path.Combine(_own.Data, _shared.Name ?? "")
             : Path.Combine(directory, "store");
         _problems.AddRange(_shared.Validate());
-        _problems.Add(SecuritySettings.FindProblem(_section));
+        _problems.Add(SecuritySettings.FindProblem(configuration));
         return new SiloSettings(_shared, _own, formation, store, slots);
     }
 

@@ -20,6 +20,9 @@ internal sealed class ShellSession(IKeyValueStore store, IClusterAdministration 
     /// <summary>Null if there are no silos to report to.</summary>
     internal IAuditLog? AuditLog { get; init; }
 
+    /// <summary>Null if there are no silos to ask.</summary>
+    internal IAccessAdministration? Access { get; init; }
+
     private static bool IsOnTerminal => !Console.IsInputRedirected && !Console.IsOutputRedirected;
 
     /// <summary>
@@ -125,6 +128,7 @@ internal sealed class ShellSession(IKeyValueStore store, IClusterAdministration 
             TakeInput = takeInput,
             States = States,
             AuditLog = AuditLog,
+            Access = Access,
             Confirm = output is TerminalOutput ? question => Confirmation.Ask(new ConsoleTerminal(), question) : null,
             OpenScreen = output is TerminalOutput && ConsoleTerminal.CanEdit ? () => new ConsoleScreen() : null,
         };

@@ -26,7 +26,7 @@ public class ReferenceTableTests
             "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Dashboard.Abstractions"],
         ["Common"] = ["Grains.Interfaces", "Extensions", "KeyValue", "Storage",
-            "Microsoft.Orleans.Core", "Microsoft.Orleans.Connections.Security"],
+            "Microsoft.Orleans.Core"],
         ["Extensions"] = ["KeyValue"],
         ["Server"] = ["Grains", "Common", "Extensions", "Backups", "KeyValue.RocksDb", "Microsoft.Orleans.Sdk",
             "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Transactions"],

@@ -24,7 +24,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private static readonly FuzzTarget[] Targets =
     [
         new MembershipFileTarget(), new SiloSettingsTarget(), new GatewaysTarget(), new SiloOptionsTarget(),
-        new KvOptionsTarget(),
+        new KvOptionsTarget(), new StoredTokensTarget(), new SecretSettingTarget(),
     ];
 
     public static TheoryData<string> Names => [.. Targets.Select(target => target.Name)];
@@ -183,6 +183,61 @@ public sealed class FuzzTests(ITestOutputHelper output)
                 problem.StartsWith($"{SiloSettings.Section}:{key}", StringComparison.OrdinalIgnoreCase))
             // A problem with a security setting names the key, even a misspelt one, but omits the value.
             || Grains.SiloProtection.IsSecurityKey(problem[(SiloSettings.Section.Length + 1)..]);
+    }
+
+    /// <summary>The row of tokens, which every application can write.</summary>
+    private sealed class StoredTokensTarget : OrleansFuzzTarget
+    {
+        private static readonly Extensions.SecretText[] s_secrets = [new(ClosedCluster.Secret)];
+
+        // Sealing picks a random nonce, so every run begins with the same stored row.
+        private static readonly byte[] s_row = Convert.FromHexString(StoredTokensTests.Sample);
+
+        public override string Name => "stored-tokens";
+
+        public override byte[] Generate(FuzzRandom random) => [.. s_row];
+
+        public override Reading Read(byte[] input)
+        {
+            try
+            {
+                return new Reading(true, StoredTokens.Open(input, s_secrets).Table);
+            }
+            catch (InvalidDataException)
+            {
+                return Reading.Refused;
+            }
+        }
+
+        public override void Check(byte[] input, Reading reading)
+        {
+            if (reading.IsAccepted && !StoredTokens.Open(s_row, s_secrets).Table.Covers(StoredTokens.Open(input, s_secrets).Table))
+                throw new FindingException("a changed row has added or revoked a token");
+        }
+
+        public override long AllocationBound(int inputLength) => 100_000 + (200L * inputLength);
+    }
+
+    private sealed class SecretSettingTarget : OrleansFuzzTarget
+    {
+        public override string Name => "secret";
+
+        public override byte[] Generate(FuzzRandom random) => Encoding.UTF8.GetBytes(string.Join(random.Of(",", "\r\n"),
+            Enumerable.Range(0, 1 + random.Below(3)).Select(_ => random.Of("none", ClosedCluster.Secret, new('x', 32)))));
+
+        public override Reading Read(byte[] input)
+        {
+            try
+            {
+                return new Reading(true, SecretSetting.Read("Secret", Encoding.UTF8.GetString(input), path: null));
+            }
+            catch (SecuritySettingException refused) when (!refused.Message.Contains(ClosedCluster.Secret[..8]))
+            {
+                return Reading.Refused;
+            }
+        }
+
+        public override long AllocationBound(int inputLength) => 100_000 + (200L * inputLength);
     }
 
     /// <summary>The value of the kv tool's option <c>--gateways</c>.</summary>

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Seeds;
 using Orleans.Runtime.Messaging;
@@ -12,7 +13,7 @@ namespace Orleans.Raft.Client;
 /// connection, and is never part of a grain call.</summary>
 internal sealed class ClientSecurity : IDisposable
 {
-    private readonly Reloaded<string[]> _tokens;
+    private readonly Reloaded<OwnToken> _token;
     private readonly SecurityLog _log;
     private readonly ReloadTimer? _timer;
     private volatile string? _problem;
@@ -26,25 +27,29 @@ internal sealed class ClientSecurity : IDisposable
         OrleansRaftClientSecurityOptions given = options.Value;
         ILogger logger = loggers.CreateLogger(SecurityLog.Category);
         _log = new SecurityLog(logger);
-        Tls = given.UsesTls ? new ClusterTls(given, isSilo: false) : null;
+        AuthorityTls? authority = given.UsesTls ? new AuthorityTls(given, isSilo: false) : null;
         var token = SettingSource.OfSecret(nameof(given.Token), given.Token, given.TokenFile);
-        _tokens = new("tokens", [token], files => TokenList.Parse(token, files[0]));
-        if (Tls is not null && token.IsSet && given.TlsSiloNames is null)
+        _token = new("tokens", [token], files => new OwnToken(TokenList.Parse(token, files[0]).FirstOrDefault()));
+        if (authority is not null && token.IsSet && given.TlsSiloNames is null)
             throw new SecuritySettingException(nameof(given.TlsSiloNames), "is missing; list the names in the silos' "
                 + "certificates, so that the token is sent to nobody else");
-        IsPlain = Tls is null && !token.IsSet;
-        if (IsPlain) return;
+        ClusterSecret secret = _token.Value.Keys is null ? given.ReadSecret() : ClusterSecret.Missing;
+        SharedKey[] secrets = [.. secret.Accepted.Select(text => SharedKey.Of(text, isSecret: true))];
+        // Only its own settings let a client send plain traffic, whatever a silo says.
+        var closing = new ClosingState(Closing.Closed, staysOpen: secret.ListsNone);
+        Tls = new ClusterTls(authority, () => _token.Value.Keys ?? secrets, closing);
+        IsPlain = !Tls.HasCredentials && !token.IsSet;
+        if (authority is null && given.TokenFile is null) return;
         _timer = new ReloadTimer(() =>
         {
-            Tls?.Refresh(logger);
-            _tokens.Refresh(logger);
+            authority?.Refresh(logger);
+            _token.Refresh(logger);
         });
     }
 
-    /// <summary>The client's TLS settings; null if traffic is not encrypted.</summary>
-    public ClusterTls? Tls { get; }
+    public ClusterTls Tls { get; }
 
-    /// <summary>Whether the client has neither TLS nor a token.</summary>
+    /// <summary>Whether the client has no certificate, secret or token.</summary>
     public bool IsPlain { get; }
 
     /// <summary>The last failure to connect that may be due to TLS, the token or a restore; null if there was none.</summary>
@@ -66,7 +71,9 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>If Orleans' connections cannot be extended, a client with TLS or a token refuses to start.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.AddSingleton<ClientSecurity>().AddSingleton<GatewayRefusals.HandledByLibrary>();
+        services.AddSingleton<ClientSecurity>().AddSingleton(provider =>
+            new GatewayRefusals.HandledByLibrary(() => provider.GetRequiredService<ClientSecurity>().Refusal));
+        GatewayRefusals.AddTo(services);
         if (ClientConnections.Tie.Member is not null)
             ClientConnections.Protect<ClientSecurity>(services, (security, pipeline) => security.Protect(pipeline));
         else
@@ -76,9 +83,8 @@ internal sealed class ClientSecurity : IDisposable
 
     public void Protect(IConnectionPipeline pipeline)
     {
-        if (Tls is { } tls)
-            pipeline.ConnectWithTls(tls, (connection, why) =>
-                throw Fail(connection, why, isRefusal: connection.Handshake!.HasRefused));
+        pipeline.Use((connection, next) => TlsSteps.ConnectAsync(connection, Tls, next,
+            why => throw Fail(connection, why, isRefusal: connection.Handshake!.HasRefused)));
         pipeline.Use(GreetAsync);
     }
 
@@ -91,7 +97,8 @@ internal sealed class ClientSecurity : IDisposable
         connection.Transport = new DuplexPipe(input, transport.Output);
         try
         {
-            if (_tokens.Value is [string token, ..]) await SendTokenAsync(connection, transport, token);
+            if (_token.Value.Text is { } token && connection.Handshake?.Key is null)
+                await SendTokenAsync(connection, transport, token);
             await next();
         }
         catch (InvalidOperationException failure) when (ForeignCluster.IdIn(failure) is { } id)
@@ -100,7 +107,7 @@ internal sealed class ClientSecurity : IDisposable
             throw;
         }
         // In TLS 1.3 the client's handshake ends before the server has checked the client's certificate.
-        catch (Exception failure) when (Tls is not null && !input.HasPassed
+        catch (Exception failure) when (connection.Handshake is { Key: null } && !input.HasPassed
             && failure is IOException or OperationCanceledException)
         {
             throw Fail(connection, "the connection ended after the TLS handshake, which happens if the client's "
@@ -114,7 +121,7 @@ internal sealed class ClientSecurity : IDisposable
 
     private async Task SendTokenAsync(IPeerConnection connection, IDuplexPipe transport, string token)
     {
-        if (Tls is null)
+        if (connection.Handshake is null)
         {
             await GatewayGreeting.WriteAsync(transport.Output, "");
             await RequireWelcomeAsync(connection, transport.Input);
@@ -143,5 +150,14 @@ internal sealed class ClientSecurity : IDisposable
         string problem = _problem = $"No connection to the silo at {connection.RemoteEndPoint}: {why}.";
         if (isRefusal) _refusal = problem;
         return new ConnectionFailedException(problem);
+    }
+
+    private sealed record OwnToken(string? Text)
+    {
+        /// <summary>Null unless the token gives TLS by itself.</summary>
+        public SharedKey[]? Keys { get; } =
+            Text is not null && SecretText.IsToken(Text) ? [SharedKey.Of(new SecretText(Text), isSecret: false)] : null;
+
+        public override string ToString() => nameof(OwnToken);
     }
 }

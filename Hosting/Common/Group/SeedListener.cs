@@ -1,13 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>Accepts connections on a seed's port, and passes their messages to its node. With TLS, a caller that is
-/// not a silo may only read.</summary>
+/// <summary>Accepts connections on a seed's port, and passes their messages to its node. A caller that is not a
+/// silo may only read.</summary>
 internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks links, ILogger logger)
     : IAsyncDisposable
 {
@@ -81,11 +82,11 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         try
         {
             idle.CancelAfter(IdleLimit);
-            TlsHandshake? tls = links.Tls?.Begin(links.Tls.Clients);
-            if (tls is not null) await RequireTlsAsync(socket, idle.Token);
+            TlsHandshake? tls = links.Tls is { } rules ? await BeginAsync(rules, socket, idle.Token) : null;
             using SeedStream stream = await SeedStream.OverAsync(socket, tls, isServer: true, idle.Token);
             await using CancellationTokenRegistration closing = idle.Token.Register(stream.Dispose);
-            bool isSilo = tls is not { IsSilo: false };
+            using IDisposable? tracked = links.Tls?.Callers.Add("seed", caller, tls, stream.Dispose);
+            bool isSilo = tls?.IsSilo ?? links.Tls?.IsStranger(socket.LocalEndPoint, caller) != true;
             if (!isSilo) stream.MaxBodyBytes = MaxClientBodyBytes;
             bool isOurs = false;
             while (true)
@@ -93,7 +94,8 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
                 idle.CancelAfter(IdleLimit);
                 SeedMessage message = await stream.ReadAsync(idle.Token);
                 if (!isSilo && !IsForClients(message))
-                    throw new AuthenticationException($"it acts as a silo with {tls!.Caller}, but may only read");
+                    throw new AuthenticationException(
+                        $"it acts as a silo with {tls?.Caller ?? "another account of this machine"}, but may only read");
                 if (message is { Kind: SeedMessageKind.Link, Body.Length: TicketBytes } && ServeLink is { } serve)
                 {
                     idle.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -121,13 +123,21 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         }
     }
 
-    private static async Task RequireTlsAsync(Socket socket, CancellationToken cancellationToken)
+    /// <returns>Null for a plain caller that is allowed.</returns>
+    private async Task<TlsHandshake?> BeginAsync(ClusterTls tls, Socket socket, CancellationToken cancellationToken)
     {
         byte[] first = new byte[1];
         // Do not log a refusal for a TCP health probe, which connects and sends nothing.
         if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
             throw new EndOfStreamException();
-        if (!TlsHandshake.Begins(first)) throw new AuthenticationException(TlsHandshake.NoTls);
+        if (TlsHandshake.Begins(first)) return tls.Begin(tls.Clients);
+        if (tls.AllowsPlain) return null;
+        _refusals.RefusedConnection(socket.RemoteEndPoint, "seed", tls.PlainProblem);
+        await socket.SendAsync(SeedStream.Encode(
+            new SeedMessage(SeedMessageKind.Refusal, 0, Encoding.UTF8.GetBytes(tls.PlainRefusal))), cancellationToken);
+        // Closing a socket with unread bytes resets the connection, which could discard the refusal.
+        await socket.ReceiveAsync(new byte[MaxClientBodyBytes], cancellationToken);
+        throw new IOException(tls.PlainProblem);
     }
 
     private static bool IsForClients(SeedMessage message) => message.Kind == SeedMessageKind.Hello

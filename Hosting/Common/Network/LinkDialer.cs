@@ -1,7 +1,4 @@
-using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Authentication;
-using System.Security.Cryptography;
 
 namespace Orleans.Raft.Seeds;
 
@@ -18,28 +15,23 @@ internal static class LinkDialer
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         Stream? stream = null;
         CancellationTokenRegistration closer = closing.Register(socket.Dispose);
-        TlsHandshake? handshake = tls?.Begin(TlsPeer.Silo);
         try
         {
             socket.ReceiveTimeout = socket.SendTimeout = (int)QuietLimit.TotalMilliseconds;
             socket.Connect(address.Host, address.Port);
             stream = new ClosingStream(socket, closer);
-            if (handshake is not null)
-            {
-                var secured = new SslStream(stream);
-                stream = secured;
-                secured.AuthenticateAsClient(handshake.AsClient(new()));
-            }
+            // This waits only while an open cluster gets its secret.
+            if (tls is not null && tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, closing).AsTask().GetAwaiter().GetResult())
+                stream = tls.Begin(TlsPeer.Silo).Connect(stream);
             stream.Write(SeedStream.Encode(new SeedMessage(SeedMessageKind.Link, 0, ticket.ToByteArray())));
             return stream;
         }
-        catch (Exception failure) when (SeedStream.IsBroken(failure) || failure is CryptographicException)
+        catch (Exception failure) when (SeedStream.IsBroken(failure))
         {
             stream?.Dispose();
             closer.Dispose();
             socket.Dispose();
-            throw new IOException(
-                $"{address}: {(failure is AuthenticationException ? handshake?.Problem : failure.Message)}", failure);
+            throw new IOException($"{address}: {failure.Message}", failure);
         }
     }
 

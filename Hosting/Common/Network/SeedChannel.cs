@@ -11,6 +11,7 @@ internal sealed class SeedChannel : IDisposable
     private readonly SeedStream _stream;
     private readonly ConcurrentDictionary<int, TaskCompletionSource<ReadOnlyMemory<byte>>> _calls = new();
     private int _lastCall;
+    private bool _isRefused;
 
     private SeedChannel(SeedStream stream)
     {
@@ -30,8 +31,7 @@ internal sealed class SeedChannel : IDisposable
         Socket socket = await HostDialer.ConnectAsync(address, HostNames.OfMachine, limit.Token);
         try
         {
-            return new SeedChannel(
-                await SeedStream.OverAsync(socket, tls?.Begin(TlsPeer.Silo), isServer: false, limit.Token));
+            return new SeedChannel(await SeedStream.CallAsync(socket, tls, limit.Token));
         }
         catch
         {
@@ -54,7 +54,8 @@ internal sealed class SeedChannel : IDisposable
         {
             _ = _stream.SendAsync(new SeedMessage(kind, call, body));
             await Task.WhenAny(answer.Task, Closed).WaitAsync(timeout);
-            return answer.Task.IsCompleted ? await answer.Task : throw new IOException(await Closed);
+            if (answer.Task.IsCompleted) return await answer.Task;
+            throw _isRefused ? new SeedRefusedException(await Closed) : new IOException(await Closed);
         }
         finally
         {
@@ -75,6 +76,7 @@ internal sealed class SeedChannel : IDisposable
         }
         catch (Exception failure) when (SeedStream.IsBroken(failure))
         {
+            _isRefused = failure is SeedRefusedException;
             return failure is EndOfStreamException ? "it closed the connection" : failure.Message;
         }
     }

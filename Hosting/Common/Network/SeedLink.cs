@@ -32,6 +32,9 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
     /// closed.</summary>
     public bool IsAbsent { get; private set; }
 
+    /// <summary>Whether the last attempt showed that the seed and this process have no credentials in common.</summary>
+    public bool IsRefused { get; private set; }
+
     /// <summary>Completes when the first attempt has succeeded or failed.</summary>
     public Task Tried => _tried.Task;
 
@@ -51,6 +54,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
             }
             catch (Exception failure) when (SeedStream.IsBroken(failure))
             {
+                IsRefused = failure is SeedRefusedException;
                 IsAbsent = (failure as SocketException)?.SocketErrorCode
                     is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData;
                 Problem = failure is TimeoutException or OperationCanceledException ? "no answer" : failure.Message;
@@ -73,7 +77,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
                 await channel.CallAsync(SeedMessageKind.Hello, introduce().Encode(), HelloTimeout));
             _contact =
                 new SeedContact(hello.Node ?? throw new InvalidDataException("it is not a seed"), hello, channel);
-            _failures = 0;
+            (_failures, IsRefused) = (0, false);
             hear(hello);
             _tried.TrySetResult();
             await Task.WhenAny(channel.Closed, Task.Delay(hello.Group is null ? QuickPeriod : Period));

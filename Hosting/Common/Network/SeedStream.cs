@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography;
+using System.Text;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Seeds;
 
@@ -21,7 +21,13 @@ internal enum SeedMessageKind : byte
 
     /// <summary>A ticket of 16 bytes, which makes the connection a direct link of the store.</summary>
     Link = 5,
+
+    /// <summary>Says as text why the seed closes a plain connection.</summary>
+    Refusal = 6,
 }
+
+/// <summary>A seed and its caller have no credentials in common, so another attempt will fail too.</summary>
+internal sealed class SeedRefusedException(string reason) : AuthenticationException(reason);
 
 /// <param name="Call">Chosen by the caller and repeated in the answer.</param>
 internal readonly record struct SeedMessage(SeedMessageKind Kind, int Call, ReadOnlyMemory<byte> Body);
@@ -52,19 +58,25 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     {
         socket.NoDelay = true;
         var plain = new NetworkStream(socket, ownsSocket: true);
-        if (tls is null) return new SeedStream(plain);
-        var secured = new SslStream(plain);
+        return new SeedStream(tls is null ? plain
+            : isServer ? await tls.AcceptAsync(plain, cancellationToken)
+            : await tls.ConnectAsync(plain, cancellationToken));
+    }
+
+    /// <summary>Takes the calling end of a connection to a seed, with TLS if <paramref name="tls"/> says so.</summary>
+    /// <exception cref="SeedRefusedException">The two ends have no credentials in common.</exception>
+    public static async Task<SeedStream> CallAsync(Socket socket, ClusterTls? tls, CancellationToken cancellationToken)
+    {
+        TlsHandshake? handshake = tls is not null && await tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, cancellationToken)
+            ? tls.Begin(TlsPeer.Silo)
+            : null;
         try
         {
-            await (isServer ? secured.AuthenticateAsServerAsync(tls.AsServer(new()), cancellationToken)
-                : secured.AuthenticateAsClientAsync(tls.AsClient(new()), cancellationToken));
-            return new SeedStream(secured);
+            return await OverAsync(socket, handshake, isServer: false, cancellationToken);
         }
-        catch (Exception failure) when (IsBroken(failure) || failure is CryptographicException)
+        catch (AuthenticationException failure) when (handshake!.HasRefused)
         {
-            await secured.DisposeAsync();
-            cancellationToken.ThrowIfCancellationRequested();
-            throw new AuthenticationException(tls.Problem, failure);
+            throw new SeedRefusedException(failure.Message);
         }
     }
 
@@ -83,6 +95,8 @@ internal sealed class SeedStream(Stream stream) : IDisposable
             throw new InvalidDataException($"it does not speak version {Version} of the seeds' protocol");
         byte[] body = new byte[length];
         await stream.ReadExactlyAsync(body, cancellationToken);
+        if (kind == SeedMessageKind.Refusal)
+            throw new SeedRefusedException(GatewayGreeting.Printable(Encoding.UTF8.GetString(body)));
         return new SeedMessage(kind, BinaryPrimitives.ReadInt32LittleEndian(header.AsSpan(2)), body);
     }
 

@@ -34,6 +34,11 @@ internal static class CertificateFiles
             () => SslStreamCertificateContext.Create(own, chain, offline: true));
     }
 
+    /// <summary>TLS on Windows cannot use a key that exists only in memory.</summary>
+    public static X509Certificate2 ForTls(X509Certificate2 own) => OperatingSystem.IsWindows()
+        ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null)
+        : own;
+
     private static X509Certificate2 AddKey(byte[] file, byte[]? key, string password)
     {
         (string chainText, string keyText) = (SettingSource.TextOf(file), SettingSource.TextOf(key ?? file));
@@ -45,10 +50,7 @@ internal static class CertificateFiles
                 () => X509Certificate2.CreateFromEncryptedPem(chainText, keyText, password))
             : Parse(Key, $"must name a PEM file with the RSA or ECDSA key of the first certificate in {Cert}",
                 () => X509Certificate2.CreateFromPem(chainText, keyText));
-        // TLS on Windows cannot use a key that exists only in memory.
-        return OperatingSystem.IsWindows()
-            ? X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null)
-            : own;
+        return ForTls(own);
     }
 
     private static X509Certificate2Collection ReadPem(string key, byte[] file) =>

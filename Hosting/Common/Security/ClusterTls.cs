@@ -1,59 +1,78 @@
-using Microsoft.Extensions.Logging;
-using Orleans.Raft.KeyValue;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Seeds;
 
-/// <summary>The TLS of one silo or client, for Orleans' connections and those to seeds. Any thread may begin a
-/// handshake.</summary>
-internal sealed class ClusterTls
+/// <summary>
+/// How one silo or client secures Orleans' connections and those to seeds: with keys from the secret or a token, with
+/// certificates of the team's own authority, with both, or not at all. Thread-safe.
+/// </summary>
+/// <param name="authority">Null without the <c>Tls</c> settings.</param>
+/// <param name="ownKeys">Returns the keys that this process offers when it calls a silo.</param>
+internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<SharedKey>> ownKeys, ClosingState closing)
 {
-    private readonly Reloaded<Loaded> _certificates;
-    private readonly LogThrottle _warnings = new(TimeProvider.System, TimeSpan.FromHours(1), startsOpen: true);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
-    public ClusterTls(OrleansRaftTlsOptions options, bool isSilo)
-    {
-        var roots = SettingSource.OfFile(nameof(options.TlsCa), options.TlsCa);
-        var own = SettingSource.OfFile(nameof(options.TlsCert), options.TlsCert);
-        var key = SettingSource.OfFile(nameof(options.TlsKey), options.TlsKey);
-        var password =
-            SettingSource.OfSecret(nameof(options.TlsPassword), options.TlsPassword, options.TlsPasswordFile);
-        var silos = new CertificateNames(nameof(options.TlsSiloNames), options.TlsSiloNames);
-        if (!own.IsSet && (isSilo || key.IsSet || password.IsSet))
-            throw own.Refuse("is missing; the other TLS settings need a certificate");
-        if (!roots.IsSet) throw roots.Refuse("is missing; TLS needs the file with the root certificates to trust");
-        _certificates = new("certificates", [own, key, password, roots], files =>
-        {
-            var read = new TlsCertificates(!own.IsSet ? null : CertificateFiles.ReadOwn(files[0],
-                    key.IsSet ? files[1] : null, SettingSource.TextOf(files[2]).TrimEnd('\r', '\n')),
-                CertificateFiles.ReadRoots(files[3]), silos);
-            if (isSilo) read.RequireSilo();
-            return new Loaded(read, ChainEnd.Of(read));
-        });
-    }
+    public AuthorityTls? Authority => authority;
 
-    /// <summary>Which callers a silo accepts on the ports that clients use.</summary>
+    public IReadOnlyList<SharedKey> OwnKeys => ownKeys();
+
+    public ClosingState Closing => closing;
+
+    /// <summary>Which callers with certificates a silo accepts on the ports that clients use.</summary>
     public TlsPeer Clients { get; init; } = TlsPeer.Certified;
 
-    /// <summary>When this process's certificate or one of its authorities expires; null without a certificate.</summary>
-    public DateTimeOffset? CertificateEnd => _certificates.Value.End?.End;
+    /// <summary>Whether a silo serves plain callers only if they belong to its own account or to root.</summary>
+    public bool ChecksAccounts { get; init; }
 
-    /// <summary>Names the authority that expires before this process's certificate; null if none does.</summary>
-    public string? Notice => _certificates.Value.End?.Authority is { } authority
-        ? $"the authority {authority} expires before this silo's certificate"
-        : null;
+    /// <summary>Finds the key of a token's id, or null if the silo has no such token.</summary>
+    /// <remarks>It throws a <see cref="TimeoutException"/> if the silo cannot read its tokens yet.</remarks>
+    public Func<string, CancellationToken, Task<SharedKey?>> FindToken { get; set; } =
+        (_, _) => Task.FromResult<SharedKey?>(null);
 
-    public TlsHandshake Begin(TlsPeer expected) => new(_certificates.Value.Certificates, expected);
+    public Callers Callers { get; } = new(TimeProvider.System);
 
-    /// <summary>Reloads changed files, and warns when the certificate's chain is about to expire.</summary>
-    public void Refresh(ILogger logger)
+    public bool HasCredentials => authority is not null || OwnKeys.Count > 0;
+
+    public bool AllowsPlain => !HasCredentials || (authority is null && closing.Value == Seeds.Closing.Open);
+
+    /// <summary>What a silo that allows no plain traffic tells a plain caller.</summary>
+    public string PlainRefusal => OwnKeys.Count == 0
+        ? "it accepts only TLS"
+        : "the cluster is closed, so a client needs OrleansRaft:Token, and a silo needs OrleansRaft:Secret";
+
+    /// <summary>What such a silo logs about that caller.</summary>
+    public string PlainProblem => OwnKeys.Count == 0 ? "it does not use TLS" : "it has neither the secret nor a token";
+
+    public TlsHandshake Begin(TlsPeer expected) => new(this, expected);
+
+    public bool IsStranger(EndPoint? local, EndPoint? caller) =>
+        ChecksAccounts && LocalAccounts.IsStranger(local, caller);
+
+    /// <summary>
+    /// Whether a connection to a silo uses TLS. While the cluster is open, a second connection finds out whether that
+    /// silo has the secret too. A silo that is merely slow does not cause plain traffic.
+    /// </summary>
+    /// <exception cref="SocketException">The second connection cannot be made.</exception>
+    /// <exception cref="OperationCanceledException">The silo has not answered in time.</exception>
+    public async ValueTask<bool> UsesTlsTowardsAsync(EndPoint silo, CancellationToken cancellationToken)
     {
-        _certificates.Refresh(logger);
-        DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        if (_certificates.Value.End is not { } chain || now < chain.WarnsFrom || !_warnings.TryPass()) return;
-        if (chain.Authority is { } authority) SecurityLog.AuthorityExpires(logger, chain.End.UtcDateTime, authority);
-        else SecurityLog.Expires(logger, chain.End.UtcDateTime);
+        if (!HasCredentials || !AllowsPlain) return HasCredentials;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ProbeTimeout);
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await socket.ConnectAsync(silo, limit.Token).ConfigureAwait(false);
+        try
+        {
+            using Stream secured =
+                await Begin(TlsPeer.Silo).ConnectAsync(new NetworkStream(socket), limit.Token).ConfigureAwait(false);
+            return true;
+        }
+        catch (AuthenticationException)
+        {
+            return false;
+        }
     }
-
-    private sealed record Loaded(TlsCertificates Certificates, ChainEnd? End);
 }

@@ -6,19 +6,13 @@ namespace Orleans.Raft.Seeds;
 /// <summary>
 /// The steps that one kind of Orleans' connections passes before Orleans reads from them, in the order of the calls.
 /// TLS, tokens and access rules use only this interface. The folder <c>Connections</c> implements it, and no other
-/// folder names Orleans' connection middleware or its TLS package, which Orleans 11 removes.
+/// folder names Orleans' connection middleware, which Orleans 11 removes.
 /// </summary>
 internal interface IConnectionPipeline
 {
     /// <param name="step">Gets the connection, and a function that runs the later steps until the connection ends.
     /// It refuses the connection by not calling that function.</param>
     void Use(Func<IPeerConnection, Func<Task>, Task> step);
-
-    /// <param name="failed">Gets the connection and the reason if the handshake fails.</param>
-    void AcceptTls(ClusterTls tls, TlsPeer expected, Action<IPeerConnection, string> failed);
-
-    /// <inheritdoc cref="AcceptTls"/>
-    void ConnectWithTls(ClusterTls tls, Action<IPeerConnection, string> failed);
 }
 
 /// <summary>A connection to a silo or a client, as a step of an <see cref="IConnectionPipeline"/> sees it.</summary>
@@ -31,8 +25,11 @@ internal interface IPeerConnection
 
     EndPoint? RemoteEndPoint { get; }
 
+    /// <summary>Null for the connections of Orleans' test cluster, which stay in memory.</summary>
+    EndPoint? LocalEndPoint { get; }
+
     /// <summary>Null unless an earlier step has begun TLS.</summary>
-    TlsHandshake? Handshake { get; }
+    TlsHandshake? Handshake { get; set; }
 
     CancellationToken Closed { get; }
 

@@ -1,15 +1,28 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
 
-/// <summary>The TLS settings of a silo or a client. Each is also a key of the configuration section
-/// <c>OrleansRaft</c>. Files are read again when they change.</summary>
+/// <summary>The secret and the TLS settings of a silo or a client. Each is also a key of the configuration section
+/// <c>OrleansRaft</c>. Files are read again when they change, except for that of the secret.</summary>
 public abstract class OrleansRaftTlsOptions
 {
+    private const string Section = "OrleansRaft";
+
     private protected OrleansRaftTlsOptions()
     {
     }
+
+    /// <summary>
+    /// The cluster's secret, of at least 32 characters, as from <c>openssl rand -hex 32</c>. It encrypts all traffic,
+    /// and its holder is a silo or an administrator. While it changes, list the new and the old one, separated by a
+    /// comma. <c>none</c> lets a silo listen beyond loopback without protection.
+    /// </summary>
+    public string? Secret { get; set; }
+
+    /// <summary>A file that holds <see cref="Secret"/>.</summary>
+    public string? SecretFile { get; set; }
 
     /// <summary>The file with the root certificates to trust, in PEM or DER. The system's roots are not trusted.
     /// Default: none, and no TLS.</summary>
@@ -33,8 +46,27 @@ public abstract class OrleansRaftTlsOptions
 
     internal bool UsesTls => (TlsCa ?? TlsCert ?? TlsKey ?? TlsPassword ?? TlsPasswordFile ?? TlsSiloNames) is not null;
 
-    internal virtual void Read(IConfigurationSection section)
+    /// <summary>Whether the secret is set in the section, where an application of 0.7.0 would refuse it.</summary>
+    internal bool HasSecretInSection { get; private set; }
+
+    /// <exception cref="SecuritySettingException">The setting or its file cannot be used.</exception>
+    internal ClusterSecret ReadSecret() => SecretSetting.Read(nameof(Secret), Secret, SecretFile);
+
+    internal void Read(IConfiguration configuration)
     {
+        IConfigurationSection section = configuration.GetSection(Section);
+        ReadSection(section);
+        (string? text, string? file) = (configuration[Section + nameof(Secret)], configuration[Section + nameof(SecretFile)]);
+        HasSecretInSection = (Secret ?? SecretFile) is not null;
+        if (!HasSecretInSection) (Secret, SecretFile) = (text, file);
+        else if ((text ?? file) is not null)
+            throw new SecuritySettingException(nameof(Secret), $"and {Section}Secret are both set; set only one of them");
+    }
+
+    private protected virtual void ReadSection(IConfigurationSection section)
+    {
+        Secret = ReadText(section, nameof(Secret));
+        SecretFile = ReadText(section, nameof(SecretFile));
         TlsCa = ReadText(section, nameof(TlsCa));
         TlsCert = ReadText(section, nameof(TlsCert));
         TlsKey = ReadText(section, nameof(TlsKey));

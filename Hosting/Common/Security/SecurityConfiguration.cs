@@ -9,5 +9,5 @@ internal static class SecurityConfiguration
     /// <summary>Reads options from the configuration before any code sets them, so that code overrides it.</summary>
     public static void ReadFirst<T>(this IServiceCollection services, IConfiguration configuration)
         where T : OrleansRaftTlsOptions => services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<T>>(
-            new ConfigureOptions<T>(options => options.Read(configuration.GetSection("OrleansRaft")))));
+            new ConfigureOptions<T>(options => options.Read(configuration))));
 }

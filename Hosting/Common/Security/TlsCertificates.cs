@@ -13,6 +13,9 @@ internal sealed record TlsCertificates(
     public const string ServerUse = "1.3.6.1.5.5.7.3.1";
     public const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
+    /// <summary>Trusts nobody.</summary>
+    public static TlsCertificates None { get; } = new(null, [], new CertificateNames("", null));
+
     public static string DescribeErrors(X509Chain? chain) =>
         string.Join(", ", (chain?.ChainStatus ?? []).Select(error => error.Status switch
         {

@@ -51,6 +51,9 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
         {
             if (_links.Listed.All(link => link.Contact is { } seed && _links.WhyForeign(seed.Hello) is not null))
                 throw new OrleansConfigurationException($"The seeds belong to another cluster ({_links.Describe()}).");
+            // One seed may only be ahead of the others, or behind them, while the secret changes.
+            if (_links.Listed is [_, ..] seeds && seeds.All(link => link.IsRefused))
+                throw new OrleansConfigurationException($"The seeds refuse this client ({_links.Describe()}).");
             throw NotUp($"No majority of the seeds answers ({_links.Describe()}).", failure);
         }
         Uri[] gateways = [.. table.Members.Select(row => row.Item1)

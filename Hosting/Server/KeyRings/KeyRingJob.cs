@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -25,8 +24,6 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
 
     public static void AddTo(IServiceCollection services)
     {
-        services.TryAddSingleton(ClusterSecret.Missing);
-        services.TryAddSingleton<ISecretRollout, NoRollout>();
         services.AddSingleton(provider => new KeyRingKeeper(
             provider.GetRequiredService<ClusterSecret>(), provider.GetRequiredService<ISecretRollout>(),
             () => provider.GetRequiredService<StoreClosure>().Reason is null
@@ -54,10 +51,4 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
     }
 
     private sealed record Conditions(bool IsSecretEverywhere, int? Level);
-
-    /// <summary>For a silo that has no secret.</summary>
-    private sealed class NoRollout : ISecretRollout
-    {
-        public bool IsEverywhere => false;
-    }
 }

@@ -36,6 +36,7 @@ internal static class OptionServices
             OrleansRaftSiloOptions options = provider.GetOptions<OrleansRaftSiloOptions>();
             return new SiloFolder(options.DataDirectory, options.StoresData, options.Instance);
         });
+        services.AddSingleton<IExposureMemory>(provider => provider.GetRequiredService<SiloFolder>());
         services.Complete<SiloOptions>((silo, provider) =>
         {
             if (!provider.GetServices<NameRule>().Any(rule => rule.Applies(provider))) return;

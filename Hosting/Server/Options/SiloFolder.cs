@@ -10,12 +10,19 @@ namespace Orleans.Raft.Server;
 /// <summary>The facts that a silo remembers from one run to the next.</summary>
 /// <param name="LastRun">The address of the silo's latest run.</param>
 /// <param name="HasStore">Whether the silo has been a node of a formed store. Then it never forms a new one.</param>
-internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false);
+internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false)
+{
+    /// <summary>Null if 0.7.0 wrote the file. It drops this member, so a cluster is open again after a rollback.</summary>
+    public Exposure? Exposure { get; init; }
+
+    /// <inheritdoc cref="IExposureMemory.ClosableSince"/>
+    public DateTimeOffset? ClosableSince { get; init; }
+}
 
 /// <summary>A silo's data directory: the file <c>silo.state</c>, and the folders <c>seed</c> and <c>store</c>.</summary>
 /// <remarks>Version 0.2.0 named the file <c>silo.json</c>. Such a file is renamed, because web and worker projects
 /// publish every JSON file below them.</remarks>
-internal sealed class SiloFolder
+internal sealed class SiloFolder : IExposureMemory
 {
     private const int Version = 1;
     private const string FileName = "silo.state";
@@ -27,8 +34,11 @@ internal sealed class SiloFolder
     private readonly string _path;
     private readonly string _suffix;
     private readonly bool _isKept;
+    private readonly Lock _lock = new();
+    private Task _writing = Task.CompletedTask;
     private string _fileName;
-    private SiloMemory? _memory;
+    private volatile SiloMemory? _memory;
+    private Exposure? _exposure;
 
     /// <exception cref="InvalidDataException">The file is damaged, or a newer program wrote it.</exception>
     /// <param name="isKept">If false, the silo stores no data, and the directory is neither read nor written.</param>
@@ -65,6 +75,23 @@ internal sealed class SiloFolder
 
     public SiloAddress? LastRun => _memory?.LastRun is { } run ? SiloAddress.FromParsableString(run) : null;
 
+    public Exposure? LastExposure => !IsOfOldRelease ? _memory?.Exposure
+        : LastRun is { } run && IPAddress.IsLoopback(run.Endpoint.Address) ? Exposure.Loopback : Exposure.Open;
+
+    public bool IsOfOldRelease => _memory is { Exposure: null };
+
+    public DateTimeOffset? ClosableSince => _memory?.ClosableSince;
+
+    public void Begin(Exposure exposure) => _exposure = exposure;
+
+    public Task RememberAsync(Exposure exposure, DateTimeOffset? closableSince)
+    {
+        _exposure = exposure;
+        return _memory is { } known && (known.Exposure, known.ClosableSince) != (exposure, closableSince)
+            ? RememberAsync(known.Name, memory => memory with { ClosableSince = closableSince })
+            : Task.CompletedTask;
+    }
+
     /// <param name="configured">Null if the application has set no name.</param>
     public string ChooseName(string? configured)
     {
@@ -80,10 +107,16 @@ internal sealed class SiloFolder
     }
 
     /// <summary>Saves the silo's name and an optional change to the other fields. Durable on return.</summary>
-    public async Task RememberAsync(string name, Func<SiloMemory, SiloMemory>? change = null)
+    public Task RememberAsync(string name, Func<SiloMemory, SiloMemory>? change = null)
     {
-        if (!_isKept) return;
-        SiloMemory next = _memory is null ? new SiloMemory(Version, name) : _memory with { Name = name };
+        lock (_lock) return _writing = _isKept ? WriteAsync(_writing, name, change) : Task.CompletedTask;
+    }
+
+    /// <param name="earlier">The previous write, whose caller sees its failure.</param>
+    private async Task WriteAsync(Task earlier, string name, Func<SiloMemory, SiloMemory>? change)
+    {
+        await Task.WhenAny(earlier);
+        SiloMemory next = (_memory ?? new SiloMemory(Version, name)) with { Name = name, Exposure = _exposure };
         next = change?.Invoke(next) ?? next;
         await using var disk = new LocalDisk(_path);
         await PrepareAsync(disk);

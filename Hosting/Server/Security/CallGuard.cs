@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -26,8 +27,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         minimumSegmentSize: 16 << 10, useSynchronizationContext: false);
 
     private readonly HeldClientCalls _held = new(serializer, limits, TimeProvider.System);
-    private readonly HashSet<Type> _dataCalls = [];
-    private readonly Dictionary<Type, Func<IInvokable, string?>> _batchChecks = [];
+    private readonly Dictionary<Type, CallRule> _rules = [];
     private GrainId _client;
     private bool _hasPreamble;
     private long _refusedBytesLeft;
@@ -37,6 +37,9 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
 
     /// <summary>Whether the silo has no access rules, so that a client may use any id.</summary>
     public bool IsOpen { get; init; }
+
+    /// <summary>Tells the application's grains from those of the store; null on a silo without a store.</summary>
+    public Func<GrainId, bool>? IsOfApplication { get; init; }
 
     /// <summary>Null to pass calls of any size.</summary>
     public LargeCalls? LargeCalls { get; init; }
@@ -135,10 +138,13 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         {
             if (!IsOpen && !message.IsFrom(_client, serializer))
                 throw new InvalidDataException("it sent a message in the name of another sender");
-            // Responses need no check: they come from the client's observers and do not invoke any method.
+            // Responses come from the client's observers, and invoke no method. A client that may only read has no
+            // observers, and a forged response could steer a grain.
+            if (message.IsResponse && access == Access.Read)
+                throw new InvalidDataException("it sent a response, although it may only read");
             Exception? refusal = message.IsResponse ? null : LargeCalls?.Check(message);
             if (refusal is null && !message.IsComplete) break;
-            if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message);
+            if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message, access);
             if (refusal is null && Serving?.State is { WhyNoClients: { } why } state && !message.IsResponse
                 && IsForApplication(message))
             {
@@ -185,14 +191,15 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         ? (IInvokable)RuntimeHelpers.GetUninitializedObject(type)
         : null;
 
-    private Exception? Check(OrleansMessage message)
+    private Exception? Check(OrleansMessage message, Access access)
     {
         try
         {
-            if (NamePrivileged(message) is not { } call) return null;
-            log.RefusedCall(caller.ToString(), call, "an administrator");
-            return new KvGrainException(AccessDeniedException.ErrorCode, $"The silo refused {call}, which needs an "
-                + $"administrator's token or certificate. This client has {caller.Credentials}.");
+            if (FindForbidden(message, access) is not var (call, needed)) return null;
+            string who = needed == Access.Administration ? "an administrator" : "an application";
+            log.RefusedCall(caller.ToString(), call, who);
+            return new KvGrainException(AccessDeniedException.ErrorCode, $"The silo refused {call}, which needs "
+                + $"{who}'s token or certificate. This client has {caller.Credentials}.");
         }
         // The silo does not know the method. Orleans would answer the same.
         catch (TypeLoadException failure)
@@ -201,26 +208,29 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         }
     }
 
-    private string? NamePrivileged(OrleansMessage message)
+    private Need? FindForbidden(OrleansMessage message, Access access)
     {
         Type type = message.ReadBodyType(serializer) ?? typeof(object);
-        if (_dataCalls.Contains(type)) return null;
-        if (!_batchChecks.TryGetValue(type, out Func<IInvokable, string?>? check))
+        if (!_rules.TryGetValue(type, out CallRule? rule))
         {
-            if (CallOf(type) is not { } call) return "a message that is not a call";
-            (Type contract, string method) = (call.GetInterfaceType(), call.GetMethodName());
-            if (CallRules.IsData(contract, method))
-            {
-                _dataCalls.Add(type);
-                return null;
-            }
-            check = CallRules.FindBatchCheck(contract, method);
-            if (check is null) return $"{contract.Name}.{method}";
-            _batchChecks[type] = check;
+            if (CallOf(type) is not { } call) return new Need("a message that is not a call", Access.Administration);
+            _rules[type] = rule = CallRules.Of(call.GetInterfaceType(), call.GetMethodName());
         }
-        using var arguments = (IInvokable)serializer.Deserialize<object>(message.Body)!;
-        return check(arguments);
+        Need need = rule.Need;
+        if (rule.OfArguments is { } check)
+        {
+            using var arguments = (IInvokable)serializer.Deserialize<object>(message.Body)!;
+            need = check(arguments);
+        }
+        if (need.Access > access) return need;
+        // Orleans activates a grain before it finds that the grain lacks the method, and an activation can write.
+        return access == Access.Read && !IsOfStore(message.ReadTarget(serializer))
+            ? new Need("a call of a grain of the application", Access.Data)
+            : null;
     }
+
+    private bool IsOfStore(GrainId target) =>
+        target.IsSystemTarget() || (!target.IsClient() && IsOfApplication?.Invoke(target) == false);
 
     private static void Copy(ReadOnlySequence<byte> bytes, PipeWriter output)
     {

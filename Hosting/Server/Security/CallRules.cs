@@ -1,43 +1,65 @@
 using System.Reflection;
 using Orleans.Metadata;
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Server;
 
+/// <summary>The access that a call needs.</summary>
+/// <param name="What">Names the call, or the part of it that needs this access.</param>
+internal readonly record struct Need(string What, Access Access);
+
+/// <param name="OfArguments">For a method that takes batches; its result takes the place of the fixed need.</param>
+internal sealed record CallRule(Need Need, Func<IInvokable, Need>? OfArguments);
+
 /// <summary>
-/// Lists the calls that a client with data access may make. All other calls to the store or to Orleans require
-/// administrator access, including any new kind of call until it is listed here.
+/// Lists the calls that a client may make if it may read, or use data. All other calls to the store or to Orleans
+/// require administrator access, including any new kind of call until it is listed here.
 /// </summary>
 internal static class CallRules
 {
-    public static bool IsData(Type contract, string method)
+    private static readonly Need s_read = new("a read", Access.Read);
+
+    public static CallRule Of(Type contract, string method) => new(
+        new Need($"{contract.Name}.{method}",
+            IsRead(contract, method) ? Access.Read : IsData(contract, method) ? Access.Data : Access.Administration),
+        FindBatchCheck(contract, method));
+
+    private static bool IsRead(Type contract, string method)
     {
         if (contract == typeof(IKvGrain))
-            return method is nameof(IKvGrain.Put) or nameof(IKvGrain.Get) or nameof(IKvGrain.Delete)
-                or nameof(IKvGrain.Append) or nameof(IKvGrain.CompareAndSet) or nameof(IKvGrain.Batch)
-                or nameof(IKvGrain.Scan) or nameof(IKvGrain.Read) or nameof(IKvGrain.ReadMany)
-                or nameof(IKvGrain.Commit) or nameof(IKvGrain.GetChanges)
-                or nameof(IKvGrain.DeleteRange) or nameof(IKvGrain.Count);
+            return method is nameof(IKvGrain.Get) or nameof(IKvGrain.Scan) or nameof(IKvGrain.Read)
+                or nameof(IKvGrain.ReadMany) or nameof(IKvGrain.GetChanges) or nameof(IKvGrain.Count);
         if (contract == typeof(IRouterGrain))
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);
+        // An export is reported too, and each line names the caller's token.
         if (contract == typeof(IAuditGrain)) return method is nameof(IAuditGrain.Report);
-        if (contract == typeof(IKeyRingGrain))
-            return method is nameof(IKeyRingGrain.Encrypt) or nameof(IKeyRingGrain.Decrypt);
         if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
         if (contract == typeof(IStatesGrain))
-            return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Put)
-                or nameof(IStatesGrain.TryDeleteTransactional) or nameof(IStatesGrain.Check)
+            return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Check)
                 or nameof(IStatesGrain.Find) or nameof(IStatesGrain.FindStep) or nameof(IStatesGrain.FindKeyKind)
-                or nameof(IStatesGrain.ListSlow) or nameof(IStatesGrain.History) or nameof(IStatesGrain.EraseHistory)
-                or nameof(IStatesGrain.DecodeChange);
-        // Every client reads the manifest, which lists the cluster's grain types.
-        if (contract.IsAssignableTo(typeof(ISystemTarget)))
-            return contract.FullName == "Orleans.Runtime.IClusterManifestSystemTarget";
-        return IsOfApplication(contract);
+                or nameof(IStatesGrain.ListSlow) or nameof(IStatesGrain.History) or nameof(IStatesGrain.DecodeChange);
+        // Every client reads the manifest, which lists the cluster's grain types, and cancels its own calls.
+        return contract.FullName
+            is "Orleans.Runtime.IClusterManifestSystemTarget" or "Orleans.Runtime.IGrainCallCancellationExtension";
+    }
+
+    private static bool IsData(Type contract, string method)
+    {
+        if (contract == typeof(IKvGrain))
+            return method is nameof(IKvGrain.Put) or nameof(IKvGrain.Delete) or nameof(IKvGrain.Append)
+                or nameof(IKvGrain.CompareAndSet) or nameof(IKvGrain.Batch) or nameof(IKvGrain.Commit)
+                or nameof(IKvGrain.DeleteRange);
+        if (contract == typeof(IStatesGrain))
+            return method is nameof(IStatesGrain.Put) or nameof(IStatesGrain.TryDeleteTransactional)
+                or nameof(IStatesGrain.EraseHistory);
+        if (contract == typeof(IKeyRingGrain))
+            return method is nameof(IKeyRingGrain.Encrypt) or nameof(IKeyRingGrain.Decrypt);
+        return !contract.IsAssignableTo(typeof(ISystemTarget)) && IsOfApplication(contract);
     }
 
     /// <summary>Whether an interface belongs to the application's grains, or to the parts of Orleans that they use.</summary>
@@ -54,54 +76,54 @@ internal static class CallRules
     private static bool IsOfProduct(Assembly assembly) =>
         assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Any(mark => mark.Key == "Orleans.Raft.Product");
 
-    /// <summary>Returns the check for a method that takes batches; null for other methods. The check names the part of
-    /// a call's arguments that needs an administrator.</summary>
-    public static Func<IInvokable, string?>? FindBatchCheck(Type contract, string method) => method switch
+    /// <summary>Returns the check for a method that takes batches; null for other methods.</summary>
+    private static Func<IInvokable, Need>? FindBatchCheck(Type contract, string method) => method switch
     {
-        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => NamePrivileged(
+        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => OfBatch(
             new GroupId((uint)call.GetArgument(0)!), (RequestKind)call.GetArgument(1)!, (byte[]?)call.GetArgument(2)),
-        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => NameInBundle(
+        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => OfBundle(
             (RequestKind)call.GetArgument(0)!, (uint[]?)call.GetArgument(1), (byte[][]?)call.GetArgument(2)),
-        nameof(IWitnessGrain.ReadAndTestify) when contract == typeof(IWitnessGrain) => call => NameInBundle(
+        nameof(IWitnessGrain.ReadAndTestify) when contract == typeof(IWitnessGrain) => call => OfBundle(
             RequestKind.LinearizableRead, (uint[]?)call.GetArgument(0), (byte[][]?)call.GetArgument(1)),
         _ => null,
     };
 
-    /// <summary>Describes the part of a batch that requires administrator access; null if no part does.</summary>
-    public static string? NamePrivileged(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
+    public static Need OfBatch(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
     {
         if (kind == RequestKind.Administer)
         {
             if (!AdministrationCodec.TryDecodeRequest(batch, out AdministrationRequest request))
-                return "an administration request";
+                return Privileged("an administration request");
             return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest or UpgradeStatusRequest
-                ? null
-                : request.GetType().Name;
+                ? s_read
+                : Privileged(request.GetType().Name);
         }
-        if (group == GroupId.Meta) return "a request to the meta group";
+        if (group == GroupId.Meta) return Privileged("a request to the meta group");
         return kind switch
         {
-            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => null,
-            RequestKind.Write or RequestKind.WriteFromReserve => NameCommand(batch),
-            _ => $"a request of kind {kind}",
+            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => s_read,
+            RequestKind.Write or RequestKind.WriteFromReserve => OfCommands(batch),
+            _ => Privileged($"a request of kind {kind}"),
         };
     }
 
-    private static string? NameInBundle(RequestKind kind, uint[]? groups, byte[][]? batches) =>
-        groups is null || batches is null || groups.Length != batches.Length
-            ? "a bundle in an unknown format"
-            : groups.Zip(batches, (group, batch) => NamePrivileged(new GroupId(group), kind, batch))
-                .FirstOrDefault(found => found is not null);
+    private static Need Privileged(string what) => new(what, Access.Administration);
 
-    private static string? NameCommand(ReadOnlySpan<byte> batch)
+    private static Need OfBundle(RequestKind kind, uint[]? groups, byte[][]? batches) =>
+        groups is null || batches is null || groups.Length != batches.Length
+            ? Privileged("a bundle in an unknown format")
+            : groups.Zip(batches, (group, batch) => OfBatch(new GroupId(group), kind, batch)).Append(s_read)
+                .MaxBy(need => need.Access);
+
+    private static Need OfCommands(ReadOnlySpan<byte> batch)
     {
         var commands = new CommandBatchReader(batch);
         while (commands.MoveNext())
         {
             OperationKind? kind = Operation.KindOf(commands.Operation);
-            if (!IsData(kind)) return kind is null ? "an unknown command" : $"the command {kind}";
+            if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : $"the command {kind}");
         }
-        return commands.IsMalformed ? "a batch in an unknown format" : null;
+        return commands.IsMalformed ? Privileged("a batch in an unknown format") : new Need("a write", Access.Data);
     }
 
     private static bool IsData(OperationKind? kind) => kind is OperationKind.Put or OperationKind.Append

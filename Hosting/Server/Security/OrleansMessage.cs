@@ -62,6 +62,14 @@ internal readonly record struct OrleansMessage(
             && IdSpanCodec.ReadRaw(ref reader).AsSpan().StartsWith(client.Key.AsSpan());
     }
 
+    public GrainId ReadTarget(Serializer serializer)
+    {
+        using SerializerSession session = serializer.SessionPool.GetSession();
+        var reader = Reader.Create(Bytes.Slice(LengthsBytes + sizeof(int) + sizeof(long), Body.Start), session);
+        _ = (IdSpanCodec.ReadRaw(ref reader), IdSpanCodec.ReadRaw(ref reader)); // The sender.
+        return new GrainId(new GrainType(IdSpanCodec.ReadRaw(ref reader)), IdSpanCodec.ReadRaw(ref reader));
+    }
+
     /// <summary>The generated type that stands for the called method. The arguments are not read.</summary>
     public Type? ReadBodyType(Serializer serializer)
     {

@@ -4,14 +4,21 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
 
-/// <summary>A silo's TLS, and which clients may do what. With none set, traffic is plain and every client may do
-/// everything. All silos of a cluster need the same rules.</summary>
+/// <summary>A silo's secret and TLS, and which clients may do what. Beyond loopback, a silo needs the secret or a
+/// certificate. All silos of a cluster need the same rules.</summary>
 public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
 {
     /// <summary>The valid configuration keys. They include a client's keys, because a silo may share its configuration
     /// with clients.</summary>
     internal static readonly string[] Keys =
         [.. typeof(OrleansRaftSiloSecurityOptions).GetProperties().Select(key => key.Name), "Token", "TokenFile"];
+
+    /// <summary>The secrets of the cluster whose backup was restored. They decrypt its keys of Data Protection, and
+    /// admit nobody.</summary>
+    public string? EarlierSecret { get; set; }
+
+    /// <summary>A file that holds <see cref="EarlierSecret"/>.</summary>
+    public string? EarlierSecretFile { get; set; }
 
     /// <summary>Whether clients may connect without a certificate. Silos always need one. Default: false.</summary>
     public bool TlsOptionalClientCert { get; set; }
@@ -38,7 +45,7 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     /// <summary>The names of the certificates that may use data, written like <see cref="AdminNames"/>.</summary>
     public string? DataNames { get; set; }
 
-    internal override void Read(IConfigurationSection section)
+    private protected override void ReadSection(IConfigurationSection section)
     {
         // With a misspelt key, the silo would run unprotected.
         foreach (string key in section.GetChildren().Select(setting => setting.Key)
@@ -48,10 +55,12 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
                 throw new SecuritySettingException(key,
                     $"is not a setting; those for security are {string.Join(", ", Keys.Order())}");
         }
-        base.Read(section);
+        base.ReadSection(section);
         TlsOptionalClientCert = bool.TryParse(section[nameof(TlsOptionalClientCert)] ?? "false", out bool isOptional)
             ? isOptional
             : throw new SecuritySettingException(nameof(TlsOptionalClientCert), "must be true or false");
+        EarlierSecret = ReadText(section, nameof(EarlierSecret));
+        EarlierSecretFile = ReadText(section, nameof(EarlierSecretFile));
         AdminToken = ReadText(section, nameof(AdminToken));
         AdminTokenFile = ReadText(section, nameof(AdminTokenFile));
         AdminNames = section.GetSection(nameof(AdminNames)).ReadList();

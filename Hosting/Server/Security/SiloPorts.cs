@@ -1,6 +1,8 @@
+using System.IO.Pipelines;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Seeds;
@@ -23,56 +25,79 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
     private readonly CallMemory _arriving = new(CallMemory.HeapBytes / 16);
     private readonly Lazy<PlainClientAdvice> _advice = new(() => new(services.GetRequiredService<Serializer>()));
 
-    public void ProtectOutbound(IConnectionPipeline pipeline)
-    {
-        if (security.Tls is { } tls)
-            pipeline.ConnectWithTls(tls, (connection, why) => _log.NotConnected(connection.RemoteEndPoint, why));
-    }
+    private ClusterTls Tls => security.Tls;
 
-    public void ProtectSiloPort(IConnectionPipeline pipeline)
-    {
-        if (security.Tls is { } tls) RequireTls(pipeline, tls, TlsPeer.Silo, "silo");
-    }
+    public void ProtectOutbound(IConnectionPipeline pipeline) => pipeline.Use((connection, next) =>
+        TlsSteps.ConnectAsync(connection, Tls, next, why => _log.NotConnected(connection.RemoteEndPoint, why)));
 
-    public void ProtectGateway(IConnectionPipeline pipeline)
-    {
-        if (security.Tls is { } tls) RequireTls(pipeline, tls, tls.Clients, Gateway);
-        // A silo without access rules accepts tokens too, so that clients can be given tokens before the rules are
-        // switched on.
-        pipeline.Use((connection, next) => AdmitAsync(connection, () => RunAsync(connection, next)));
-    }
+    public void ProtectSiloPort(IConnectionPipeline pipeline) => pipeline.Use((connection, next) =>
+        SecureAsync(connection, TlsPeer.Silo, "silo", () =>
+        {
+            if (connection.Handshake is not null || !IsStranger(connection)) return next();
+            _log.RefusedConnection(connection.RemoteEndPoint, "silo", LocalAccounts.Stranger);
+            return Task.CompletedTask;
+        }));
+
+    /// <summary>A silo without access rules accepts tokens too, so that clients can be given tokens before the rules
+    /// are switched on.</summary>
+    public void ProtectGateway(IConnectionPipeline pipeline) => pipeline.Use((connection, next) =>
+        SecureAsync(connection, Tls.Clients, Gateway, () => AdmitAsync(connection, () => RunAsync(connection, next))));
+
+    private bool IsStranger(IPeerConnection connection) =>
+        Tls.IsStranger(connection.LocalEndPoint, connection.RemoteEndPoint);
 
     /// <summary>
-    /// Refuses connections that do not use TLS. A TCP health probe, which connects and sends nothing, fails at the
-    /// first read and is not logged as refused.
+    /// Answers TLS, or else refuses the caller unless plain traffic is allowed. A TCP health probe, which connects and
+    /// sends nothing, fails at the first read and is not logged as refused.
     /// </summary>
-    private void RequireTls(IConnectionPipeline pipeline, ClusterTls tls, TlsPeer expected, string port)
+    private async Task SecureAsync(IPeerConnection connection, TlsPeer expected, string port, Func<Task> next)
     {
-        pipeline.Use(async (connection, next) =>
+        if (TlsHandshake.Begins(
+            await InTimeAsync(limit => GatewayGreeting.PeekAsync(connection.Transport.Input, 2, limit))))
         {
-            if (TlsHandshake.Begins(
-                await InTimeAsync(limit => GatewayGreeting.PeekAsync(connection.Transport.Input, 2, limit))))
+            await TlsSteps.AcceptAsync(connection, Tls.Begin(expected), async () =>
             {
-                await next();
-                return;
-            }
+                if (connection.Handshake!.Key is null || await SendsAnythingAsync(connection)) await ServeAsync();
+            }, why => _log.RefusedConnection(connection.RemoteEndPoint, port, why));
+        }
+        else if (Tls.AllowsPlain) await ServeAsync();
+        else
+        {
             _log.RefusedConnection(connection.RemoteEndPoint, port,
-                TlsHandshake.NoTls + (port == Gateway ? PlainClientHint : ""));
-            if (port == Gateway) await RefuseForGoodAsync(connection, "it accepts only TLS");
-        });
-        pipeline.AcceptTls(tls, expected,
-            (connection, why) => _log.RefusedConnection(connection.RemoteEndPoint, port, why));
+                Tls.PlainProblem + (port == Gateway ? PlainClientHint : ""));
+            if (port == Gateway) await RefuseForGoodAsync(connection, Tls.PlainRefusal);
+        }
+
+        async Task ServeAsync()
+        {
+            using IDisposable tracked = Tls.Callers.Add(port, connection.RemoteEndPoint, connection.Handshake,
+                end: () => connection.Abort("The caller has lost its access."));
+            await next();
+        }
     }
+
+    /// <summary>False for a silo of an open cluster that has only asked whether this one has the secret.</summary>
+    private static Task<bool> SendsAnythingAsync(IPeerConnection connection) => InTimeAsync(async limit =>
+    {
+        ReadResult read = await connection.Transport.Input.ReadAsync(limit);
+        bool isEmpty = read.Buffer.IsEmpty;
+        connection.Transport.Input.AdvanceTo(read.Buffer.Start);
+        return !isEmpty;
+    });
 
     private async Task AdmitAsync(IPeerConnection connection, Func<Task> next)
     {
         string? token = await InTimeAsync(limit => ReadTokenAsync(connection, limit));
-        var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint, connection.Handshake, token);
+        bool isTrusted = security.Trusts(connection.Handshake, () => IsStranger(connection));
+        var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint, connection.Handshake, token, isTrusted);
         if (caller.Access == Access.None)
         {
+            bool isStranger = !isTrusted && connection.Handshake is null;
             _log.RefusedConnection(connection.RemoteEndPoint, Gateway,
-                $"it has {caller.Credentials}{(token is null ? PlainClientHint : "")}");
-            await RefuseForGoodAsync(connection, $"it refuses a client with {caller.Credentials}");
+                $"it has {caller.Credentials}{(isStranger ? $", and {LocalAccounts.Stranger}" : "")}"
+                + (token is null ? PlainClientHint : ""));
+            await RefuseForGoodAsync(connection, $"it refuses a client with {caller.Credentials}" + (!isStranger ? ""
+                : " from another account of its machine; give the silo a secret, and the client a token from 'kv token'"));
             return;
         }
         if (services.GetService<EarlyGateway>() is { } early && await early.WhyNotYetAsync() is { } state)
@@ -89,7 +114,8 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
         };
         await new CallGuard(caller, serializer, limits, _log)
         {
-            IsOpen = security.Rules.Everybody == Access.Administration,
+            IsOpen = security.Rules.Everybody == Access.Administration && caller.Access == Access.Administration,
+            IsOfApplication = services.GetService<ClosedActivations>() is { } grains ? grains.IsOfApplication : null,
             LargeCalls = large,
             Clients = services.GetService<GatewayClients>(),
             Serving = services.GetService<Backups.ServingDriver>(),

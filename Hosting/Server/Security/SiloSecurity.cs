@@ -1,42 +1,87 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>A silo's certificates and access rules, kept up to date with their files.</summary>
+/// <summary>A silo's secret, certificates and access rules. The last two are kept up to date with their files.</summary>
 internal sealed class SiloSecurity : IDisposable
 {
     private readonly ReloadTimer? _timer;
+    private readonly bool _isLoopback;
 
+    /// <param name="isLoopback">Whether the silo listens only on loopback.</param>
+    /// <param name="before">What the silo's directory says about its last run.</param>
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
-    public SiloSecurity(OrleansRaftSiloSecurityOptions options, ILogger logger)
+    public SiloSecurity(
+        OrleansRaftSiloSecurityOptions options, ILogger logger, bool isLoopback = true, Exposure? before = null)
     {
-        Logger = logger;
+        (Logger, _isLoopback) = (logger, isLoopback);
+        Secret = options.ReadSecret() with
+        {
+            Earlier = SecretSetting.Read(nameof(options.EarlierSecret), options.EarlierSecret, options.EarlierSecretFile)
+                .Accepted,
+        };
+        SharedKey[] keys = [.. Secret.Accepted.Select(text => SharedKey.Of(text, isSecret: true))];
+        bool servesOnlyHttp = keys.Length > 0 && options.TlsCa is null;
         if (options.UsesTls || options.TlsOptionalClientCert)
-            Tls = new ClusterTls(options, isSilo: true)
-            {
-                Clients = options.TlsOptionalClientCert ? TlsPeer.Anybody : TlsPeer.Certified,
-            };
-        Rules = new AccessRules(options);
-        if (IsOpen) return;
+            Certificates = new AuthorityTls(options, isSilo: true, servesOnlyHttp);
+        AuthorityTls? authority = servesOnlyHttp ? null : Certificates;
+        Closing first = authority is null ? ClosingRules.AtStart(before, isLoopback) : Closing.Closed;
+        Tls = new ClusterTls(authority, () => keys, new ClosingState(first, Secret.ListsNone && authority is null))
+        {
+            Clients = options.TlsOptionalClientCert ? TlsPeer.Anybody : TlsPeer.Certified,
+            ChecksAccounts = isLoopback && !Secret.ListsNone,
+        };
+        Rules = new AccessRules(options, keys);
+        Tls.Callers.MayStay = caller => caller.IsPlain
+            ? Tls.AllowsPlain
+            : caller.Key is null || Rules.OfKey(caller.Key) != Access.None;
+        Tls.Closing.Changed += Tls.Callers.Review;
+        if (Certificates is null && (options.AdminTokenFile ?? options.DataTokenFile) is null) return;
         _timer = new ReloadTimer(() =>
         {
-            Tls?.Refresh(logger);
+            Certificates?.Refresh(logger);
             Rules.Refresh(logger);
+            Tls.Callers.Review();
         });
     }
 
-    /// <summary>Null if traffic is plain.</summary>
-    public ClusterTls? Tls { get; }
+    public ClusterSecret Secret { get; }
+
+    public ClusterTls Tls { get; }
+
+    /// <summary>Null without <c>TlsCert</c>.</summary>
+    public AuthorityTls? Certificates { get; }
 
     public AccessRules Rules { get; }
 
-    public bool IsOpen => Tls is null && Rules.Everybody == Access.Administration;
+    /// <summary>Whether the silo has no secret, certificate or access rule.</summary>
+    public bool IsOpen => !Tls.HasCredentials && Rules.Everybody == Access.Administration;
 
     public ILogger Logger { get; }
 
-    public SiloProtection Protection => new(() => Tls?.CertificateEnd, () => Tls?.Notice);
+    /// <summary>What the silo's directory must say about this run.</summary>
+    public Exposure Exposure => Tls.AllowsPlain ? Tls.ChecksAccounts ? Exposure.Loopback : Exposure.Open
+        : Tls.Closing.Value == Closing.Undecided ? Exposure.Undecided : Exposure.Closed;
+
+    /// <summary>Why anybody who reaches the silo can use it; null if that is not so.</summary>
+    public string? WhyOpen =>
+        _isLoopback && !Secret.ListsNone ? null
+        : Secret.ListsNone && Tls.AllowsPlain ? SiloProtection.OpenByChoice
+        : Tls.AllowsPlain ? "the cluster is still open, and 'kv secret' says why"
+        : Tls is { Clients: TlsPeer.Anybody, OwnKeys: [] } && Rules.Everybody != Access.None
+            ? "the cluster is open, because its clients need neither a certificate nor a token"
+        : null;
+
+    public SiloProtection Protection => new(() => Certificates?.CertificateEnd, () => WhyOpen ?? Certificates?.Notice);
+
+    /// <summary>Whether a caller without a token gets <see cref="AccessRules.Everybody"/>.</summary>
+    /// <param name="tls">Null for a plain caller, which a port has admitted.</param>
+    public bool Trusts(TlsHandshake? tls, Func<bool> isStranger) => tls is null
+        ? !(Tls.ChecksAccounts && isStranger())
+        : tls.Peer is not null || (tls.Key is null && Secret.Current is null);
 
     public void Dispose() => _timer?.Dispose();
 }

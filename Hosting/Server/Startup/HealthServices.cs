@@ -12,7 +12,8 @@ internal static class HealthServices
     public static void AddSiloHealth(this IServiceCollection services) => services
         .AddJobRunner()
         .AddSingleton(provider => new OrleansRaftHealth(
-            provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>()))
+            provider.GetService<SeedGroup>(), provider.GetService<SeedList>(), provider.GetService<BackupHealth>(),
+            provider.GetService<SiloSecurity>()))
         .AddSingleton<StoreProgress>().AddSingleton<StopSurvey>().AddSingleton<BusyMembership>()
         .AddGrainService<ServingPeer>().QuietGrainService<ServingPeer>().AddSingleton<ServingPeers>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LastSave>()

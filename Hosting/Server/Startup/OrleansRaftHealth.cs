@@ -12,12 +12,15 @@ public sealed class OrleansRaftHealth
     private readonly SeedGroup? _seeds;
     private readonly SeedList? _list;
     private readonly BackupHealth? _backups;
+    private readonly SiloSecurity? _security;
     private volatile StoreProgress? _store;
     private volatile StopSurvey? _stops;
     private volatile bool _hasCaughtUp;
 
-    internal OrleansRaftHealth(SeedGroup? seeds, SeedList? list, BackupHealth? backups = null)
+    internal OrleansRaftHealth(SeedGroup? seeds, SeedList? list, BackupHealth? backups = null,
+        SiloSecurity? security = null)
     {
+        _security = security;
         _backups = backups;
         _seeds = seeds;
         _list = list;
@@ -43,6 +46,9 @@ public sealed class OrleansRaftHealth
 
     /// <summary>Why the last scheduled backup has failed or is overdue, and how old the last good one is.</summary>
     public string? WhyNotBackedUp => _backups?.Problem;
+
+    /// <summary>Why anybody who reaches this silo can use it without a secret or a token.</summary>
+    public string? WhyOpen => _security?.WhyOpen;
 
     /// <inheritdoc cref="Raft.Backups.ServingState.AwaitsStore"/>
     internal bool AwaitsStore => _store is { Nodes.Host.Gate.AwaitsStore: true };

@@ -17,10 +17,13 @@ internal sealed record ClusterSecret(
 internal interface ISecretRollout
 {
     /// <summary>
-    /// Whether every active silo has reported that this silo's current secret is its current one too. All silos can
-    /// then decrypt what this one encrypts with it.
+    /// Whether every active silo has reported that it is closed, and that this silo's current secret is its current
+    /// one too. All silos can then decrypt what this one encrypts with it.
     /// </summary>
     bool IsEverywhere { get; }
+
+    /// <summary>Asks the silos now. Without this, they are asked every second once the host has started.</summary>
+    Task RefreshAsync();
 }
 
 /// <summary>A part of a silo that encrypts rows with the secret. <c>kv secret</c> asks all of them.</summary>

@@ -14,7 +14,7 @@ internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollou
 {
     /// <summary>How long a new cluster's first key waits for the silos to report their secrets.</summary>
     private static readonly TimeSpan RolloutTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(200);
 
     private IEnumerable<SecretText> Known => secrets.Accepted.Concat(secrets.Earlier);
 
@@ -77,12 +77,14 @@ internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollou
             [.. (await ReadElementsAsync(token)).Select(row => EncryptedKeyRow.Of(row.Value.Span)?.SecretId)];
         if (secrets.Accepted.FirstOrDefault(secret => used.Contains(secret.Id)) is { } proven) return proven;
         long began = runtime.Time.GetTimestamp();
+        await rollout.RefreshAsync();
         while (!rollout.IsEverywhere)
         {
             // The silos that lack this silo's current secret still have its oldest one, or none at all.
             if (runtime.Time.GetElapsedTime(began) > RolloutTimeout)
                 return secrets.Accepted is [_, .., var oldest] ? oldest : null;
             await runtime.DelayAsync(PollPeriod, token);
+            await rollout.RefreshAsync();
         }
         return secrets.Current;
     }

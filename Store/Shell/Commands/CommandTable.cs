@@ -22,6 +22,7 @@ internal static class CommandTable
             new CheckCommand(), new RecoverCommand(), new ListGroupsCommand(), new SplitCommand(), new MergeCommand(), new MoveCommand(),
             new TransferCommand(), new NodesCommand(), new NodeCommand(), new BalanceCommand(), new UpgradeCommand(),
         ]),
+        ("Access", [new TokenCommand(), new SecretCommand()]),
         ("Faults, in the embedded shell only", [new KillCommand(), new StartNodeCommand(), new IsolateCommand(), new HealCommand()]),
         ("Others", [new WaitCommand(), new BenchCommand(), new HelpCommand(), new ExitCommand()]),
     ];

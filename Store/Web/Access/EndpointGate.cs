@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 
@@ -7,9 +6,6 @@ namespace Orleans.Raft.Web;
 /// <summary>Applies an application's policies, or admits only its developer.</summary>
 internal sealed class EndpointGate(OrleansRaftWebOptions options, IHostEnvironment environment) : Gate
 {
-    /// <summary>A proxy on this machine makes every caller look local, but it leaves one of these.</summary>
-    private static readonly string[] ProxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Original-For", "X-Real-IP"];
-
     protected override IEnumerable<string> Hosts => options.Hosts;
 
     protected override string HostsSetting => $"the option {nameof(options.Hosts)} of MapOrleansRaft";
@@ -26,17 +22,13 @@ internal sealed class EndpointGate(OrleansRaftWebOptions options, IHostEnvironme
     {
         if ((options.ReadPolicy ?? options.WritePolicy ?? options.AdminPolicy) is null)
         {
-            return environment.IsDevelopment() && IsLocal(context)
+            return environment.IsDevelopment() && IsOwnAccount(context)
                 ? false
-                : throw new Refusal(403, "AccessDenied", "Without a policy, only callers on this machine are served, "
-                    + "and only in the Development environment. Give MapOrleansRaft a ReadPolicy.");
+                : throw new Refusal(403, "AccessDenied", "Without a policy, only this account on this machine is "
+                    + "served, and only in the Development environment. Give MapOrleansRaft a ReadPolicy.");
         }
         return right == Right.None || PolicyOf(right) is not null
             ? context.User.Identities.Any(identity => identity.IsAuthenticated)
             : throw new Refusal(403, "AccessDenied", $"The application has given MapOrleansRaft no {right}Policy.");
     }
-
-    private static bool IsLocal(HttpContext context) => context.Connection.RemoteIpAddress is { } address
-        && IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
-        && !ProxyHeaders.Any(context.Request.Headers.ContainsKey);
 }

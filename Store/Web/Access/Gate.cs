@@ -1,13 +1,18 @@
 using System.Net;
 using System.Security.Claims;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Web;
 
 /// <summary>Decides whether a request may be served.</summary>
 internal abstract class Gate
 {
+    /// <summary>A proxy on this machine makes every caller look local, but it leaves one of these.</summary>
+    private static readonly string[] ProxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Original-For", "X-Real-IP"];
+
     /// <summary>The names, beside IP addresses and localhost, that are known to lead to this server.</summary>
     protected virtual IEnumerable<string> Hosts => [];
 
@@ -51,6 +56,27 @@ internal abstract class Gate
     /// <exception cref="Refusal">The caller lacks the right.</exception>
     protected abstract bool Identify(HttpContext context, Right right);
 
+    protected static bool IsOnLoopback(HttpContext context) => context.Connection.RemoteIpAddress is { } address
+        && IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+
+    /// <summary>Whether the caller is on this machine, has come through no proxy, and has this process's account or
+    /// is root.</summary>
+    protected static bool IsOwnAccount(HttpContext context)
+    {
+        if (!IsOnLoopback(context) || ProxyHeaders.Any(context.Request.Headers.ContainsKey)) return false;
+        // A server without sockets, as in a test, has no other accounts.
+        if (context.Features.Get<IConnectionItemsFeature>()?.Items is not { } connection) return true;
+        ConnectionInfo ends = context.Connection;
+        lock (connection)
+        {
+            if (!connection.TryGetValue(typeof(LocalAccounts), out object? isStranger))
+                connection[typeof(LocalAccounts)] = isStranger = LocalAccounts.IsStranger(
+                    new IPEndPoint(ends.LocalIpAddress!, ends.LocalPort),
+                    new IPEndPoint(ends.RemoteIpAddress!, ends.RemotePort));
+            return isStranger is false;
+        }
+    }
+
     private bool IsFromAnotherSite(HttpRequest request)
     {
         // Browsers send this header only over HTTPS and to loopback.
@@ -67,8 +93,11 @@ internal abstract class Gate
         || Hosts.Append("localhost").Contains(host, StringComparer.OrdinalIgnoreCase);
 }
 
-/// <summary>Admits everybody who reaches a port that is open on loopback alone.</summary>
-internal sealed class OpenGate : Gate
+/// <summary>Admits only this process's account and root, on this machine.</summary>
+internal sealed class OwnAccountGate : Gate
 {
-    protected override bool Identify(HttpContext context, Right right) => false;
+    protected override bool Identify(HttpContext context, Right right) => IsOwnAccount(context)
+        ? false
+        : throw new Refusal(403, "AccessDenied", "Only the account that runs this program is served, and not through "
+            + "a proxy. To share a dashboard, run a silo with a secret, or map it in an application with policies.");
 }

@@ -110,5 +110,7 @@ public sealed class EncryptedKeyRingTests : IAsyncLifetime
     private sealed class OnlySilo : ISecretRollout
     {
         public bool IsEverywhere => true;
+
+        public Task RefreshAsync() => Task.CompletedTask;
     }
 }

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -22,13 +23,14 @@ public sealed class CallRulesTests
     public void A_data_token_may_call_only_the_client_interfaces_of_the_store()
     {
         Assert.Equal([nameof(IAuditGrain), nameof(IBundleGrain), nameof(IKeyRingGrain), nameof(IKvGrain),
-            nameof(IRouterGrain), "IStatesGrain"], StoreMethods
-            .Where(method => CallRules.IsData(method.DeclaringType!, method.Name))
-            .Select(method => method.DeclaringType!.Name).Distinct().Order());
-        Assert.Equal([nameof(IKvGrain.Execute)], typeof(IKvGrain).GetMethods().Select(method => method.Name)
-            .Where(method => !CallRules.IsData(typeof(IKvGrain), method)));
-        Assert.DoesNotContain(StoreMethods,
-            method => method.DeclaringType!.Name == "IStatesGrain" && !CallRules.IsData(method.DeclaringType, method.Name));
+                nameof(IRouterGrain), "IStatesGrain"],
+            StoreMethods.Where(IsData).Select(method => method.DeclaringType!.Name).Distinct().Order());
+        Assert.Equal([nameof(IKvGrain.Execute)],
+            typeof(IKvGrain).GetMethods().Where(method => !IsData(method)).Select(method => method.Name));
+        Assert.DoesNotContain(StoreMethods, method => method.DeclaringType!.Name == "IStatesGrain" && !IsData(method));
+
+        static bool IsData(MethodInfo method) =>
+            CallRules.Of(method.DeclaringType!, method.Name).Need.Access <= Access.Data;
     }
 
     [Fact]
@@ -55,22 +57,24 @@ public sealed class CallRulesTests
     public void Unlisted_kinds_of_request_and_the_meta_group_need_an_administrator()
     {
         byte[] put = Batch(OperationKind.Put);
-        Assert.Equal([0, 1, 2, 3, 5, 8], Allowed(kind => CallRules.NamePrivileged(Group, (RequestKind)kind, put)));
-        Assert.Empty(Allowed(kind => CallRules.NamePrivileged(GroupId.Meta, (RequestKind)kind, put)));
+        Assert.Equal([0, 1, 2, 3, 5, 8], Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put)));
+        Assert.Equal([RequestKind.LinearizableRead, RequestKind.LeaseRead, RequestKind.StaleRead, RequestKind.Watch],
+            Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put), Access.Read).Select(kind => (RequestKind)kind));
+        Assert.Empty(Allowed(kind => CallRules.OfBatch(GroupId.Meta, (RequestKind)kind, put)));
         byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
-        Assert.Equal([0], Allowed(id => CallRules.NamePrivileged(new((uint)id), RequestKind.Administer, list)));
+        Assert.Equal([0], Allowed(id => CallRules.OfBatch(new((uint)id), RequestKind.Administer, list)));
     }
 
     [Fact]
     public void One_unlisted_command_makes_its_whole_batch_need_an_administrator()
     {
         Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20, 24, 26], Allowed(kind =>
-            CallRules.NamePrivileged(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
-        Assert.NotNull(CallRules.NamePrivileged(Group, RequestKind.Write, [0xFF]));
+            CallRules.OfBatch(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
+        Assert.Equal(Access.Administration, CallRules.OfBatch(Group, RequestKind.Write, [0xFF]).Access);
     }
 
-    private static IEnumerable<int> Allowed(Func<int, string?> refusal) =>
-        Enumerable.Range(0, 256).Where(number => refusal(number) is null);
+    private static IEnumerable<int> Allowed(Func<int, Need> need, Access access = Access.Data) =>
+        Enumerable.Range(0, 256).Where(number => need(number).Access <= access);
 
     private static byte[] Batch(params OperationKind[] kinds)
     {

@@ -31,7 +31,7 @@ public sealed class CertificateFileTests : IDisposable
             TlsPasswordFile = _authority.Write("open up\n"),
         };
         SslStreamCertificateContext shown =
-            new ClusterTls(options, isSilo: true).Begin(TlsPeer.Silo).AsServer(new()).ServerCertificateContext!;
+            new AuthorityTls(options, isSilo: true).Certificates.Own!;
         Assert.Equal([own, issuer], shown.IntermediateCertificates.Prepend(shown.TargetCertificate));
 
         (options.TlsPasswordFile, options.TlsPassword) = (null, "secret");
@@ -55,7 +55,7 @@ public sealed class CertificateFileTests : IDisposable
     public void The_old_certificate_and_key_stay_in_use_until_both_new_files_are_complete()
     {
         OrleansRaftTlsOptions used = _authority.Options("silo-1"), next = _authority.Options("silo-1", days: 200);
-        var tls = new ClusterTls(used, isSilo: true);
+        var tls = new AuthorityTls(used, isSilo: true);
         string chain = File.ReadAllText(next.TlsCert!);
         File.Copy(next.TlsKey!, used.TlsKey!, overwrite: true);
         RequireEnd(tls, 100);
@@ -79,7 +79,7 @@ public sealed class CertificateFileTests : IDisposable
         using var other = new TestAuthority();
         string link = _authority.NewPath();
         Publish(_authority.Options("silo-1"));
-        var tls = new ClusterTls(new OrleansRaftSiloSecurityOptions
+        var tls = new AuthorityTls(new OrleansRaftSiloSecurityOptions
         {
             TlsCert = $"{link}/tls.crt",
             TlsKey = $"{link}/tls.key",
@@ -104,7 +104,7 @@ public sealed class CertificateFileTests : IDisposable
     [InlineData(50, 0)]
     public void A_certificate_close_to_expiry_is_logged_but_not_at_every_check(int days, int warnings)
     {
-        var tls = new ClusterTls(_authority.Options("silo-1", days), isSilo: true);
+        var tls = new AuthorityTls(_authority.Options("silo-1", days), isSilo: true);
         RequireEnd(tls, days);
         RequireEnd(tls, days);
         Assert.Equal(warnings, _log.With("valid only until").Count());
@@ -117,11 +117,11 @@ public sealed class CertificateFileTests : IDisposable
     public void An_authority_that_expires_first_is_reported_by_name(int root, int intermediate, string name, int warnings)
     {
         using var authority = new TestAuthority(root, intermediate);
-        var tls = new ClusterTls(authority.Options("silo-1"), isSilo: true);
+        var tls = new AuthorityTls(authority.Options("silo-1"), isSilo: true);
         RequireEnd(tls, Math.Min(root, intermediate));
         Assert.Contains(name, tls.Notice);
         Assert.Equal(warnings, _log.With("valid only until", name).Count());
-        Assert.Null(new ClusterTls(_authority.Options("silo-1"), isSilo: true).Notice);
+        Assert.Null(new AuthorityTls(_authority.Options("silo-1"), isSilo: true).Notice);
     }
 
     [Fact]
@@ -137,9 +137,9 @@ public sealed class CertificateFileTests : IDisposable
     public void Dispose() => _authority.Dispose();
 
     private static string Refusal(OrleansRaftTlsOptions options) =>
-        Assert.Throws<SecuritySettingException>(() => new ClusterTls(options, isSilo: true)).ToString();
+        Assert.Throws<SecuritySettingException>(() => new AuthorityTls(options, isSilo: true)).ToString();
 
-    private void RequireEnd(ClusterTls tls, int days)
+    private void RequireEnd(AuthorityTls tls, int days)
     {
         tls.Refresh(_log);
         tls.Refresh(_log);

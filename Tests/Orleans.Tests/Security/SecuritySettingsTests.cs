@@ -6,6 +6,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
@@ -35,6 +36,13 @@ public sealed class SecuritySettingsTests : IDisposable
     [InlineData("without 'CN='", "AdminNames=CN=ops")]
     [InlineData("(--tls-cert) is missing", $"TlsPassword={Token}")]
     [InlineData("(--tls-ca) is missing", "TlsCert=silo.pem")]
+    [InlineData("openssl rand -hex 32", $"Secret={Token}")]
+    [InlineData("Secret must hold", "Secret=")]
+    [InlineData("Secret must hold", $"Secret={Token} {Token}")]
+    [InlineData("Secret must hold", $"Secret={Token}{Token},hunter2")]
+    [InlineData("holds a token", "Secret=ort1_hunter2hunter2hunter2hunter2hunter2")]
+    [InlineData("Secrets is not a setting", $"Secrets={Token}{Token}")]
+    [InlineData("(--secret-file) names a file that does not exist", $"SecretFile={Token}")]
     public void A_wrong_setting_is_refused_without_showing_a_secret(string expected, params string[] settings)
     {
         IConfiguration given = new ConfigurationBuilder()
@@ -46,6 +54,7 @@ public sealed class SecuritySettingsTests : IDisposable
 
     [Theory]
     [InlineData("--admin-token", Token)]
+    [InlineData("--secret", Token)]
     [InlineData($"--tls-password={Token}")]
     public void A_secret_on_a_command_line_is_refused_without_showing_it(params string[] arguments)
     {
@@ -65,36 +74,46 @@ public sealed class SecuritySettingsTests : IDisposable
         var rules = new AccessRules(options);
         string[] names = ["OPS", "a.shop", "devops", "silo-1"];
         Assert.Equal([Access.Administration, Access.Data, Access.None, Access.None],
-            names.Select(name => rules.OfCertificate(_authority.Issue(name))));
+            names.Select(name => rules.OfName(_authority.Issue(name))));
         options.TlsSiloNames = null;
         Assert.Contains("TlsSiloNames",
             Assert.Throws<SecuritySettingException>(() => new AccessRules(options)).Message);
     }
 
     [Theory]
-    [InlineData("127.0.0.1", "::1", false, null)]
-    [InlineData("192.0.2.1", "127.0.0.1", false, "listens on 192.0.2.1 without TLS")]
-    [InlineData("127.0.0.1", "0.0.0.0", false, "listens on 0.0.0.0 without TLS")]
-    [InlineData("192.0.2.1", "0.0.0.0", true, null)]
-    public void Plain_text_beyond_loopback_is_reported(string silo, string gateway, bool usesTls, string? notice)
+    [InlineData("127.0.0.1", "::1", null, null)]
+    [InlineData("192.0.2.1", "127.0.0.1", null, "listen on 192.0.2.1 without a secret")]
+    [InlineData("127.0.0.1", "0.0.0.0", null, "listen on 0.0.0.0 without a secret")]
+    [InlineData("192.0.2.1", "0.0.0.0", "OrleansRaft:Secret=none", null)]
+    [InlineData("192.0.2.1", "0.0.0.0", "OrleansRaftSecret=none", null)]
+    [InlineData("127.0.0.1", "::1", $"OrleansRaft:AdminToken={Token}", "UseOrleansRaftSecurity")]
+    [InlineData("127.0.0.1", "::1", $"OrleansRaftSecret={Token}", "UseOrleansRaftSecurity")]
+    public void A_silo_with_only_the_store_does_not_start_open_or_with_settings_that_it_would_ignore(
+        string silo, string gateway, string? setting, string? refusal)
     {
-        using var security = new SiloSecurity(usesTls ? _authority.Options("silo-1") : new(), NullLogger.Instance);
         var report = new ProtectionReport(Options.Create(new EndpointOptions
         {
             AdvertisedIPAddress = IPAddress.Parse(silo),
             GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse(gateway), 1),
-        }), NullLogger<ProtectionReport>.Instance, null, security.Protection);
+        }), new ConfigurationBuilder().AddCommandLine(setting is null ? [] : [setting]).Build());
+        if (refusal is not null)
+        {
+            Assert.Contains(refusal, Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);
+            return;
+        }
         report.Participate(null!);
-        Assert.Equal(notice, report.Protection.Notice);
+        Assert.Equal(setting is null ? null : SiloProtection.OpenByChoice, report.Protection.Notice);
     }
 
-    [Fact]
-    public void A_silo_that_would_ignore_its_security_settings_does_not_start()
+    [Theory]
+    [InlineData("{0}\n")]
+    [InlineData("\uFEFF{0}\r\n\r\n")]
+    [InlineData(" {0} , {0}")]
+    public void A_secret_in_a_file_is_the_same_however_an_editor_has_saved_it(string form)
     {
-        var report = new ProtectionReport(Options.Create(new EndpointOptions()), NullLogger<ProtectionReport>.Instance,
-            new ConfigurationBuilder().AddCommandLine([$"OrleansRaft:AdminToken={Token}"]).Build());
-        Assert.Contains("UseOrleansRaftSecurity",
-            Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);
+        const string Secret = Token + Token;
+        string file = _authority.Write(string.Format(System.Globalization.CultureInfo.InvariantCulture, form, Secret));
+        Assert.Equal(new SecretText(Secret).Id, Assert.Single(SecretSetting.Read("Secret", null, file).Accepted).Id);
     }
 
     [Fact]

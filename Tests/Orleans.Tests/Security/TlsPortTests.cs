@@ -37,7 +37,7 @@ public sealed class TlsPortTests(SecuredCluster cluster)
         DirectLinks links = cluster.Silos[0].Get<DirectLinks>();
         SiloAddress other = cluster.Silos[1].Get<ILocalSiloDetails>().SiloAddress;
         await RaftTestCluster.WaitAsync("the silos are linked", () => links.IsInUse(other));
-        var tls = new ClusterTls(cluster.Authority.Equip(new OrleansRaftClientSecurityOptions(), "shop"), isSilo: false);
+        ClusterTls tls = TlsOf(cluster.Authority.Equip(new OrleansRaftClientSecurityOptions(), "shop"));
         using Stream client = await Task.Run(() =>
             LinkDialer.Connect(new("127.0.0.1", cluster.Seeds[0]), tls, links.Invite(other)!.Ticket, default));
         Assert.Equal(0, await client.ReadAsync(new byte[1]).AsTask().WaitAsync(RaftTestCluster.Deadline));
@@ -107,7 +107,10 @@ public sealed class TlsPortTests(SecuredCluster cluster)
         new(SeedMessageKind.Hello, 1, new SeedHello("orleans-raft", null, null, [], false, []).Encode());
 
     private static TlsHandshake? Begin(OrleansRaftTlsOptions? options) =>
-        options is null ? null : new ClusterTls(options, isSilo: false).Begin(TlsPeer.Silo);
+        options is null ? null : TlsOf(options).Begin(TlsPeer.Silo);
+
+    private static ClusterTls TlsOf(OrleansRaftTlsOptions options) =>
+        new(new AuthorityTls(options, isSilo: false), () => [], new ClosingState(Closing.Closed));
 
     private static async Task<SeedStream> OpenAsync(int port, TlsHandshake? tls)
     {

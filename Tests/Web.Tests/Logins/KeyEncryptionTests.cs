@@ -191,7 +191,10 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
     private Task<KeyRing> RingAsync(IKeyRingCipher? silo) =>
         new KeyRingRows(() => Store, Name, silo, Guid.Empty).ReadAsync(known: null, default);
 
-    private sealed record Rollout(bool IsEverywhere) : ISecretRollout;
+    private sealed record Rollout(bool IsEverywhere) : ISecretRollout
+    {
+        public Task RefreshAsync() => Task.CompletedTask;
+    }
 
     /// <summary>Every wait for the other silos is over at once.</summary>
     private sealed class LeapingClock : TimeProvider

@@ -175,7 +175,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     {
         foreach (PendingOperation call in Calls.Batch)
         {
-            call.Fail(Kind == RequestKind.Write
+            call.Fail(Kind == RequestKind.Write && (failure is not AccessDeniedException || call.MayBeApplied)
                 ? new OutcomeUnknownException($"The write may or may not be applied: {failure.Message}", failure)
                 : failure);
         }

@@ -22,6 +22,9 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     /// <summary>Null if there are no silos to report to.</summary>
     public IAuditLog? AuditLog { get; init; }
 
+    /// <summary>Null if there are no silos to ask.</summary>
+    public IAccessAdministration? Access { private get; init; }
+
     public AuditedAction? Audited { get; set; }
 
     /// <summary>Who runs this shell, as the operating system says.</summary>
@@ -47,6 +50,10 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     /// <exception cref="ShellException">The shell cannot start nodes on this host.</exception>
     public INodeControl RequireNodes() => nodes ?? throw new ShellException("Unsupported",
         "nodes are silos here, and a silo joins by itself: start one with a name of its own");
+
+    /// <exception cref="ShellException">The store has no silos.</exception>
+    public IAccessAdministration RequireAccess() => Access ?? throw new ShellException("Unsupported",
+        "an embedded store has no ports for clients, so it has no secret and no tokens; use the kv tool with silos");
 
     /// <exception cref="ShellException">The store cannot send requests to individual groups.</exception>
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",

@@ -1,0 +1,132 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Seeds;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// The job of a silo with a secret. It keeps the tokens up to date, learns which secrets the other silos have, and
+/// closes an open cluster when <see cref="ClosingRules"/> say so.
+/// </summary>
+internal sealed class SecretKeeper : Job, ISecretRollout
+{
+    private static readonly TimeSpan QuickPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>Silos announce changes of tokens to each other. A silo that has missed one is this late at most.</summary>
+    private static readonly TimeSpan TokenPeriod = TimeSpan.FromSeconds(10);
+
+    private readonly IServiceProvider _services;
+    private readonly SiloSecurity _security;
+    private readonly TimeProvider _time;
+    private volatile Survey? _survey;
+    private long? _readSince, _readySince;
+    private DateTimeOffset? _readyAt;
+    private bool _wasOpen;
+
+    public SecretKeeper(IServiceProvider services, SiloSecurity security, TimeProvider time)
+        : base("secret", TimeSpan.Zero)
+    {
+        (_services, _security, _time) = (services, security, time);
+        _readyAt = Memory?.ClosableSince;
+        _wasOpen = security.Tls.AllowsPlain;
+        if (security.Secret.Current is null || !services.GetRequiredService<IServiceProviderIsService>()
+            .IsService(typeof(SiloStore))) return;
+        Tokens = new TokenKeeper(security, () => services.GetRequiredService<SiloStore>().Client, time);
+    }
+
+    /// <summary>Null without a secret, or without a store.</summary>
+    public TokenKeeper? Tokens { get; }
+
+    public override bool IsNeeded => _security.Secret.Current is not null;
+
+    public override bool ServesApplication => false;
+
+    public bool IsEverywhere => _survey is { } survey && survey.Version == Peers.Version && !Peers.IsChanging
+        && survey.Reports.Length > 0
+        && survey.Reports.All(report => report is { IsOpen: false, Secrets: [var first, ..] } && first == Current);
+
+    /// <summary>Whether the cluster still uses the formats of 0.7.0, or has not said which it uses.</summary>
+    public bool MayRollBack =>
+        _services.GetService<Router>() is { } router && !(router.Routes?.Ranges.Level >= FeatureLevel.Release080);
+
+    /// <summary>When plain clients stop to keep the cluster open; null if something else does.</summary>
+    public DateTimeOffset? ClosesAt => _readyAt + ClosingRules.Grace;
+
+    private string Current => _security.Secret.Current!.Id;
+
+    private string[] Own => [.. _security.Secret.Accepted.Select(secret => secret.Id)];
+
+    private SecretPeers Peers => _services.GetRequiredService<SecretPeers>();
+
+    private IExposureMemory? Memory => _services.GetService<IExposureMemory>();
+
+    public override async Task RunAsync(CancellationToken token)
+    {
+        Pause = QuickPause;
+        if (_security.Tls.Closing.Value != Closing.Closed || !IsEverywhere) await DecideAsync(await SurveyAsync());
+        await RememberAsync();
+        if (Tokens is null || _services.GetRequiredService<SiloNodes>().Host.Gate.WhyHeldBack is not null
+            || _services.GetRequiredService<Router>().Routes is null
+            || (_readSince is { } since && _time.GetElapsedTime(since) < TokenPeriod)) return;
+        bool isAlike = IsEverywhere && _survey!.Reports.All(report => report.Secrets!.SequenceEqual(Own));
+        await Tokens.SyncAsync(dropsOthers: isAlike, cancellationToken: token);
+        _readSince = _time.GetTimestamp();
+    }
+
+    public Task RefreshAsync() => IsNeeded ? SurveyAsync() : Task.CompletedTask;
+
+    /// <summary>Asks all silos. If this one has closed, they close too.</summary>
+    public async Task<SecretReport[]> SurveyAsync()
+    {
+        MembershipVersion version = Peers.Version;
+        SecretReport[] reports = await Peers.SurveyAsync(_security.Tls.Closing.Value == Closing.Closed ? Own : []);
+        _survey = new Survey(version, reports);
+        return reports;
+    }
+
+    /// <summary>Names the store's nodes that do not run. They could come back without the secret.</summary>
+    public async Task<string[]> FindAbsentAsync(SecretReport[] reports)
+    {
+        // A slot has no settings of its own.
+        if (_services.GetService<SiloNodes>() is not { Options.Slots: null }) return [];
+        AdministrationAnswer answer =
+            await _services.GetRequiredService<SiloStore>().Administration.AdministerAsync(new ListNodesRequest());
+        return answer.Status != AdministrationStatus.Done ? ["the store's controller does not answer"] :
+        [
+            .. answer.Nodes.Where(node => node.State is not (NodeState.Gone or NodeState.Removed))
+                .Select(node => node.Name.Value).Except(reports.Select(report => report.Silo))
+                .Select(name => $"{name} is down"),
+        ];
+    }
+
+    /// <summary>Closes this silo, and tells the others.</summary>
+    public async Task CloseAsync()
+    {
+        _security.Tls.Closing.Follow(Closing.Closed);
+        await SurveyAsync();
+    }
+
+    private async Task DecideAsync(SecretReport[] reports)
+    {
+        if (_security.Tls.Closing.Value == Closing.Closed) return;
+        bool isReady = ClosingRules.IsReady(reports, Current, MayRollBack) && !Peers.IsChanging
+            && await FindAbsentAsync(reports) is [];
+        // A restart of some silo does not begin the day anew, but a silo without the secret does.
+        if (isReady) _readyAt ??= _time.GetUtcNow();
+        else if (reports.Any(report => report is { Secrets: [] } or { ListsNone: true })) _readyAt = null;
+        _readySince = isReady ? _readySince ?? _time.GetTimestamp() : null;
+        if (ClosingRules.Closes(reports, Current, isReady ? _time.GetUtcNow() - _readyAt : null,
+            _readySince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero)) await CloseAsync();
+    }
+
+    private async Task RememberAsync()
+    {
+        if (_wasOpen && !_security.Tls.AllowsPlain) SecretLog.Closed(_security.Logger);
+        _wasOpen = _security.Tls.AllowsPlain;
+        if (Memory is { } memory) await memory.RememberAsync(_security.Exposure, _wasOpen ? _readyAt : null);
+    }
+
+    private sealed record Survey(MembershipVersion Version, SecretReport[] Reports);
+}

@@ -1,0 +1,106 @@
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>
+/// Runs the rules of closing through random restarts, rollbacks, lost disks and waits. Every two silos that run must be
+/// able to talk. Once all have closed, none opens again. In the end, the cluster must be closed.
+/// </summary>
+public sealed class ClosingModelTests
+{
+    private static readonly SharedKey s_key = SharedKey.Of(new SecretText(ClosedCluster.Secret), isSecret: true);
+
+    [Fact]
+    public void A_cluster_closes_without_cutting_off_a_silo_and_stays_closed() => Assert.Null(FindFault(bug: null));
+
+    [Theory]
+    [InlineData("closes during the time for a rollback", "cannot talk")]
+    [InlineData("a new directory begins open", "is open again")]
+    [InlineData("forgets that it has closed", "is open again")]
+    public void A_deliberate_bug_is_found(string bug, string fault) => Assert.Contains(fault, FindFault(bug));
+
+    private static string? FindFault(string? bug) => Enumerable.Range(Effort.Seed % 1_000_000, 200)
+        .Select(seed => new Model(new Random(seed), bug).Run() is { } fault ? $"seed {seed}: {fault}" : null)
+        .FirstOrDefault(fault => fault is not null);
+
+    /// <param name="Tls">Null while the silo runs 0.7.0.</param>
+    private sealed record Silo(ClusterTls? Tls)
+    {
+        public bool IsOpen => Tls?.AllowsPlain ?? true;
+
+        public Exposure Exposure =>
+            IsOpen ? Exposure.Open : Tls!.Closing.Value == Closing.Closed ? Exposure.Closed : Exposure.Undecided;
+    }
+
+    private sealed class Model(Random random, string? bug)
+    {
+        private readonly Silo[] _silos = [new(null), new(null), new(null)];
+        private readonly bool _hasPlainClient = random.Next(2) == 0;
+        private bool _mayRollBack = true, _wasClosed;
+        private TimeSpan _readyFor;
+
+        public string? Run()
+        {
+            for (int step = 0; step < 60; step++)
+            {
+                int i = random.Next(_silos.Length);
+                switch (random.Next(6))
+                {
+                    case 0 or 1: Start(i, _silos[i].Exposure); break;
+                    case 2 when _mayRollBack: _silos[i] = new Silo(null); break;
+                    // A silo without a directory needs another one with the secret, which tells it that all is open.
+                    case 3 when _silos.Where((_, other) => other != i).Any(silo => silo.Tls is not null): Start(i, null); break;
+                    case 4 when random.Next(4) == 0 && _silos.All(silo => silo.Tls is not null): _mayRollBack = false; break;
+                    default: Wait(i, random.Next(2) == 0 ? TimeSpan.FromMinutes(2) : TimeSpan.FromHours(9)); break;
+                }
+                if (Check() is { } fault) return $"step {step}: {fault}";
+            }
+            for (int i = 0; i < _silos.Length; i++) Start(i, _silos[i].Exposure);
+            _mayRollBack = false;
+            Wait(0, ClosingRules.Grace);
+            return Check() ?? (_silos.Any(silo => silo.IsOpen) ? "the cluster stays open" : null);
+        }
+
+        private string? Check()
+        {
+            bool isClosed = _silos.All(silo => !silo.IsOpen);
+            if (_wasClosed && !isClosed) return "the cluster is open again";
+            _wasClosed = isClosed;
+            return _silos.Any(silo => silo.Tls is null) && _silos.Any(silo => !silo.IsOpen) ? "two silos cannot talk" : null;
+        }
+
+        private void Start(int i, Exposure? before)
+        {
+            if ((bug, before) is ("a new directory begins open", null) or ("forgets that it has closed", Exposure.Closed))
+                before = Exposure.Open;
+            var tls = new ClusterTls(null, () => [s_key], new ClosingState(ClosingRules.AtStart(before, isLoopback: false)));
+            _silos[i] = new Silo(tls);
+            // Its ports are open before it has talked to the others.
+            if (_wasClosed && tls.AllowsPlain) return;
+            foreach (ClusterTls other in _silos.Select(silo => silo.Tls).OfType<ClusterTls>())
+            {
+                tls.Closing.Follow(other.Closing.Value);
+                other.Closing.Follow(tls.Closing.Value);
+            }
+        }
+
+        private void Wait(int i, TimeSpan time)
+        {
+            if (_silos[i].Tls is not { } tls) return;
+            SecretReport[] reports = [.. _silos.Select(silo => new SecretReport("silo", silo.Tls is null ? [] : [s_key.Id])
+            {
+                IsOpen = silo.IsOpen,
+                PlainCallers = _hasPlainClient ? ["a client"] : [],
+            })];
+            bool isReady =
+                ClosingRules.IsReady(reports, s_key.Id, _mayRollBack && bug != "closes during the time for a rollback");
+            _readyFor = isReady ? _readyFor + time : TimeSpan.Zero;
+            if (ClosingRules.Closes(reports, s_key.Id, isReady ? _readyFor : null, time)) tls.Closing.Follow(Closing.Closed);
+            if (tls.Closing.Value != Closing.Closed) return;
+            foreach (Silo silo in _silos) silo.Tls?.Closing.Follow(Closing.Closed);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
+using Orleans.Runtime.Messaging;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Gives silos that run a secret, and then another one, with one restart at a time.</summary>
+public sealed class ClosingTests : IAsyncLifetime
+{
+    private const string Old = ClosedCluster.Secret, New = "made-up-secret-that-follows-the-first";
+
+    private readonly ApplicationSilos _hosts = new();
+    private readonly int[] _seeds = ReservedPorts.Next(3), _gateways = ReservedPorts.Next(3);
+    private readonly IHost[] _silos = new IHost[3];
+
+    private IAccessAdministration Administration => _silos[0].Get<IAccessAdministration>();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _hosts.DisposeAsync();
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task An_open_cluster_closes_and_keeps_its_tokens_through_a_new_secret()
+    {
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(async i => _silos[i] = await StartAsync(i, "none")));
+        Assert.Contains("'none'", _silos[0].Get<OrleansRaftHealth>().WhyOpen);
+        await RestartAsync(0, Old);
+        await WaitForObstacleAsync("silo-1 has no secret");
+        await Assert.ThrowsAsync<AdministrationRefusedException>(Administration.CloseAsync);
+        await RestartAsync(1, Old);
+        await RestartAsync(2, Old);
+        IHost plain = await ConnectAsync(null);
+        await plain.Get<IKeyValueStore>().PutAsync("key", "kept");
+        await WaitForObstacleAsync("127.0.0.1 on the gateway port of silo-0 has neither");
+        string token = SecretText.MakeToken();
+        await Administration.AddTokenAsync(token, "shop", Access.Data);
+
+        await Administration.CloseAsync();
+        Assert.All(_silos, silo => Assert.Null(silo.Get<OrleansRaftHealth>().WhyOpen));
+        await _hosts.StopAsync(plain);
+        await Assert.ThrowsAsync<ConnectionFailedException>(() => ConnectAsync(null));
+
+        for (int i = 0; i < 3; i++) await RestartAsync(i, $"{New},{Old}");
+        IHost late = await ConnectAsync(Old);
+        await WaitForObstacleAsync("has only an older secret");
+        await _hosts.StopAsync(late);
+        for (int i = 0; i < 3; i++) await RestartAsync(i, New);
+        await Assert.ThrowsAsync<ConnectionFailedException>(() => ConnectAsync(null));
+        await Assert.ThrowsAsync<ConnectionFailedException>(() => ConnectAsync(Old));
+        Assert.Equal("kept", (await (await ConnectAsync(token)).Get<IKeyValueStore>().ReadAsync("key"))?.Text);
+        Assert.Empty((await Administration.DescribeAsync()).Obstacles);
+    }
+
+    [Fact]
+    public async Task A_silo_beyond_loopback_does_not_start_without_a_secret()
+    {
+        OrleansConfigurationException refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() =>
+            _hosts.StartAsync("alone", parts: silo => silo.UseOrleansRaft().Configure<EndpointOptions>(ports =>
+                ports.GatewayListeningEndpoint = new IPEndPoint(IPAddress.Parse("192.0.2.1"), _gateways[0]))));
+        Assert.Contains("openssl rand -hex 32", refusal.Message);
+        Assert.False(Directory.Exists(_hosts.DirectoryOf("alone")));
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1", "Open")]
+    [InlineData("127.0.0.1", "Loopback")]
+    public async Task A_directory_of_the_last_release_was_open_at_its_address(string address, string expected)
+    {
+        string folder = Directory.CreateDirectory(_hosts.DirectoryOf("old")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(folder, "silo.state"),
+            $$"""{"Version":1,"Name":"old","LastRun":"{{address}}:11111@1","HasStore":true}""");
+        var memory = new SiloFolder(folder);
+        Assert.Equal((true, expected), (memory.IsOfOldRelease, $"{memory.LastExposure}"));
+        await memory.RememberAsync(Exposure.Closed, closableSince: null);
+        Assert.Contains("\"Exposure\":\"Closed\"", await File.ReadAllTextAsync(Path.Combine(folder, "silo.state")));
+        Assert.Equal(Exposure.Closed, new SiloFolder(folder).LastExposure);
+    }
+
+    private Task<TimeSpan> WaitForObstacleAsync(string part) => RaftTestCluster.WaitAsync($"the status says '{part}'",
+        async () => (await Administration.DescribeAsync()).Obstacles.Any(obstacle => obstacle.Contains(part)));
+
+    private async Task RestartAsync(int i, string secret)
+    {
+        await _hosts.StopAsync(_silos[i]);
+        _silos[i] = await StartAsync(i, secret);
+        await RaftTestCluster.WaitAsync("the silo has caught up",
+            async () => await _silos[i].Get<OrleansRaftHealth>().WhyNotCaughtUpAsync() is null);
+    }
+
+    private Task<IHost> StartAsync(int i, string secret) => _hosts.StartAsync($"silo-{i}", options =>
+    {
+        (options.Name, options.Seeds) = ($"silo-{i}", ReservedPorts.AsSeeds(_seeds));
+        (options.SeedPort, options.GatewayPort) = (_seeds[i], _gateways[i]);
+    }, silo => silo.UseOrleansRaft().UseOrleansRaftSecurity(security => security.Secret = secret));
+
+    private Task<IHost> ConnectAsync(string? credential) => _hosts.StartAsync(SecuredCluster.PatientClient(client =>
+        SecuredCluster.UseGateway(client, _gateways[0])
+            .UseOrleansRaftSecurity(security => ClosedCluster.Give(security, credential))));
+}

@@ -1,0 +1,66 @@
+using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.Runtime.Messaging;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Makes and revokes the tokens of a closed cluster.</summary>
+[Collection(nameof(ClosedCluster))]
+public sealed class TokenTests(ClosedCluster cluster)
+{
+    private static readonly SecretText[] s_secrets = [new(ClosedCluster.Secret)];
+
+    [Fact]
+    public async Task A_revoked_token_loses_its_connections_and_an_old_row_does_not_revive_it()
+    {
+        IHost admin = await cluster.ConnectAsync(cluster.Tokens[Access.Administration]);
+        IAccessAdministration access = admin.Get<IAccessAdministration>();
+        string token = SecretText.MakeToken(), id = new SecretText(token).Id;
+        await access.AddTokenAsync(token, "visitor", Access.Data);
+        IHost visitor = await cluster.ConnectAsync(token);
+        await visitor.Get<IKeyValueStore>().PutAsync("visit", "1");
+        IKeyValueStore store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
+        VersionedValue before = (await store.ReadAsync(StoredTokens.RowKey))!;
+
+        int refused = cluster.Log.With("does not know the token").Count();
+        Assert.Empty(await access.RevokeTokenAsync(id));
+        await RaftTestCluster.WaitAsync("the visitor has had to connect again", () => cluster.Log.With("does not know the token").Count() > refused);
+        await cluster.Hosts.StopAsync(visitor);
+        await store.PutAsync(StoredTokens.RowKey, before.Value);
+        Assert.DoesNotContain(await access.ListTokensAsync(), listed => listed.Id == id);
+        await Assert.ThrowsAsync<ConnectionFailedException>(() => cluster.ConnectAsync(token));
+        await Assert.ThrowsAsync<AdministrationRefusedException>(() => access.AddTokenAsync(token, "again", Access.Data));
+        Assert.Contains(id, (await ReadAsync(store)).Revoked);
+        Assert.NotEmpty(cluster.Log.With("action=\"token revoke\" outcome=\"done\"", id, "an administrator's token"));
+    }
+
+    [Fact]
+    public async Task A_forged_row_admits_nobody_and_is_replaced()
+    {
+        IKeyValueStore store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
+        string token = SecretText.MakeToken();
+        byte[] row = StoredTokens.Empty.With(StoredTokensTests.Of(token, Access.Administration))
+            .Seal([new SecretText("made-up-secret-that-an-application-has-guessed")]);
+        // The copy claims to be for the cluster's secret.
+        System.Text.Encoding.ASCII.GetBytes(s_secrets[0].Id).CopyTo(row, 3);
+        await store.PutAsync(StoredTokens.RowKey, row);
+
+        await Assert.ThrowsAsync<ConnectionFailedException>(() => cluster.ConnectAsync(token));
+        await cluster.Log.WaitForAsync("The stored tokens are ignored");
+        await cluster.Administration.ListTokensAsync();
+        Assert.Contains(new SecretText(cluster.Tokens[Access.Read]).Id, (await ReadAsync(store)).Valid.Keys);
+    }
+
+    [Fact]
+    public void No_backup_restore_or_export_has_the_tokens()
+    {
+        Assert.False(ReservedKeyTable.IsBackedUp(ColumnFamily.Default, StoredTokens.RowKey));
+        Assert.False(ReservedKeyTable.IsRestored(StoredTokens.RowKey));
+    }
+
+    private static async Task<StoredTokens> ReadAsync(IKeyValueStore store) =>
+        StoredTokens.Open((await store.ReadAsync(StoredTokens.RowKey))!.Value, s_secrets).Table;
+}
