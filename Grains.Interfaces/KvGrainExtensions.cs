@@ -41,6 +41,23 @@ public static partial class KvGrainExtensions
     public static async Task<long> Increment(this IKvGrain grain, KvBytes key, long by, TimeSpan? timeToLive) =>
         (await grain.Commit(new KvTransaction().Increment(key, by, timeToLive))).Counters[0];
 
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, at most once, unless the sum would pass a bound. Such a refusal is
+    /// a result, and changes nothing. A missing key counts as 0.
+    /// </summary>
+    /// <param name="min">The least sum that is allowed; null for no such bound.</param>
+    /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>
+    /// <param name="timeToLive">Applies only if the increment creates the key.</param>
+    /// <exception cref="KvGrainException">Codes <c>NotANumber</c>, <c>Overflow</c> and <c>UpgradeNeeded</c>: nothing
+    /// was changed.</exception>
+    public static async Task<KvCounterResult> IncrementWithin(
+        this IKvGrain grain, KvBytes key, long by, long? min = null, long? max = null, TimeSpan? timeToLive = null)
+    {
+        KvTransactionResult result =
+            await grain.Commit(new KvTransaction().IncrementWithin(key, by, min, max, timeToLive));
+        return result.Conflict?.Counter ?? new KvCounterResult(Applied: true, result.Counters[0], result.TimesLeft![0]);
+    }
+
     /// <inheritdoc cref="KvTransaction.Renew"/>
     /// <returns>False if the key is missing.</returns>
     public static async Task<bool> Renew(this IKvGrain grain, KvBytes key, TimeSpan? timeToLive) =>

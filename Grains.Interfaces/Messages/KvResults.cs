@@ -6,7 +6,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <param name="Conflict">The first condition that failed; null if all writes were applied.</param>
 /// <param name="Versions">The versions that the writes made, in their order; empty after a conflict. It is 0 for the
 /// renewal of a missing key.</param>
-[GenerateSerializer, Alias("Orleans.Raft.KvTransactionResult")]
+[GenerateSerializer, OmitDefaultMemberValues, Alias("Orleans.Raft.KvTransactionResult")]
 public sealed record KvTransactionResult([property: Id(0)] KvConflict? Conflict, [property: Id(1)] long[] Versions)
 {
     [Id(2)]
@@ -17,14 +17,32 @@ public sealed record KvTransactionResult([property: Id(0)] KvConflict? Conflict,
 
     /// <summary>The new value of each increment, in order; empty if nothing was written.</summary>
     public long[] Counters { get => _counters ?? []; init => _counters = value is [] ? null : value; }
+
+    /// <summary>The remaining time to live after each increment with bounds; null if there is none.</summary>
+    [Id(3)]
+    internal TimeSpan?[]? TimesLeft { get; init; }
 }
 
 /// <summary>A condition that failed.</summary>
-/// <param name="Condition">Its index in <see cref="KvTransaction.Conditions"/>.</param>
+/// <param name="Condition">Its index in <see cref="KvTransaction.Conditions"/>. The bounds of an increment are checked
+/// last, and their index is the number of conditions plus the index of the write.</param>
 /// <param name="Version">The version that the key had; 0 if it was missing.</param>
-[GenerateSerializer, Alias("Orleans.Raft.KvConflict")]
+[GenerateSerializer, OmitDefaultMemberValues, Alias("Orleans.Raft.KvConflict")]
 public sealed record KvConflict(
-    [property: Id(0)] int Condition, [property: Id(1)] byte[] Key, [property: Id(2)] long Version);
+    [property: Id(0)] int Condition, [property: Id(1)] byte[] Key, [property: Id(2)] long Version)
+{
+    /// <summary>What an increment found if it would have passed its bounds; null for any other condition.</summary>
+    [Id(3)]
+    public KvCounterResult? Counter { get; init; }
+}
+
+/// <summary>The result of an increment with bounds.</summary>
+/// <param name="Applied">False if the sum would have passed a bound, so that nothing was changed.</param>
+/// <param name="Value">The new value if the increment was applied, and otherwise the present one.</param>
+/// <param name="TimeLeft">How much longer the key lives; null if it never expires, or is missing.</param>
+[GenerateSerializer, Immutable, Alias("Orleans.Raft.KvCounterResult")]
+public sealed record KvCounterResult(
+    [property: Id(0)] bool Applied, [property: Id(1)] long Value, [property: Id(2)] TimeSpan? TimeLeft);
 
 /// <summary>The result of a write that requires a version.</summary>
 /// <param name="Version">The version that the write made. If it was not applied: the version that the key had, or 0 if

@@ -29,6 +29,9 @@ public sealed class KvTransaction
     /// <summary>The writes, in the order in which they are applied.</summary>
     public IReadOnlyList<KvTransactionWrite> Writes => _writes;
 
+    internal bool HasEmptyKey => _writes.Exists(static write => write.Key is [])
+        || _conditions.Exists(static condition => condition is { Stamp: null, SentKey: [] });
+
     /// <summary>Requires that a key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
     public KvTransaction RequireVersion(byte[] key, long version, KvFamily family = KvFamily.Default) =>
@@ -75,6 +78,17 @@ public sealed class KvTransaction
             ? Increment(key, by, family)
             : Add(_writes, new KvTransactionWrite([], Copy(key.Required), timeToLive, family) { DerivedKey = [],
                 Amount = by });
+
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, and requires that the sum lies within bounds. Otherwise the
+    /// transaction writes nothing, and its conflict has the <see cref="KvConflict.Counter"/> that was found.
+    /// </summary>
+    /// <param name="min">The least sum that is allowed; null for no such bound.</param>
+    /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>
+    /// <param name="timeToLive">Applies only if the increment creates the key. A missing key counts as 0.</param>
+    public KvTransaction IncrementWithin(KvBytes key, long by, long? min = null, long? max = null,
+        TimeSpan? timeToLive = null, KvFamily family = KvFamily.Default) => Add(_writes,
+        KvTransactionWrite.Bounded(key.Required, by, min ?? long.MinValue, max ?? long.MaxValue, timeToLive, family));
 
     /// <summary>Gives a key a new time to live and a new version, and keeps its value. A missing key stays missing.</summary>
     /// <param name="timeToLive">Null if the key should never expire.</param>

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains.Interfaces;
@@ -16,6 +17,8 @@ public enum KvWriteKind
 [GenerateSerializer, Alias("Orleans.Raft.KvTransactionWrite")]
 public sealed record KvTransactionWrite
 {
+    private const int BoundsBytes = 2 * sizeof(long);
+
     // Not a primary constructor, because Orleans would serialize its parameters too.
     public KvTransactionWrite(byte[] Key, byte[]? Value, TimeSpan? TimeToLive, KvFamily Family) =>
         (PlainKey, SentValue, this.TimeToLive, this.Family) = (Key, Value, TimeToLive, Family);
@@ -39,10 +42,11 @@ public sealed record KvTransactionWrite
     /// <summary>The key that the write changes.</summary>
     public byte[] Key
     {
-        get => IsExpiringIncrement ? SentValue! : DerivedKey ?? PlainKey;
+        get => HasBounds ? PlainKey[BoundsBytes..] : IsExpiringIncrement ? SentValue! : DerivedKey ?? PlainKey;
         init
         {
-            if (IsExpiringIncrement) SentValue = value ?? [];
+            if (HasBounds) PlainKey = [.. PlainKey.AsSpan(0, BoundsBytes), .. value ?? []];
+            else if (IsExpiringIncrement) SentValue = value ?? [];
             else (PlainKey, DerivedKey) = DerivedKey is null ? (value, null) : (PlainKey, value);
         }
     }
@@ -61,7 +65,13 @@ public sealed record KvTransactionWrite
     [Id(5)]
     public long? Amount { get; internal init; }
 
-    /// <summary>The key of a put or delete. For the other kinds it is empty, as 0.7.0 expects.</summary>
+    /// <summary>The least sum that an increment allows; null unless it has bounds.</summary>
+    public long? Min => HasBounds ? BinaryPrimitives.ReadInt64LittleEndian(PlainKey) : null;
+
+    /// <summary>The greatest sum that an increment allows; null unless it has bounds.</summary>
+    public long? Max => HasBounds ? BinaryPrimitives.ReadInt64LittleEndian(PlainKey.AsSpan(sizeof(long))) : null;
+
+    /// <summary>The key of a put or delete. For other writes without bounds it is empty, as 0.7.0 expects.</summary>
     [Id(0)]
     internal byte[] PlainKey { get; init; }
 
@@ -78,6 +88,22 @@ public sealed record KvTransactionWrite
     /// as 0.7.0 expects.
     /// </summary>
     internal bool IsExpiringIncrement => this is { Amount: not null, DerivedKey: [], SentValue: not null };
+
+    /// <summary>
+    /// An increment with bounds has them and its key in <see cref="PlainKey"/>. A silo of 0.7.0 would skip a new
+    /// member and ignore the bounds, but here it finds an increment of an empty key, which it refuses.
+    /// </summary>
+    internal bool HasBounds => this is { Amount: not null, DerivedKey: [], PlainKey.Length: >= BoundsBytes };
+
+    internal static KvTransactionWrite Bounded(
+        byte[] key, long by, long min, long max, TimeSpan? timeToLive, KvFamily family)
+    {
+        byte[] sent = new byte[BoundsBytes + key.Length];
+        BinaryPrimitives.WriteInt64LittleEndian(sent, min);
+        BinaryPrimitives.WriteInt64LittleEndian(sent.AsSpan(sizeof(long)), max);
+        key.CopyTo(sent, BoundsBytes);
+        return new KvTransactionWrite(sent, null, timeToLive, family) { DerivedKey = [], Amount = by };
+    }
 
     public void Deconstruct(out byte[] Key, out byte[]? Value, out TimeSpan? TimeToLive, out KvFamily Family) =>
         (Key, Value, TimeToLive, Family) = (this.Key, this.Value, this.TimeToLive, this.Family);

@@ -71,9 +71,12 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
             reserve?.Invoke(transaction.Conditions.Sum(one => SizeOf(one.SentKey, one.Value) + (one.Stamp?.Length ?? 0))
             + transaction.Writes.Sum(one => SizeOf(one.Key, one.Value)));
         TransactionResult result = await (await TranslateAsync(transaction)).CommitAsync();
-        return new KvTransactionResult(result.Conflict is { } conflict
-            ? new KvConflict(conflict.Condition, Payload.Of(conflict.Key), conflict.Version)
-            : null, [.. result.Versions]) { Counters = [.. result.Counters] };
+        return new KvTransactionResult(result.Conflict is { } conflict ? Translate(conflict) : null,
+            [.. result.Versions])
+        {
+            Counters = [.. result.Counters],
+            TimesLeft = result.TimesLeft is [] ? null : [.. result.TimesLeft],
+        };
     });
 
     Task<GroupReplyMessage> IKvGrain.Execute(uint group, byte kind, byte[] batch) =>
@@ -139,6 +142,12 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
         return new KeyRange(range.Start, range.End);
     }
 
+    private static KvConflict Translate(TransactionConflict conflict) =>
+        new(conflict.Condition, Payload.Of(conflict.Key), conflict.Version)
+        {
+            Counter = conflict.Counter is var (applied, value, timeLeft) ? new(applied, value, timeLeft) : null,
+        };
+
     private async ValueTask<StoreTransaction> TranslateAsync(KvTransaction given)
     {
         StoreTransaction transaction = store.Transaction();
@@ -152,6 +161,8 @@ internal sealed partial class KvCalls(KvClient store, OpenWatches watches, Func<
             {
                 KvWriteKind.Put => transaction.Put(write.Key, write.Value, write.TimeToLive, family),
                 KvWriteKind.Delete => transaction.Delete(write.Key, family),
+                KvWriteKind.Increment when write.HasBounds => transaction.IncrementWithin(
+                    write.Key, write.Amount!.Value, write.Min, write.Max, write.TimeToLive, family),
                 KvWriteKind.Increment =>
                     transaction.Increment(write.Key, write.Amount!.Value, write.TimeToLive, family),
                 KvWriteKind.Renew => transaction.Renew(write.Key, write.TimeToLive, family),

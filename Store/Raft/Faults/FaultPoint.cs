@@ -970,6 +970,11 @@ internal enum FaultPoint
     /// <summary>No prepare yields to the line for locks. Breaks: a write that waits for a lock gets its turn.</summary>
     LockLineIgnored,
 
+    /// <summary>
+    /// An increment compares the old value with its bounds, instead of the sum. Breaks: a counter keeps its bounds.
+    /// </summary>
+    BoundsCheckedBeforeAdding,
+
     /// <summary>A busy node does not say so. Breaks: the pauses of a busy node cause no election.</summary>
     BusyLeaderDeposed,
 

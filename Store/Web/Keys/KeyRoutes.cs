@@ -18,6 +18,8 @@ internal sealed class KeyRoutes(Backend backend)
     private static readonly Parameter Increment = new("increment", "What to add to the key's decimal integer. A missing key counts as 0.", "integer");
     private static readonly Parameter InitialTtl =
         new("initialTtl", "If the increment creates the key, it expires after so many seconds.", "number");
+    private static readonly Parameter Min = new("min", "If the sum is below this, the answer is 412.", "integer");
+    private static readonly Parameter Max = new("max", "If the sum is above this, the answer is 412.", "integer");
     private static readonly Parameter Forever = new("forever", "Whether the key no longer expires.", "boolean");
     private static readonly Parameter TimeLeft = new("Time-To-Live", "The seconds until the key expires.", "number");
 
@@ -51,8 +53,8 @@ internal sealed class KeyRoutes(Backend backend)
             },
             new("PATCH", path, Right.Write, $"Increments a value, changes its time to live, or both.{more}", PatchAsync)
             {
-                Query = [.. key, Increment, InitialTtl, Ttl, Forever], Headers = headers, Answer = typeof(Patched),
-                    AnswerHeaders = [Parameter.ETag],
+                Query = [.. key, Increment, Min, Max, InitialTtl, Ttl, Forever], Headers = headers,
+                Answer = typeof(Patched), AnswerHeaders = [Parameter.ETag],
             },
             new("DELETE", path, Right.Write, $"Removes a key, if it exists.{more}", DeleteAsync)
             {
@@ -85,6 +87,11 @@ internal sealed class KeyRoutes(Backend backend)
         call.Text(parameter.Name) is not { } text ? null
         : Wire.TimeToLive(double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds) ? seconds : 0);
 
+    private static long? NumberOf(Call call, Parameter parameter) =>
+        call.Text(parameter.Name) is not { } text ? null
+        : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number
+        : throw Refusal.BadArgument($"{parameter.Name} must be a 64-bit integer.");
+
     private async Task GetAsync(Call call)
     {
         var conditions = new Preconditions(call.Request);
@@ -110,21 +117,24 @@ internal sealed class KeyRoutes(Backend backend)
     {
         byte[] key = KeyQuery.RequireWritable(KeyOf(call));
         (TimeSpan? life, bool isForever) = (TimeToLiveOf(call, Ttl), call.Flag(Forever.Name));
-        long? amount = call.Text(Increment.Name) is not { } text ? null
-            : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number) ? number
-            : throw Refusal.BadArgument("increment must be a 64-bit integer.");
+        (long? amount, long? min, long? max) = (NumberOf(call, Increment), NumberOf(call, Min), NumberOf(call, Max));
+        bool hasBounds = min is not null || max is not null;
+        if (hasBounds && amount is null) throw Refusal.BadArgument("min and max need increment.");
         if (isForever ? life is not null : life is null && amount is null) throw Refusal.BadArgument("Give increment, one of ttl and forever, or both.");
         TimeSpan? initialLife = TimeToLiveOf(call, InitialTtl);
         if (initialLife is not null && (isForever || life is not null))
             throw Refusal.BadArgument("initialTtl needs increment, and neither ttl nor forever.");
         TransactionResult result = await WriteAsync(call, key, patch =>
         {
-            if (amount is { } by) patch.Increment(key, by, initialLife);
+            if (hasBounds) patch.IncrementWithin(key, amount!.Value, min, max, initialLife);
+            else if (amount is { } by) patch.Increment(key, by, initialLife);
             if (isForever || life is not null) patch.Renew(key, life);
         });
         if (result.Versions[0] == 0) throw Refusal.NotFound("There is no such key.");
         (call.Response.StatusCode, call.Response.Headers.ETag) = (StatusCodes.Status200OK, Preconditions.TagOf(result.Versions[0]));
-        await call.AnswerAsync(new Patched(result.Versions[0], result.Counters is [var counter] ? counter : null));
+        TimeSpan? timeLeft = !hasBounds || isForever ? null : life ?? result.TimesLeft[0];
+        await call.AnswerAsync(
+            new Patched(result.Versions[0], result.Counters is [var counter] ? counter : null, timeLeft?.TotalSeconds));
     }
 
     private async Task DeleteAsync(Call call)
@@ -148,6 +158,7 @@ internal sealed class KeyRoutes(Backend backend)
             }
             write(change);
             TransactionResult result = await change.CommitAsync(call.Token);
+            if (result.Conflict is { Counter: { } found } bounds) throw Refusal.OutOfBounds(found, bounds.Version);
             if (result.Conflict is { } conflict && !conditions.Allow(conflict.Version))
                 throw Refusal.Mismatch(conflict.Version);
             if (!result.Committed) continue;
@@ -180,7 +191,8 @@ internal sealed class KeyRoutes(Backend backend)
     private sealed record StampedRange(KeyRow[] Rows, string Stamp);
 
     /// <param name="Counter">The new value after an increment.</param>
-    private sealed record Patched(long Version, long? Counter = null);
+    /// <param name="Ttl">After an increment with bounds, the seconds until the key expires.</param>
+    private sealed record Patched(long Version, long? Counter = null, double? Ttl = null);
 }
 
 internal sealed record KeyRow(

@@ -10,6 +10,8 @@ internal static class TransactionRoute
         {
             StoreTransaction transaction = await BuildAsync(await call.ReadJsonAsync<TransactionBody>(), backend.Store, call.Token);
             TransactionResult result = await transaction.CommitAsync(call.Token);
+            if (result.Conflict is { Counter: { } found } bounds)
+                throw Refusal.OutOfBounds(found, bounds.Version, bounds.Condition);
             if (result.Conflict is { } conflict) throw Refusal.Mismatch(conflict.Version, conflict.Condition);
             await call.AnswerAsync(new Committed(result.Versions, result.Counters is [] ? null : result.Counters));
         })
@@ -47,12 +49,16 @@ internal static class TransactionRoute
             TimeSpan? initialLife = write.InitialTtl is not { } initial ? null
                 : write.Increment is null ? throw Refusal.BadArgument("Only an increment can have an initialTtl.")
                 : Wire.TimeToLive(initial);
+            bool hasBounds = write.Min is not null || write.Max is not null;
+            if (hasBounds && write.Increment is null)
+                throw Refusal.BadArgument("Only an increment can have a min or a max.");
             _ = (write.Delete, write.Renew, write.Increment, Wire.Bytes("value", write.Value, write.ValueBase64), write.KeepTtl) switch
             {
                 (true, false, null, null, false) when life is null => transaction.Delete(key),
                 (false, true, null, null, false) => transaction.Renew(key, life),
-                (false, false, { } amount, null, _) when life is null =>
-                    transaction.Increment(key, amount, initialLife),
+                (false, false, { } amount, null, _) when life is null => hasBounds
+                    ? transaction.IncrementWithin(key, amount, write.Min, write.Max, initialLife)
+                    : transaction.Increment(key, amount, initialLife),
                 (false, false, null, { } value, var keeps) => transaction.Put(key, value, life, keeps),
                 _ => throw Refusal.BadArgument("A write has either a value, with an optional ttl or keepTtl, or delete: true, "
                     + "or an increment with an optional initialTtl, or renew: true with an optional ttl."),
@@ -78,4 +84,4 @@ internal sealed record ConditionBody(
 
 internal sealed record WriteBody(string? Key = null, string? KeyBase64 = null, string? Value = null,
     string? ValueBase64 = null, double? Ttl = null, bool Delete = false, long? Increment = null, bool Renew = false,
-    bool KeepTtl = false, double? InitialTtl = null);
+    bool KeepTtl = false, double? InitialTtl = null, long? Min = null, long? Max = null);

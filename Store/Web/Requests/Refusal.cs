@@ -42,6 +42,23 @@ internal sealed class Refusal(int status, string code, string message) : Excepti
             Problem = new(412, "Mismatch", message, Problem.NotWritten) { Version = version, Condition = condition },
         };
     }
+
+    /// <summary>Says that an increment would have passed its bounds, and what it found.</summary>
+    /// <param name="condition">The position of the bounds among a transaction's conditions.</param>
+    public static Refusal OutOfBounds(CounterResult found, long version, int? condition = null)
+    {
+        string message = $"The counter is {found.Value}, and would pass its bounds, so nothing was written.";
+        return new(412, "Mismatch", message)
+        {
+            Problem = new(412, "Mismatch", message, Problem.NotWritten)
+            {
+                Version = version,
+                Condition = condition,
+                Counter = found.Value,
+                Ttl = found.TimeLeft?.TotalSeconds,
+            },
+        };
+    }
 }
 
 /// <summary>Problem details (RFC 9457).</summary>
@@ -56,6 +73,12 @@ internal sealed record Problem(int Status, string Code, string Detail, string Ou
     public long? Version { get; init; }
 
     public int? Condition { get; init; }
+
+    /// <summary>The value of a counter that would have passed its bounds.</summary>
+    public long? Counter { get; init; }
+
+    /// <summary>The seconds until that counter expires.</summary>
+    public double? Ttl { get; init; }
 
     /// <returns>Null for a failure that nothing explains.</returns>
     public static Problem? Of(Exception failure) => failure switch

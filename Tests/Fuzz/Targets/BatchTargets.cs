@@ -413,6 +413,7 @@ internal sealed class AnswerBatchTarget : FuzzTarget
                 case AnswerStatus.Committed: writer.AddCommitted(reader.Version); break;
                 case AnswerStatus.Computed: writer.AddCommitted(reader.Version, reader.Value); break;
                 case AnswerStatus.Conflict: writer.AddConflict(reader.Version); break;
+                case AnswerStatus.OutOfBounds: writer.AddConflict(reader.Version, reader.Value); break;
                 case AnswerStatus.Aborted: writer.AddAborted(reader.Version.Version); break;
                 case AnswerStatus.Counted: writer.AddCounted(reader.CountedRows, reader.NextKey); break;
                 case AnswerStatus.Row: writer.AddRow(reader.Version, reader.Value); break;

@@ -29,8 +29,19 @@ public sealed partial class KvClient
     internal async Task UseFormatsAsync(int level, string what, CancellationToken token)
     {
         if (Routes?.Ranges.Level >= level) return;
-        AdministrationAnswer answer = await new AdministrationClient(Connection, _time, Options.BoundedTimeout)
-            .AskAsync(new FinishUpgradeRequest { Level = level }, token);
+        // The routes may be older than the cluster's switch.
+        if (await AwaitLevelAsync(FeatureLevel.First.Number, token) >= level) return;
+        AdministrationAnswer answer;
+        try
+        {
+            answer = await new AdministrationClient(Connection, _time, Options.BoundedTimeout)
+                .AskAsync(new FinishUpgradeRequest { Level = level }, token);
+        }
+        catch (AccessDeniedException)
+        {
+            throw new UpgradeNeededException($"{what} needs the formats of {FeatureLevel.Of(level).Program}, and this "
+                + "client may not switch the cluster to them. Ask an administrator to run 'kv upgrade finish'.");
+        }
         if (answer.Status == AdministrationStatus.Refused)
             throw new UpgradeNeededException($"{FeatureLevel.Refusal(what, level)}. {answer.Text}");
         await AwaitLevelAsync(level, token);

@@ -63,12 +63,13 @@ public sealed partial class KvClient
     private async Task<TransactionResult> CommitJoinedAsync(
         StoreTransaction transaction, (TransactionCondition Condition, int Index)[] joined, CancellationToken token)
     {
+        int conditions = transaction.Conditions.Count;
         TransactionResult result =
             await CommitAsync(NextDeadline(), Array.ConvertAll(joined, static one => one.Condition),
             transaction.Writes, token, transaction.MayUseReserve);
-        return result.Conflict is { } conflict
-            ? result with { Conflict = conflict with { Condition = joined[conflict.Condition].Index } }
-            : result;
+        if (result.Conflict is not { Condition: var sent } conflict) return result;
+        int index = conflict.Counter is null ? joined[sent].Index : sent - joined.Length + conditions;
+        return result with { Conflict = conflict with { Condition = index } };
     }
 
     /// <summary>
@@ -87,7 +88,7 @@ public sealed partial class KvClient
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
-        (long builtBytes, bool hasRanges) = Check(conditions, writes, routes.Limits);
+        (long builtBytes, bool hasRanges, bool hasBounds) = Check(conditions, writes, routes.Limits);
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         // Whether a transaction is too large must not depend on what its sender happens to remember.
@@ -98,6 +99,7 @@ public sealed partial class KvClient
         TransactionContent? withRanges = hasRanges ? CopyWithRanges(encoded, conditions, routes.Limits) : null;
         GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
         int writeCount = writes.Count;
+        if (hasBounds) await UseFormatsAsync(FeatureLevel.BoundedIncrements, "An increment with bounds", token);
         if (owner is not null)
         {
             OperationAnswer answer =
@@ -108,10 +110,10 @@ public sealed partial class KvClient
             withRanges ?? TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
     }
 
-    private static (long BuiltBytes, bool HasRanges) Check(
+    private static (long BuiltBytes, bool HasRanges, bool HasBounds) Check(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, StoreLimits limits)
     {
-        (long builtBytes, bool hasRanges) = (0, false);
+        (long builtBytes, bool hasRanges, bool hasBounds) = (0, false, false);
         for (int i = 0; i < conditions.Count; i++)
         {
             TransactionCondition condition = conditions[i];
@@ -122,9 +124,10 @@ public sealed partial class KvClient
         {
             WriteOperation write = writes[i];
             ArgumentChecks.Check(write, limits);
+            hasBounds |= write.Bounds is not null;
             if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
         }
-        return (builtBytes, hasRanges);
+        return (builtBytes, hasRanges, hasBounds);
     }
 
     /// <summary>The encoded transaction lacks the rows of its ranges, without which they cannot be divided among groups.</summary>
@@ -166,7 +169,9 @@ public sealed partial class KvClient
         if (Routes is not { } routes) return (await CommitAsync(deadline, [], [write], token)).Counters[0];
         ArgumentChecks.Check(write, routes.Limits);
         OperationAnswer answer = await Write(routes, deadline, write.Key, Operation.OneWrite(write), AnswerStatus.Committed, token);
-        return WriteResults.Read(answer.Content, [0]) is [var counter] ? counter : throw new InvalidDataException("The group sent no counter.");
+        return WriteResults.Read(answer.Content, [0], out _) is [var counter]
+            ? counter
+            : throw new InvalidDataException("The group sent no counter.");
     }
 
     /// <summary>The group that owns all keys of a transaction; null if they lie in several.</summary>
@@ -200,21 +205,15 @@ public sealed partial class KvClient
 
     private TransactionResult ResultOf(in OperationAnswer answer, byte[] transaction, int writes)
     {
+        // Take the key from the encoded transaction, because the caller may have reused its buffers by now.
         if (answer.Status == AnswerStatus.Conflict)
-        {
-            // Take the key from the encoded transaction, because the caller may have reused its buffers by now.
-            List<TransactionCondition> conditions = TransactionContent.Of(transaction, Limits).Conditions;
-            int place = answer.Version.Condition;
-            Invariant.Require(place < conditions.Count,
-                $"the group reported that the condition at index {place} failed, "
-                + $"but there are only {conditions.Count}");
-            return new TransactionResult(
-                new TransactionConflict(place, conditions[place].Key, answer.Version.Version), []);
-        }
+            return new TransactionResult(TransactionContent.Of(transaction, Limits).ConflictOf(answer), []);
         if (answer.Status == AnswerStatus.Mismatch) throw new PatchRefusedException();
         Require(answer, AnswerStatus.Committed);
         long[] versions = new long[writes];
         Array.Fill(versions, answer.Version.Version);
-        return new TransactionResult(null, versions) { Counters = answer.Content is null ? [] : WriteResults.Read(answer.Content, versions) };
+        if (answer.Content is null) return new TransactionResult(null, versions);
+        long[] counters = WriteResults.Read(answer.Content, versions, out TimeSpan?[] timesLeft);
+        return new TransactionResult(null, versions) { Counters = counters, TimesLeft = timesLeft };
     }
 }

@@ -158,7 +158,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         TransactionContent transaction, TransactionPart[] parts, TimeSpan deadline, CancellationToken token)
     {
         TransactionConflict? found =
-            parts.Select(part => part.FindConflict()).OfType<TransactionConflict>()
+            parts.Select(part => part.FindConflict(transaction.Conditions.Count)).OfType<TransactionConflict>()
                 .MinBy(conflict => conflict.Condition);
         if (found is null && !Array.Exists(parts, static part => part.Answer.Status is AnswerStatus.NotANumber or AnswerStatus.Overflow))
             return null;

@@ -1,5 +1,3 @@
-using Orleans.Raft.Core;
-
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>One group's part of an attempt to commit a transaction, with the group's answer.</summary>
@@ -70,14 +68,13 @@ internal sealed class TransactionPart(GroupDescriptor owner)
     }
 
     /// <summary>The condition that failed in this group; null if the group reported no conflict.</summary>
-    public TransactionConflict? FindConflict()
+    /// <param name="conditions">How many conditions the whole transaction has.</param>
+    public TransactionConflict? FindConflict(int conditions)
     {
         if (Answer.Status != AnswerStatus.Conflict) return null;
-        int place = Answer.Version.Condition;
-        Invariant.Require(
-            place < _conditionPlaces.Count,
-            $"the group reported that the condition at index {place} failed, but it got only {_conditionPlaces.Count}");
-        return new TransactionConflict(_conditionPlaces[place], Content.Conditions[place].Key, Answer.Version.Version);
+        TransactionConflict own = Content.ConflictOf(Answer);
+        int write = own.Condition - _conditionPlaces.Count;
+        return own with { Condition = write < 0 ? _conditionPlaces[own.Condition] : conditions + _writePlaces[write] };
     }
 
     /// <summary>Joins the answers of a committed transaction's parts.</summary>
@@ -85,19 +82,26 @@ internal sealed class TransactionPart(GroupDescriptor owner)
     {
         long[] versions = new long[writeCount];
         SortedList<int, long>? counters = null;
+        SortedList<int, TimeSpan?>? timesLeft = null;
         foreach (TransactionPart part in parts)
         {
             foreach (int place in part._writePlaces) versions[place] = part.Answer.Version.Version;
             if (part.Answer.Content is not { } results) continue;
             long[] own = [.. part._writePlaces.Select(place => versions[place])];
-            var found = new Queue<long>(WriteResults.Read(results, own));
+            var found = new Queue<long>(WriteResults.Read(results, own, out TimeSpan?[] times));
+            int bounded = 0;
             foreach ((int index, int place) in part._writePlaces.Index())
             {
                 versions[place] = own[index];
                 if (part.Content.Writes[index].Derivation == Derivation.Increment) (counters ??= [])[place] = found.Dequeue();
+                if (part.Content.Writes[index].Bounds is not null) (timesLeft ??= [])[place] = times[bounded++];
             }
         }
-        return new TransactionResult(null, versions) { Counters = counters is null ? [] : [.. counters.Values] };
+        return new TransactionResult(null, versions)
+        {
+            Counters = counters is null ? [] : [.. counters.Values],
+            TimesLeft = timesLeft is null ? [] : [.. timesLeft.Values],
+        };
     }
 }
 

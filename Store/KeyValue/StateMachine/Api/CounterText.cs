@@ -19,12 +19,19 @@ internal static class CounterText
         (text is [(byte)'-', .. var rest] ? rest : text) is [_, ..] digits
             && !digits.ContainsAnyExceptInRange((byte)'0', (byte)'9');
 
+    /// <returns>False if the text is no number, or is out of range.</returns>
+    public static bool TryParse(ReadOnlySpan<byte> text, out long number)
+    {
+        number = 0;
+        return IsNumber(text)
+            && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
+    }
+
     /// <returns>False if the text is no number, or it or the sum is out of range.</returns>
     public static bool TryAdd(ReadOnlySpan<byte> text, long amount, out long sum)
     {
         sum = 0;
-        if (!IsNumber(text) || !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture,
-            out long old)) return false;
+        if (!TryParse(text, out long old)) return false;
         sum = unchecked(old + amount);
         return (sum < old) == (amount < 0);
     }

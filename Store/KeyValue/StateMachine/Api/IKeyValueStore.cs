@@ -278,6 +278,9 @@ public readonly record struct WriteOperation(
 
     /// <summary>What an increment adds.</summary>
     internal long Amount { get; init; }
+
+    /// <summary>Null unless the write is an increment with bounds.</summary>
+    internal CounterBounds? Bounds { get; init; }
 }
 
 /// <summary>The result of a compare-and-set.</summary>

@@ -83,6 +83,23 @@ public static class KeyValueStoreExtensions
         return store.ScanAsync(range.Start, range.End, options, cancellationToken);
     }
 
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, at most once, unless the sum would pass a bound. Such a refusal is
+    /// a result, and changes nothing. A missing key counts as 0.
+    /// </summary>
+    /// <param name="min">The least sum that is allowed; null for no such bound.</param>
+    /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>
+    /// <param name="timeToLive">Applies only if the increment creates the key.</param>
+    /// <exception cref="CounterException">The value is no such integer, or would overflow on a side that has no bound;
+    /// nothing was changed.</exception>
+    /// <exception cref="UpgradeNeededException">The cluster cannot use the formats of 0.8.0 yet.</exception>
+    public static async Task<CounterResult> IncrementWithinAsync(this IKeyValueStore store, StoreBytes key, long by,
+        long? min = null, long? max = null, TimeSpan? timeToLive = null, CancellationToken cancellationToken = default)
+    {
+        StoreTransaction increment = store.Transaction().IncrementWithin(key, by, min, max, timeToLive);
+        return (await increment.CommitAsync(cancellationToken)).ToCounter();
+    }
+
     /// <summary>Gives a key a new time to live and a new version, and keeps its value.</summary>
     /// <param name="timeToLive">Null if the key should never expire.</param>
     /// <returns>False if the key is missing.</returns>

@@ -115,6 +115,24 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
             TimeToLive = Checked(timeToLive),
         });
 
+    /// <summary>
+    /// Adds to the decimal integer that a key holds, and requires that the sum lies within bounds. Otherwise the
+    /// transaction writes nothing, and its conflict has the <see cref="TransactionConflict.Counter"/> that was found.
+    /// </summary>
+    /// <param name="min">The least sum that is allowed; null for no such bound.</param>
+    /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>
+    /// <param name="timeToLive">Applies only if the increment creates the key. A missing key counts as 0.</param>
+    /// <remarks>The commit throws <see cref="UpgradeNeededException"/> while a silo is older than 0.8.0.</remarks>
+    public StoreTransaction IncrementWithin(StoreBytes key, long by, long? min = null, long? max = null,
+        TimeSpan? timeToLive = null, ColumnFamily family = ColumnFamily.Default) =>
+        AddCopy(new WriteOperation(key.Required, ReadOnlyMemory<byte>.Empty, family)
+        {
+            Derivation = Derivation.Increment,
+            Amount = by,
+            Bounds = CounterBounds.Of(min, max),
+            TimeToLive = Checked(timeToLive),
+        });
+
     /// <summary>Gives a key a new time to live and a new version, and keeps its value. A missing key stays missing.</summary>
     /// <param name="timeToLive">Null if the key should never expire.</param>
     public StoreTransaction Renew(StoreBytes key, TimeSpan? timeToLive, ColumnFamily family = ColumnFamily.Default) =>

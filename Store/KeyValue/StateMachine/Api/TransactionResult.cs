@@ -13,14 +13,31 @@ public sealed record TransactionResult(TransactionConflict? Conflict, IReadOnlyL
 
     /// <summary>The new value of each increment, in order; empty if nothing was written.</summary>
     public IReadOnlyList<long> Counters { get; init; } = [];
+
+    /// <summary>The remaining time to live after each increment with bounds, in order.</summary>
+    internal IReadOnlyList<TimeSpan?> TimesLeft { get; init; } = [];
+
+    /// <summary>The result of a transaction whose only increment has bounds, and whose other conditions hold.</summary>
+    internal CounterResult ToCounter() => Conflict?.Counter ?? new(Applied: true, Counters[0], TimesLeft[0]);
 }
 
 /// <summary>A condition that did not hold.</summary>
 /// <param name="Condition">The condition's index, in the order of the transaction's reads and requirements. If ranges
-/// that overlap or touch had to be joined to fit the limits, it is the index of the first of them.</param>
+/// that overlap or touch had to be joined to fit the limits, it is the index of the first of them. The bounds of an
+/// increment are checked last, and their index is the number of conditions plus the index of the write.</param>
 /// <param name="Key">For a range, the start of a part that has changed.</param>
 /// <param name="Version">The version that the key had; 0 if the key was missing, and for a range.</param>
-public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version);
+public sealed record TransactionConflict(int Condition, ReadOnlyMemory<byte> Key, long Version)
+{
+    /// <summary>What an increment found if it would have passed its bounds; null for any other condition.</summary>
+    public CounterResult? Counter { get; init; }
+}
+
+/// <summary>The result of an increment with bounds.</summary>
+/// <param name="Applied">False if the sum would have passed a bound, so that nothing was changed.</param>
+/// <param name="Value">The new value if the increment was applied, and otherwise the present one.</param>
+/// <param name="TimeLeft">How much longer the key lives; null if it never expires, or is missing.</param>
+public readonly record struct CounterResult(bool Applied, long Value, TimeSpan? TimeLeft);
 
 /// <summary>The result of a conditional write.</summary>
 /// <param name="Version">

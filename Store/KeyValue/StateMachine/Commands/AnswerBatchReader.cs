@@ -100,7 +100,8 @@ internal ref struct AnswerBatchReader
         if (!_reader.TryByte(out byte status)) return false;
         Status = (AnswerStatus)status;
         _content = default;
-        HasValue = Status is AnswerStatus.Value or AnswerStatus.Row or AnswerStatus.Computed;
+        HasValue = Status is AnswerStatus.Value or AnswerStatus.Row or AnswerStatus.Computed
+            or AnswerStatus.OutOfBounds;
         switch (Status)
         {
             case AnswerStatus.Value:
@@ -120,6 +121,9 @@ internal ref struct AnswerBatchReader
                 return TryReadVersion() && _reader.TryBlock(out _content) && WriteResults.IsWellFormed(_content);
             case AnswerStatus.Conflict:
                 return TryReadVersion() && _reader.TryPositive(out _detail) && _detail <= int.MaxValue;
+            case AnswerStatus.OutOfBounds:
+                return TryReadVersion() && _reader.TryPositive(out _detail) && _detail <= int.MaxValue
+                    && _reader.TryBlock(out _content) && _content.Length == WriteResults.BoundedBytes;
             case AnswerStatus.Counted:
                 // Without a row before the next key, the caller might ask for the same range for ever.
                 return TryReadVersion() && _reader.TryBlock(out _content) && (_content.IsEmpty || _number > 0);

@@ -93,11 +93,13 @@ internal sealed class AnswerBatchWriter
         Count++;
     }
 
-    /// <summary>Adds <see cref="AnswerStatus.Conflict"/>.</summary>
-    internal void AddConflict(FoundVersion found)
+    /// <summary>Adds <see cref="AnswerStatus.Conflict"/>, or <see cref="AnswerStatus.OutOfBounds"/>.</summary>
+    /// <param name="counter">The <see cref="WriteResults"/> of an increment that would pass its bounds.</param>
+    internal void AddConflict(FoundVersion found, ReadOnlySpan<byte> counter = default)
     {
-        _buffer.Byte((byte)AnswerStatus.Conflict);
+        _buffer.Byte((byte)(counter.IsEmpty ? AnswerStatus.Conflict : AnswerStatus.OutOfBounds));
         Add(found);
+        if (!counter.IsEmpty) _buffer.Block(counter);
     }
 
     /// <summary>Adds <see cref="AnswerStatus.Row"/>.</summary>

@@ -108,4 +108,10 @@ internal enum AnswerStatus : byte
 
     /// <summary>Like <see cref="Committed"/>, and also carries the results of increments and renewals.</summary>
     Computed = 25,
+
+    /// <summary>
+    /// Like <see cref="Conflict"/>, for an increment that would pass its bounds. It also carries the counter's value
+    /// and time to live, as <see cref="WriteResults"/>.
+    /// </summary>
+    OutOfBounds = 26,
 }

@@ -18,6 +18,11 @@ internal static partial class Operation
     /// <summary>Marks an increment that gives a new row a time to live.</summary>
     internal const byte ExpiringIncrement = Derived + 4;
 
+    /// <summary>
+    /// Marks an increment whose amount is followed by its minimum, its maximum, and the time to live of a new row or 0.
+    /// </summary>
+    internal const byte BoundedIncrement = Derived + 5;
+
     /// <summary>Marks a put with a time to live inside a transaction.</summary>
     internal const byte PutForTime = 0x80 | (byte)OperationKind.Put;
 
@@ -125,6 +130,7 @@ internal static partial class Operation
     {
         TimeSpan? timeToLive = write.Value is null ? null : write.TimeToLive;
         buffer.Byte(write.Value is null ? (byte)OperationKind.Delete
+            : write.Bounds is not null ? BoundedIncrement
             : write.Derivation == Derivation.Increment && timeToLive is not null ? ExpiringIncrement
             : write.Derivation != Derivation.None ? (byte)(Derived + (byte)write.Derivation)
             : write.Enqueues ? (byte)OperationKind.Enqueue
@@ -134,6 +140,12 @@ internal static partial class Operation
         if (write.Derivation == Derivation.Increment) buffer.UInt64((ulong)write.Amount);
         else if (write.Derivation == Derivation.Renew) timeToLive ??= TimeSpan.Zero;
         else if (write.Value is { } value) buffer.Block(value.Span);
+        if (write.Bounds is { } bounds)
+        {
+            buffer.UInt64((ulong)bounds.Min);
+            buffer.UInt64((ulong)bounds.Max);
+            timeToLive ??= TimeSpan.Zero;
+        }
         // Round up to whole milliseconds, so that no row expires early.
         if (timeToLive is { } time) buffer.Varint((ulong)Math.Ceiling(time.TotalMilliseconds));
     }

@@ -1,6 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>One answer, copied out of a reply. Computed becomes Committed with content.</summary>
+/// <summary>
+/// One answer, copied out of a reply. Computed becomes Committed with content, and OutOfBounds Conflict with content.
+/// </summary>
 /// <param name="Version">Set for Committed, Conflict, Row and Aborted. For Counted it holds the rows.</param>
 internal readonly record struct OperationAnswer(
     AnswerStatus Status, byte[]? Content = null, SessionId Session = default, KeyValueEntry[]? Page = null,
@@ -31,6 +33,8 @@ internal readonly record struct OperationAnswer(
                 AnswerStatus.Counted =>
                     new OperationAnswer(reader.Status, reader.NextKey.ToArray(), Version: new(reader.CountedRows)),
                 AnswerStatus.Computed => new OperationAnswer(AnswerStatus.Committed, reader.Value.ToArray(), Version: reader.Version),
+                AnswerStatus.OutOfBounds =>
+                    new OperationAnswer(AnswerStatus.Conflict, reader.Value.ToArray(), Version: reader.Version),
                 AnswerStatus.Row => new OperationAnswer(reader.Status, reader.Value.ToArray(), Version: reader.Version),
                 _ => new OperationAnswer(reader.Status, reader.HasValue ? reader.Value.ToArray() : null),
             };

@@ -55,8 +55,10 @@ internal ref partial struct ParsedOperation
             operation.HasPatch |= write.IsPatch;
             operation.HasTimeToLive |= write.TimeToLiveMilliseconds > 0;
             if (write.Derivation != Derivation.None) operation.DerivedCount++;
+            if (write.HasBounds) operation.BoundedCount++;
             operation._contentLevel = Math.Max(operation._contentLevel,
-                write.Derivation != Derivation.None ? Operation.LevelOf(write.Derivation,
+                write.HasBounds ? FeatureLevel.BoundedIncrements
+                : write.Derivation != Derivation.None ? Operation.LevelOf(write.Derivation,
                     write.TimeToLiveMilliseconds > 0)
                 : write.IsPatch ? FeatureLevel.Patches
                 : write.Kind == OperationKind.Enqueue ? FeatureLevel.EnqueueInTransaction : 0);

@@ -47,6 +47,9 @@ internal ref partial struct ParsedOperation
     /// <summary>How many writes have a <see cref="Derivation"/>.</summary>
     public int DerivedCount;
 
+    /// <summary>How many of those writes are increments with bounds.</summary>
+    public int BoundedCount;
+
     private ReadOnlySpan<byte> _conditions;
     private StoreLimits _limits;
     private int _contentLevel;

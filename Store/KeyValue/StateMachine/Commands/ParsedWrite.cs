@@ -18,6 +18,10 @@ internal ref struct ParsedWrite : IParsedItem
     /// <summary>What an increment adds.</summary>
     public long Amount;
 
+    /// <summary>Whether the write is an increment whose sum must lie within the two bounds.</summary>
+    public bool HasBounds;
+    public long Min, Max;
+
     /// <summary>All bytes of this write.</summary>
     public ReadOnlySpan<byte> Encoded;
 
@@ -40,9 +44,10 @@ internal ref struct ParsedWrite : IParsedItem
     {
         Kind = mark is (byte)OperationKind.Delete or (byte)OperationKind.Enqueue ? (OperationKind)mark : OperationKind.Put;
         if (Kind != OperationKind.Put) return true;
-        if (mark is > Operation.Derived and <= Operation.ExpiringIncrement)
+        if (mark is > Operation.Derived and <= Operation.BoundedIncrement)
         {
-            Derivation = mark == Operation.ExpiringIncrement
+            HasBounds = mark == Operation.BoundedIncrement;
+            Derivation = mark >= Operation.ExpiringIncrement
                 ? Derivation.Increment
                 : (Derivation)(mark - Operation.Derived);
             return true;
@@ -65,12 +70,18 @@ internal ref struct ParsedWrite : IParsedItem
             read = reader.TryUInt64(out ulong amount);
             Amount = (long)amount;
         }
-        if (Derivation == Derivation.Renew || mark == Operation.ExpiringIncrement
+        if (HasBounds)
+        {
+            read &= reader.TryUInt64(out ulong min) & reader.TryUInt64(out ulong max);
+            (Min, Max) = ((long)min, (long)max);
+            read &= Min <= Max;
+        }
+        if (Derivation == Derivation.Renew || mark == Operation.ExpiringIncrement || HasBounds
             || (mark & ~Operation.Patched) == Operation.PutForTime)
         {
             read &= reader.TryPositive(out TimeToLiveMilliseconds)
                 && TimeToLiveMilliseconds <= FoundVersion.MaxMilliseconds
-                && (TimeToLiveMilliseconds > 0 || Derivation == Derivation.Renew);
+                && (TimeToLiveMilliseconds > 0 || Derivation == Derivation.Renew || HasBounds);
         }
         return read ? AnswerStatus.Ok : AnswerStatus.Malformed;
     }

@@ -1,3 +1,5 @@
+using Orleans.Raft.Core;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The conditions and writes of a transaction, or the part of them that lies in one group.</summary>
@@ -35,12 +37,25 @@ internal sealed class TransactionContent
                 IsPatch = item.IsPatch,
                 Derivation = item.Derivation,
                 Amount = item.Amount,
+                Bounds = item.HasBounds ? new CounterBounds(item.Min, item.Max) : null,
             });
         }
         return content;
 
         ReadOnlyMemory<byte> Slice(ReadOnlySpan<byte> part) =>
             operation.AsSpan().Overlaps(part, out int start) ? operation.AsMemory(start, part.Length) : default;
+    }
+
+    /// <summary>The condition or the bounds that a group's answer to this content reports as failed.</summary>
+    public TransactionConflict ConflictOf(in OperationAnswer conflict)
+    {
+        (int place, long version) = (conflict.Version.Condition, conflict.Version.Version);
+        int write = place - Conditions.Count;
+        Invariant.Require(conflict.Content is null ? write < 0 : write >= 0 && write < Writes.Count,
+            $"the group reported that the condition at index {place} failed, but it got {Conditions.Count} conditions");
+        return conflict.Content is { } counter
+            ? new TransactionConflict(place, Writes[write].Key, version) { Counter = WriteResults.ReadRefused(counter) }
+            : new TransactionConflict(place, Conditions[place].Key, version);
     }
 
     /// <summary>The conditions and writes whose keys a group owns. Ranges are cut to the group.</summary>

@@ -51,6 +51,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Control messages as records with named members.</summary>
     public const int NamedMessages = Release080;
 
+    /// <summary>Increments with a minimum and a maximum.</summary>
+    public const int BoundedIncrements = Release080;
+
     /// <summary>
     /// The level of the previous release, which clients and providers take for granted. A cluster rises to it as soon
     /// as no running node is older. A higher level waits, so that the upgrade can be rolled back.

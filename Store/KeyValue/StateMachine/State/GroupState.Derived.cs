@@ -10,7 +10,8 @@ internal sealed partial class GroupState
 {
     private Outcome WriteDerived(in ParsedOperation transaction, ReadOnlySpan<byte> bytes, long answerRoomBytes)
     {
-        long checkedBytes = Transactions.CheckedBytes, resultBytes = (long)transaction.DerivedCount * WriteResults.ResultBytes;
+        long checkedBytes = Transactions.CheckedBytes;
+        long resultBytes = ((long)transaction.DerivedCount + transaction.BoundedCount) * WriteResults.ResultBytes;
         if (FindRefusal(in transaction) is { } refusal) return refusal;
         // A renewal of a few bytes copies a whole value, so the entry's size does not bound this work.
         if (checkedBytes >= MaxCheckedBytes) return AnswerStatus.Busy;
@@ -24,10 +25,10 @@ internal sealed partial class GroupState
         byte[] results = new byte[resultBytes];
         Span<byte> unused = results;
         if (isStep) plain.Bytes(bytes[..^transaction.EncodedWrites.Length]);
-        AnswerStatus status = AddPlainWrites(in transaction, plain, ref unused);
+        Outcome? failure = AddPlainWrites(in transaction, plain, ref unused);
         _written.Built += plain.Length;
-        Outcome outcome = status != AnswerStatus.Ok ? status
-            : isStep ? Write(plain.Written) : Commit(new(plain.Written, Limits), transaction.WriteCount);
+        Outcome outcome = failure
+            ?? (isStep ? Write(plain.Written) : Commit(new(plain.Written, Limits), transaction.WriteCount));
         Transactions.CheckedBytes += plain.Length;
         plain.Clear();
         Volatile.Write(ref s_spareBuffer, plain);
@@ -36,7 +37,8 @@ internal sealed partial class GroupState
             : outcome with { Value = unused.IsEmpty ? results : results[..^unused.Length] };
     }
 
-    private AnswerStatus AddPlainWrites(in ParsedOperation transaction, ByteBuffer plain, scoped ref Span<byte> results)
+    /// <returns>Why the transaction cannot be applied; null if it can.</returns>
+    private Outcome? AddPlainWrites(in ParsedOperation transaction, ByteBuffer plain, scoped ref Span<byte> results)
     {
         // A write builds on the transaction's last write of its key, which begins at this offset of the buffer.
         Dictionary<(ColumnFamily, ReadOnlyMemory<byte>), int>? offsets = transaction.WriteCount > 1 ? new(RowKeyComparer.Instance) : null;
@@ -49,14 +51,42 @@ internal sealed partial class GroupState
             else
             {
                 ParsedWrite old = offsets?.TryGetValue(key, out int last) == true ? WriteAt(plain.Written[last..]) : AsWrite(write.Family, write.Key);
+                if (write.HasBounds && PassesBounds(in write, in old, out long found))
+                    return OutOfBounds(in transaction, index, in write, found, old.TimeToLiveMilliseconds);
                 if (AddPlainWrite(in write, in old, plain, out long? counter) is not AnswerStatus.Ok and var status) return status;
                 if (counter is not null || (write.Derivation == Derivation.Renew && !old.HasValue)) WriteResults.Add(ref results, index, counter);
+                if (write.HasBounds)
+                    WriteResults.Add(ref results, index, (old.HasValue ? old : write).TimeToLiveMilliseconds);
             }
             if (plain.Length > Limits.MaxBatchBytes + Limits.MaxKeyBytes + TransactionStep.OverheadBytes) return AnswerStatus.BatchTooLarge;
             offsets?[key] = offset;
             index++;
         }
-        return AnswerStatus.Ok;
+        return null;
+    }
+
+    /// <summary>False if the value is no number, or overflows on a side without a bound. Those are errors.</summary>
+    /// <param name="found">The counter's value before the increment.</param>
+    private bool PassesBounds(in ParsedWrite increment, in ParsedWrite old, out long found)
+    {
+        if (!CounterText.TryParse(old.HasValue ? old.Value : CounterText.Missing, out found)) return false;
+        Int128 sum = Faults.Has(FaultPoint.BoundsCheckedBeforeAdding) ? found : (Int128)found + increment.Amount;
+        return (sum < increment.Min && increment.Min != long.MinValue)
+            || (sum > increment.Max && increment.Max != long.MaxValue);
+    }
+
+    /// <summary>The bounds of a write count as a condition that follows all of the transaction's conditions.</summary>
+    private Outcome OutOfBounds(
+        in ParsedOperation transaction, int index, in ParsedWrite increment, long found, long millisecondsLeft)
+    {
+        long place = index;
+        for (ParsedItems<ParsedCondition> conditions = transaction.Conditions; conditions.MoveNext();) place++;
+        byte[] counter = new byte[WriteResults.BoundedBytes];
+        Span<byte> results = counter;
+        WriteResults.Add(ref results, index, found);
+        WriteResults.Add(ref results, index, millisecondsLeft);
+        ulong version = Rows.TryGet(increment.Family, increment.Key, out _, out RowHeader row) ? VersionOf(row) : 0;
+        return new Outcome(AnswerStatus.Conflict, counter, new FoundVersion((long)version, place));
     }
 
     private AnswerStatus AddPlainWrite(in ParsedWrite write, in ParsedWrite old, ByteBuffer plain, out long? counter)

@@ -220,7 +220,7 @@ internal sealed partial class GroupState : IDisposable
         Transactions.HasRefused |= outcome.Status == LockedAnswer.Status;
         if (outcome.Status == AnswerStatus.WrongRange) answers.AddWrongRange(_encodedDescriptor);
         else if (outcome.Status == AnswerStatus.Committed) answers.AddCommitted(outcome.Version, outcome.Value);
-        else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version);
+        else if (outcome.Status == AnswerStatus.Conflict) answers.AddConflict(outcome.Version, outcome.Value);
         else if (outcome.Status == AnswerStatus.Aborted) answers.AddAborted(outcome.Version.Version);
         else if (outcome.Status == AnswerStatus.Counted) answers.AddCounted(outcome.Version.Version, next: []);
         else if (outcome.Status != AnswerStatus.Mismatch) answers.Add(outcome.Status);

@@ -219,7 +219,9 @@ internal sealed partial class GroupStateDecoder
         bool valid =
             isKnown && outcome.IsRecorded && offset > _lastKept && offset < (uint)_limits.SessionWindow && hasValue <= 1
             && (hasValue == 0 ? length == 0 : outcome.Status == AnswerStatus.Mismatch
-                || (outcome.Status == AnswerStatus.Committed && length > 0 && length % WriteResults.ResultBytes == 0))
+                || (outcome.Status == AnswerStatus.Committed && length > 0 && length % WriteResults.ResultBytes == 0)
+                || (outcome.Status == AnswerStatus.Conflict && length == WriteResults.BoundedBytes
+                    && _state.State.Level.Number >= FeatureLevel.BoundedIncrements))
             && length <= (uint)_limits.MaxValueBytes
             && _session!.KeptBytes + length <= _limits.SessionAnswerBytes
             && offset <= ulong.MaxValue - _session.First && detail <= int.MaxValue;

@@ -1,7 +1,8 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>The result of applying a write, before it is encoded as an answer.</summary>
-/// <param name="Value">For a mismatch, a copy of the value found. For a commit, its <see cref="WriteResults"/>, if any.</param>
+/// <param name="Value">For a mismatch, a copy of the value found. For a commit, and for an increment that would pass
+/// its bounds, the <see cref="WriteResults"/>, if any.</param>
 /// <param name="Version">The version in a transaction's answer, or the number of rows of a range delete.</param>
 internal readonly record struct Outcome(AnswerStatus Status, byte[]? Value = null, FoundVersion Version = default)
 {
