@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Grains.Interfaces;
@@ -5,8 +6,6 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <content>Transactions that read. They follow the same <see cref="TransactionRules"/> as the store's.</content>
 public static partial class KvGrainExtensions
 {
-    private const int MaxAttempts = 100;
-
     /// <summary>
     /// Reads a whole range, and lets a transaction commit only if no key in it is added, changed or removed meanwhile.
     /// <c>Transact</c> then runs its callback again. The rows include the writes that the transaction has so far.
@@ -30,74 +29,91 @@ public static partial class KvGrainExtensions
 
     /// <summary>
     /// Reads keys, computes and writes in one atomic step. If one of the keys changes meanwhile, nothing is written and
-    /// the work runs again.
+    /// the work runs again. This client's calls that contend for one key take turns.
     /// </summary>
     /// <param name="keys">The keys to read, in the default column family.</param>
     /// <param name="work">Gets their values, null for a missing key, and adds its writes to the transaction. It does
     /// not commit, and should have no other effects.</param>
+    /// <param name="cancellationToken">Ends the call. A commit that was already sent may still be applied.</param>
     /// <returns>The result has a conflict only if the work has added the same condition in two attempts in a row, and
     /// that condition has failed both times.</returns>
-    /// <exception cref="KvGrainException">Code <c>Conflict</c>: the keys changed in each of 100 attempts.</exception>
-    public static Task<KvTransactionResult> Transact(
-        this IKvGrain grain, byte[][] keys, Action<byte[]?[], KvTransaction> work)
+    /// <exception cref="KvGrainException">Code <c>Conflict</c>: the keys changed in each attempt until the deadline.
+    /// </exception>
+    public static Task<KvTransactionResult> Transact(this IKvGrain grain, byte[][] keys,
+        Action<byte[]?[], KvTransaction> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
         return grain.Transact(keys, (values, transaction) =>
         {
             work(values, transaction);
             return Task.CompletedTask;
-        });
+        }, cancellationToken);
     }
 
-    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction})"/>
-    public static async Task<KvTransactionResult> Transact(
-        this IKvGrain grain, byte[][] keys, Func<byte[]?[], KvTransaction, Task> work)
+    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction}, CancellationToken)"/>
+    public static async Task<KvTransactionResult> Transact(this IKvGrain grain, byte[][] keys,
+        Func<byte[]?[], KvTransaction, Task> work, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(grain);
-        ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(work);
-        keys = Array.ConvertAll(keys, key => key.AsSpan().ToArray());
-        KvCondition? failedBefore = null;
-        for (int attempt = 1; attempt <= MaxAttempts; attempt++)
+        return (await GrainTransactions.RunAsync(grain, keys, async (values, transaction) =>
         {
-            (KvTransactionResult? result, failedBefore) = await TryTransactAsync(grain, keys, work, failedBefore);
-            if (result is not null) return result;
-            // A random pause makes it less likely that competing transactions collide again.
-            await Task.Delay(Random.Shared.Next(attempt));
-        }
-        throw new KvGrainException("Conflict", TransactionRules.DescribeAllConflicted(MaxAttempts, failedBefore!.Key));
+            await work(values, transaction);
+            return true;
+        }, cancellationToken)).Commit;
     }
 
-    /// <param name="failedBefore">The condition that has ended the previous attempt.</param>
-    /// <returns>The final result, or else the condition whose failure makes the work run again.</returns>
-    private static async Task<(KvTransactionResult? Result, KvCondition? Failed)> TryTransactAsync(
-        IKvGrain grain, byte[][] keys, Func<byte[]?[], KvTransaction, Task> work, KvCondition? failedBefore)
+    // The low priorities keep `[]` from becoming ambiguous, and keep the commit's result for a callback such as
+    // `(values, transaction) => transaction.Put(...)`, whose value nobody wants.
+
+    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction}, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public static Task<KvTransactionResult> Transact(this IKvGrain grain, IEnumerable<string> keys,
+        Action<byte[]?[], KvTransaction> work, CancellationToken cancellationToken = default) =>
+        grain.Transact(Encode(keys), work, cancellationToken);
+
+    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction}, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)]
+    public static Task<KvTransactionResult> Transact(this IKvGrain grain, IEnumerable<string> keys,
+        Func<byte[]?[], KvTransaction, Task> work, CancellationToken cancellationToken = default) =>
+        grain.Transact(Encode(keys), work, cancellationToken);
+
+    /// <inheritdoc cref="Transact(IKvGrain, byte[][], Action{byte[][], KvTransaction}, CancellationToken)"/>
+    /// <returns>The value of the run whose transaction has committed.</returns>
+    /// <exception cref="KvGrainException">Code <c>Conflict</c>: the keys changed in each attempt until the deadline,
+    /// or the same condition of the work's own has failed in two attempts in a row.</exception>
+    [OverloadResolutionPriority(-2)]
+    public static Task<T> Transact<T>(this IKvGrain grain, byte[][] keys,
+        Func<byte[]?[], KvTransaction, T> work, CancellationToken cancellationToken = default)
     {
-        KvVersionedValue?[] rows = await grain.ReadMany(keys);
-        var transaction = new KvTransaction { IsOfCallback = true };
-        for (int i = 0; i < keys.Length; i++) transaction.RequireRead(keys[i], rows[i]?.Version ?? 0);
-        try
-        {
-            await work(Array.ConvertAll(rows, row => row?.Value), transaction);
-        }
-        catch (Exception failure)
-        {
-            KvTransaction reads = transaction.WithoutWrites();
-            if (TransactionRules.MayComeFromMixedReads(failure, (failure as KvGrainException)?.Code,
-                    reads.Conditions.Count, hasRanges: reads.Conditions.Any(condition => condition.Stamp is not null))
-                && FindOutdated(await grain.Commit(reads)) is { } outdated) return (null, outdated);
-            throw;
-        }
-        if (transaction.Conditions.Count + transaction.Writes.Count == 0) return (new(null, []), null);
-        transaction.IsOfCallback = false;
-        KvTransactionResult result = await grain.Commit(transaction);
-        return FindOutdated(result) is { } failed ? (null, failed) : (result, null);
-
-        // The work may have derived its own condition from a read. Only if it asks for the same again does it mean it.
-        KvCondition? FindOutdated(KvTransactionResult found) =>
-            found.Conflict is { } conflict && transaction.Conditions[conflict.Condition] is var condition
-            && (condition.IsRead || failedBefore?.AsksTheSameAs(condition) != true)
-                ? condition
-                : null;
+        ArgumentNullException.ThrowIfNull(work);
+        return grain.Transact<T>(
+            keys, (values, transaction) => Task.FromResult(work(values, transaction)), cancellationToken);
     }
+
+    /// <inheritdoc cref="Transact{T}(IKvGrain, byte[][], Func{byte[][], KvTransaction, T}, CancellationToken)"/>
+    [OverloadResolutionPriority(-2)]
+    public static async Task<T> Transact<T>(this IKvGrain grain, byte[][] keys,
+        Func<byte[]?[], KvTransaction, Task<T>> work, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        (KvTransactionResult commit, T value) = await GrainTransactions.RunAsync(grain, keys, work, cancellationToken);
+        return commit.Conflict is { } conflict
+            ? throw new KvGrainException(
+                KvErrorCodes.Conflict, TransactionRules.DescribeFailedDemand(conflict.Key, conflict.Counter?.Value))
+            : value;
+    }
+
+    /// <inheritdoc cref="Transact{T}(IKvGrain, byte[][], Func{byte[][], KvTransaction, T}, CancellationToken)"/>
+    [OverloadResolutionPriority(-3)]
+    public static Task<T> Transact<T>(this IKvGrain grain, IEnumerable<string> keys,
+        Func<byte[]?[], KvTransaction, T> work, CancellationToken cancellationToken = default) =>
+        grain.Transact<T>(Encode(keys), work, cancellationToken);
+
+    /// <inheritdoc cref="Transact{T}(IKvGrain, byte[][], Func{byte[][], KvTransaction, T}, CancellationToken)"/>
+    [OverloadResolutionPriority(-3)]
+    public static Task<T> Transact<T>(this IKvGrain grain, IEnumerable<string> keys,
+        Func<byte[]?[], KvTransaction, Task<T>> work, CancellationToken cancellationToken = default) =>
+        grain.Transact<T>(Encode(keys), work, cancellationToken);
+
+    private static byte[][] Encode(IEnumerable<string> keys) => [.. keys.Select(key => ((KvBytes)key).Required)];
 }

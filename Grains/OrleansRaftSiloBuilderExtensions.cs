@@ -55,6 +55,8 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SiloStore>().AddSingleton<GatewayIsolation>();
         services.AddSingleton<CallFilters>().AddSingleton<IGrainPropertiesProvider>(new CallFilters.Announcer(services));
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
+        services.AddSingleton(s =>
+            new Interfaces.TransactTimeout(s.GetRequiredService<SiloStore>().Client.Options.BoundedTimeout));
         services.AddSingleton<AuditLog>().AddSingleton<GatewayClients>().AddSingleton(s =>
             new AdministrationAudit(s.GetRequiredService<AuditLog>(), s.GetRequiredService<GatewayClients>(),
                 TimeProvider.System));

@@ -21,6 +21,9 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
     public static GrainReference Create(GrainReferenceShared shared, IdSpan key, Func<IKvGrain?> findBatched) =>
         new Reference(shared, key) { FindBatched = findBatched };
 
+    /// <summary>The services of the client or silo that has made a reference; null for any other object.</summary>
+    public static IServiceProvider? ServicesOf(IKvGrain grain) => (grain as Reference)?.Services;
+
     /// <summary>Of two proxies for an interface, Orleans uses the one that was added later.</summary>
     protected override void ConfigureInner(TypeManifestOptions options)
     {
@@ -55,6 +58,8 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
     {
         private readonly IServiceProvider _services = shared.ServiceProvider;
         private bool? _leavesContext;
+
+        public IServiceProvider Services => _services;
 
         public IKvGrain Generated { get; } = new GeneratedProxy(shared, key);
 

@@ -53,7 +53,8 @@ public sealed record KvCondition
     public void Deconstruct(out byte[] Key, out long? Version, out byte[]? Value, out KvFamily Family) =>
         (Key, Version, Value, Family) = (this.Key, this.Version, this.Value, this.Family);
 
-    internal bool AsksTheSameAs(KvCondition other) =>
-        (Version, SentFamily, Stamp) == (other.Version, other.SentFamily, other.Stamp)
-        && SentKey.AsSpan().SequenceEqual(other.SentKey) && Value.AsSpan().SequenceEqual(other.Value);
+    internal Premise AsPremise() => new(Key, Range is { } range ? range.End.AsMemory() : default(ReadOnlyMemory<byte>?))
+    {
+        Demand = IsRead ? null : $"{SentFamily} {Version} {Stamp} {Convert.ToBase64String(Value ?? [])}",
+    };
 }

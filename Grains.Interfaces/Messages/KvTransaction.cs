@@ -32,6 +32,9 @@ public sealed class KvTransaction
     internal bool HasEmptyKey => _writes.Exists(static write => write.Key is [])
         || _conditions.Exists(static condition => condition is { Stamp: null, SentKey: [] });
 
+    private IEnumerable<ReadOnlyMemory<byte>> WrittenKeys =>
+        _writes.Select(static write => new ReadOnlyMemory<byte>(write.Key));
+
     /// <summary>Requires that a key still has the given version.</summary>
     /// <param name="version">0 if the key must be missing.</param>
     public KvTransaction RequireVersion(byte[] key, long version, KvFamily family = KvFamily.Default) =>
@@ -121,6 +124,25 @@ public sealed class KvTransaction
         {
             return [.. _writes.Where(write => write.Family == KvFamily.Default
                 && TransactionRules.IsWithin(write.Key, range.Start, range.End)).Select(write => write.AsOwn())];
+        }
+    }
+
+    /// <inheritdoc cref="TransactionCall.Yields"/>
+    internal bool Yields(TransactionCall call)
+    {
+        lock (_conditions) return call.Yields(_conditions.Select(static one => one.AsPremise()), WrittenKeys);
+    }
+
+    /// <inheritdoc cref="TransactionCall.RunsAgainAfter"/>
+    internal bool RunsAgainAfter(KvConflict conflict, TransactionCall call)
+    {
+        lock (_conditions)
+        {
+            if (conflict.Counter is null)
+                return call.RunsAgainAfter(_conditions[conflict.Condition].AsPremise(), WrittenKeys);
+            KvTransactionWrite write = _writes[conflict.Condition - _conditions.Count];
+            return call.RunsAgainAfter(
+                new Premise(write.Key) { Demand = $"{write.Amount} {write.Min} {write.Max}" }, WrittenKeys);
         }
     }
 

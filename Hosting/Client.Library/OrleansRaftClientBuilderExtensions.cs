@@ -39,6 +39,8 @@ public static class OrleansRaftClientBuilderExtensions
             provider.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value.Client,
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))));
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
+        services.AddSingleton(provider =>
+            new TransactTimeout(provider.GetRequiredService<KvClient>().Options.BoundedTimeout));
         services.AddSingleton<IGrainStates>(provider => new GrainStates(
             new RemoteStateCalls(provider.GetRequiredService<IGrainFactory>()),
             provider.GetRequiredService<IGrainFactory>()));

@@ -88,12 +88,13 @@ public abstract class FakeStore(IKeyValueStore? inner = null) : IKeyValueStore
     public async Task<T> TransactAsync<T>(
         Func<StoreTransaction, Task<T>> work, CancellationToken cancellationToken = default)
     {
+        var call = new TransactionCall(lines: null);
         for (int attempt = 1; ; attempt++)
         {
-            (TransactionConflict? conflict, T result) =
-                await StoreTransaction.TryWorkAsync(this, work, cancellationToken);
-            if (conflict is null) return result;
-            if (attempt == MaxAttempts) throw StoreTransaction.AllConflicted(attempt, conflict);
+            cancellationToken.ThrowIfCancellationRequested();
+            T result = await StoreTransaction.TryWorkAsync(this, work, call, cancellationToken);
+            if (call.TakeLoss() is not { } loss) return result;
+            if (attempt == MaxAttempts) throw new ConflictException($"All {attempt} attempts conflicted: {loss}.");
         }
     }
 }

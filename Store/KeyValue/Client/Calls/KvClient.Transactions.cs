@@ -8,8 +8,11 @@ public sealed partial class KvClient
     private static readonly TimeSpan FinishTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TransactionFinisher _finisher;
+    private TransactionLoop? _callbacks;
 
     internal TransactionCoordinator Coordinator { get; }
+
+    private TransactionLoop Callbacks => _callbacks ?? LazyInitializer.EnsureInitialized(ref _callbacks, CreateLoop);
 
     /// <summary>
     /// Waits, for a second at most, until this client's answered transactions have unlocked their keys. A host calls it
@@ -42,17 +45,14 @@ public sealed partial class KvClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        TimeSpan deadline = NextDeadline();
-        for (int conflicts = 0; ; conflicts++)
-        {
-            (TransactionConflict? conflict, T result) =
-                await StoreTransaction.TryWorkAsync(this, work, cancellationToken);
-            if (conflict is null) return result;
-            if (Now >= deadline) throw StoreTransaction.AllConflicted(conflicts + 1, conflict);
-            // Retry the first conflict at once, since lasting contention is rare.
-            if (conflicts > 0) await BackOffAsync(conflicts, deadline);
-        }
+        return await Callbacks.RunAsync(
+            call => StoreTransaction.TryWorkAsync(this, work, call, cancellationToken), cancellationToken);
     }
+
+    private TransactionLoop CreateLoop() => new(_time, Options.BoundedTimeout, () =>
+    {
+        lock (_lock) return _random.NextUnit();
+    }, static (_, message) => new ConflictException(message));
 
     private Task<TransactionResult> CommitCoreAsync(StoreTransaction transaction, CancellationToken token) =>
         transaction.JoinConditions() is { } joined

@@ -166,7 +166,8 @@ public partial interface IKeyValueStore
 
     /// <summary>
     /// Runs an atomic read-modify-write. If a key that <paramref name="work"/> read has changed by the time of the
-    /// commit, nothing is written, and the delegate runs again on a new transaction.
+    /// commit, nothing is written, and the delegate runs again on a new transaction. This client's delegates that
+    /// contend for one key take turns, and a call's timeout begins anew whenever one before it has committed.
     /// </summary>
     /// <param name="work">
     /// Reads and writes through the given transaction, and need not commit it. It may run several times. Its calls on
@@ -175,7 +176,8 @@ public partial interface IKeyValueStore
     /// </param>
     /// <returns>The result of the run whose writes were applied.</returns>
     /// <exception cref="ConflictException">
-    /// Every attempt conflicted with another writer; none of the transaction's writes was applied.
+    /// Every attempt until the deadline conflicted with another writer, or the same condition of the delegate's own
+    /// has failed in two attempts in a row. None of the transaction's writes was applied.
     /// </exception>
     Task<T> TransactAsync<T>(Func<StoreTransaction, Task<T>> work, CancellationToken cancellationToken = default);
 

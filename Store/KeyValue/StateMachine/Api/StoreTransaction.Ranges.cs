@@ -59,6 +59,7 @@ public sealed partial class StoreTransaction
             : null;
         bool isSame = rows is not null
             && JoinedRanges.Describe(given.Range, rows).Digest.Span.SequenceEqual(given.Digest.Span);
+        if (!isSame) NoteOldStamp(stamp);
         Require(given.Range, given.Family, isSame ? rows : null, limits);
     }
 

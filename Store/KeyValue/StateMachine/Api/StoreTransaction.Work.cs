@@ -8,12 +8,20 @@ public sealed partial class StoreTransaction
     /// <summary>The commits with writes that a callback has begun itself; null if there are none.</summary>
     private List<Task<TransactionResult>>? _commits;
 
+    /// <summary>The indexes of the conditions that a callback has added itself, apart from stamps.</summary>
+    private List<int>? _demanded;
+
+    /// <summary>The stamps that were already out of date when they were required, one after the other.</summary>
+    private string? _oldStamps;
+
+    private IEnumerable<ReadOnlyMemory<byte>> WrittenKeys => _writes.Select(static write => write.Key);
+
     /// <summary>Runs work on a new transaction, and commits it unless the work has done so.</summary>
-    /// <returns>A conflict if something that the work read has changed, so that it must run again.</returns>
-    internal static async Task<(TransactionConflict? Conflict, T Result)> TryWorkAsync<T>(
-        IKeyValueStore store, Func<StoreTransaction, Task<T>> work, CancellationToken token)
+    /// <param name="call">Learns if the work must run again. The result then means nothing.</param>
+    /// <exception cref="ConflictException">A condition that the work has added itself does not hold.</exception>
+    internal static async Task<T> TryWorkAsync<T>(
+        IKeyValueStore store, Func<StoreTransaction, Task<T>> work, TransactionCall call, CancellationToken token)
     {
-        token.ThrowIfCancellationRequested();
         var transaction = new StoreTransaction(store) { _isOfCallback = true };
         T result;
         try
@@ -26,17 +34,20 @@ public sealed partial class StoreTransaction
             // The store's other exceptions promise that nothing was written.
             if (isCommitted && failure is KeyValueException)
                 throw new OutcomeUnknownException($"The callback has committed its transaction, and then failed: {failure.Message}", failure);
-            if (isCommitted || await transaction.FindMixedReadAsync(failure, token) is not { } outdated) throw;
-            return (outdated, default!);
+            if (isCommitted || await transaction.FindMixedReadAsync(failure, token) is not { } outdated
+                || !transaction.RunsAgainAfter(outdated, call)) throw;
+            return default!;
         }
         bool isEmpty = transaction._conditions.Count + transaction._writes.Count == 0;
-        if (isEmpty || await transaction.IsCommittedAsync()) return (null, result);
+        if (isEmpty || await transaction.IsCommittedAsync() || (call.MayYield && transaction.Yields(call)))
+            return result;
         transaction._isOfCallback = false;
-        return ((await transaction.CommitAsync(token)).Conflict, result);
+        return (await transaction.CommitAsync(token)).Conflict is { } conflict
+            && !transaction.RunsAgainAfter(conflict, call)
+            ? throw new ConflictException(
+                TransactionRules.DescribeFailedDemand(conflict.Key.Span, conflict.Counter?.Value))
+            : result;
     }
-
-    internal static ConflictException AllConflicted(int attempts, TransactionConflict last) =>
-        new(TransactionRules.DescribeAllConflicted(attempts, last.Key.Span));
 
     /// <summary>Remembers a commit that a callback has begun, so that its writes are not applied again.</summary>
     internal Task<TransactionResult> Track(Task<TransactionResult> commit)
@@ -86,5 +97,39 @@ public sealed partial class StoreTransaction
         return TransactionRules.MayComeFromMixedReads(failure, code, reads._conditions.Count, _ranges is not null)
             ? (await reads.CommitAsync(token)).Conflict
             : null;
+    }
+
+    private void NoteOldStamp(string stamp)
+    {
+        lock (_lock) _oldStamps += stamp;
+    }
+
+    private bool Yields(TransactionCall call)
+    {
+        lock (_lock) return call.Yields(Enumerable.Range(0, _conditions.Count).Select(PremiseAt), WrittenKeys);
+    }
+
+    private bool RunsAgainAfter(TransactionConflict conflict, TransactionCall call)
+    {
+        lock (_lock)
+        {
+            if (conflict.Counter is null) return call.RunsAgainAfter(PremiseAt(conflict.Condition), WrittenKeys);
+            WriteOperation increment = _writes[conflict.Condition - _conditions.Count];
+            return call.RunsAgainAfter(
+                new Premise(increment.Key) { Demand = $"{increment.Amount} {increment.Bounds}" }, WrittenKeys);
+        }
+    }
+
+    private Premise PremiseAt(int index)
+    {
+        TransactionCondition condition = _conditions[index];
+        if (condition.Range is { } range)
+            return new Premise(condition.Key, range.End) { Demand = range.Rows is null ? _oldStamps : null };
+        return new Premise(condition.Key)
+        {
+            Demand = _demanded?.BinarySearch(index) >= 0
+                ? $"{condition.Family} {condition.Version} {Convert.ToBase64String(condition.Value.Span)}"
+                : null,
+        };
     }
 }

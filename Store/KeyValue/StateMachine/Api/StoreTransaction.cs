@@ -194,7 +194,11 @@ public sealed partial class StoreTransaction(IKeyValueStore store)
     /// <summary>Adds a condition whose buffers nobody changes any more.</summary>
     internal StoreTransaction AddCondition(in TransactionCondition condition)
     {
-        lock (_lock) _conditions.Add(condition);
+        lock (_lock)
+        {
+            if (_isOfCallback) (_demanded ??= []).Add(_conditions.Count);
+            _conditions.Add(condition);
+        }
         return this;
     }
 

@@ -66,6 +66,13 @@ internal static class TransactionRules
         + "which never conflicts. Otherwise let one grain write that key, or divide its value among several keys. "
         + "The callback's calls on the store itself are not part of the transaction.";
 
+    /// <summary>The error message for a condition of the callback that has failed twice.</summary>
+    /// <param name="counter">The value that an increment has found, if its bounds are the condition.</param>
+    public static string DescribeFailedDemand(ReadOnlySpan<byte> key, long? counter) => (counter is null
+        ? $"The callback's condition on the key or range {Quote(key.ToArray())} does not hold"
+        : $"The counter {Quote(key.ToArray())} is {counter}, and the callback's increment would pass its bounds")
+        + "; none of the transaction's writes was applied.";
+
     /// <summary>Shows a key in a message.</summary>
     public static string Quote(byte[] key) => '"' + string.Concat(key.Select(b =>
         (char)b is >= ' ' and <= '~' and not ('"' or '\\') ? $"{(char)b}" : $"\\x{b:x2}")) + '"';

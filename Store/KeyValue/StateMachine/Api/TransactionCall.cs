@@ -1,0 +1,70 @@
+namespace Orleans.Raft.KeyValue;
+
+/// <summary>A condition of a callback's transaction, as far as the <see cref="TransactionLoop"/> needs it.</summary>
+/// <param name="Key">The key, or the start of the range.</param>
+/// <param name="End">Null for one key, and empty for an open range.</param>
+internal readonly record struct Premise(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? End = null)
+{
+    /// <summary>What the callback itself has required of the key, as text; null if a read has added the condition.</summary>
+    public string? Demand { get; init; }
+
+    public bool Covers(ReadOnlyMemory<byte> key) =>
+        End is { } end ? TransactionRules.IsWithin(key.Span, Key.Span, end.Span) : key.Span.SequenceEqual(Key.Span);
+}
+
+/// <summary>Why an attempt must be repeated.</summary>
+/// <param name="IsWritten">Whether the callback has read the key and writes it, so that it competes with its like.</param>
+/// <param name="HasYielded">Whether the attempt was not committed, because other callbacks wait for the key.</param>
+internal readonly record struct Loss(ReadOnlyMemory<byte> Key, bool IsWritten, bool HasYielded = false);
+
+/// <summary>Decides for the attempts of one call whether they commit, and whether a conflict ends the call.</summary>
+/// <param name="lines">Null if the call takes no turns.</param>
+internal sealed class TransactionCall(TurnLines? lines)
+{
+    private TurnLines? _lines = lines;
+    private Premise? _failedBefore;
+    private Loss? _loss;
+
+    /// <summary>Whether <see cref="Yields"/> can be true. It is cheap, and usually false.</summary>
+    public bool MayYield => _lines is { IsEmpty: false };
+
+    /// <summary>
+    /// Whether the attempt must not commit, because it would pass the callbacks that wait for a key. A stream of new
+    /// calls would otherwise keep the line from moving.
+    /// </summary>
+    public bool Yields(IEnumerable<Premise> premises, IEnumerable<ReadOnlyMemory<byte>> writtenKeys)
+    {
+        foreach (Premise premise in premises)
+        {
+            if (premise.Demand is not null || _lines?.Has(premise.Key) != true || !writtenKeys.Any(premise.Covers))
+                continue;
+            _loss = new Loss(premise.Key, IsWritten: true, HasYielded: true);
+            return true;
+        }
+        return false;
+    }
+
+    /// <summary>
+    /// Whether the callback runs again after a condition has failed. It may have derived a condition of its own from a
+    /// read that is out of date. So such a condition is final only if the next attempt requires the same, and fails too.
+    /// </summary>
+    public bool RunsAgainAfter(Premise failed, IEnumerable<ReadOnlyMemory<byte>> writtenKeys)
+    {
+        if (failed.Demand is not null && _failedBefore is { } before && before.Demand == failed.Demand
+            && before.Key.Span.SequenceEqual(failed.Key.Span)) return false;
+        _failedBefore = failed;
+        _loss = new Loss(failed.Key, IsWritten: failed.Demand is null && writtenKeys.Any(failed.Covers));
+        return true;
+    }
+
+    /// <summary>Why the last attempt must be repeated; null if it has ended the call.</summary>
+    public Loss? TakeLoss()
+    {
+        Loss? loss = _loss;
+        _loss = null;
+        return loss;
+    }
+
+    /// <summary>A call waits in one line at most, so two calls never wait for each other.</summary>
+    public void StopYielding() => _lines = null;
+}
