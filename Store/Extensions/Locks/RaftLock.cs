@@ -99,14 +99,31 @@ public sealed class RaftLock : IDistributedLock
     /// <summary>Tries at least once, and returns the fencing token.</summary>
     private async Task<long> TakeWhenFreeAsync(LockClaim claim, CancellationToken waiting)
     {
-        while (true)
+        if (await TryTakeAsync(claim, waitsFirst: false, waiting) is { } fencingToken) return fencingToken;
+        waiting.ThrowIfCancellationRequested();
+        // Outside the caller's scheduler, so that a busy grain does not hold up the waiters behind it.
+        return await LockContext.Runtime.Start(() => LockWaiters.Of(_context.Store).InTurnAsync(_key, async () =>
+        {
+            while (true)
+            {
+                if (await TryTakeAsync(claim, waitsFirst: true, waiting) is { } token) return token;
+                waiting.ThrowIfCancellationRequested();
+            }
+        }, waiting));
+    }
+
+    /// <summary>
+    /// Tries until the store answers, and returns the fencing token; null if another caller has the lock.
+    /// </summary>
+    private async Task<long?> TryTakeAsync(LockClaim claim, bool waitsFirst, CancellationToken waiting)
+    {
+        for (; ; waitsFirst = false)
         {
             try
             {
+                if (waitsFirst) await WaitUntilFreeAsync(waiting);
                 await WaitAfterRestoreAsync(waiting);
-                if (await claim.TakeAsync() is { } fencingToken) return fencingToken;
-                waiting.ThrowIfCancellationRequested();
-                await WaitUntilFreeAsync(waiting);
+                return await claim.TakeAsync();
             }
             catch (KeyValueException failure) when (failure.IsStoreOutage() && !waiting.IsCancellationRequested)
             {

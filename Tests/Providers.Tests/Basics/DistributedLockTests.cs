@@ -37,6 +37,20 @@ public sealed class DistributedLockTests(ProviderCluster cluster)
     }
 
     [Fact]
+    public async Task A_release_wakes_one_waiter_of_a_process()
+    {
+        const int Waiters = 40;
+        int calls = 0;
+        _store.Before = _ => Task.FromResult(Interlocked.Increment(ref calls));
+        await Task.WhenAll(Enumerable.Range(0, Waiters).Select(async _ =>
+        {
+            await using RaftLockHandle held = await Locks(_store).CreateLock(_name).AcquireAsync(Deadline);
+        }));
+        // Each tries at its arrival and in its turn, and releases. If all woke, they would make hundreds of attempts.
+        Assert.InRange(calls, 2 * Waiters, 8 * Waiters);
+    }
+
+    [Fact]
     public async Task Waiting_ends_by_timeout_or_cancellation()
     {
         await using RaftLockHandle held = await Rival.AcquireAsync();
