@@ -9,7 +9,9 @@ internal sealed class LockWaitTarget : FuzzTarget
 
     public override byte[] Generate(FuzzRandom random) =>
         new LockWaitRequest(new LockTicket(new SessionId(random.Number()), (uint)random.Number()), random.OneIn(2))
-            .Encode().Batch.ToArray();
+        {
+            Times = random.OneIn(2) ? null : new LockWaitTimes((uint)random.Number(), (uint)random.Number()),
+        }.Encode().Batch.ToArray();
 
     public override Reading Read(byte[] input) =>
         new(LockWaitRequest.TryDecode(Received(input), out _));

@@ -206,6 +206,33 @@ public sealed class LockLineTests
     }
 
     [Fact]
+    public void A_question_with_times_has_the_bytes_of_0_8_0()
+    {
+        const string Sample = "83" + "01" + "02000000" + "00" + "2C010000" + "A00F0000";
+        var question = new LockWaitRequest(new LockTicket(new SessionId(1), 2)) { Times = new(300, 4000) };
+        Assert.Equal(Sample, Convert.ToHexString(question.Encode().Batch.Span));
+        Assert.True(LockWaitRequest.TryDecode(question.Encode(), out LockWaitRequest read));
+        Assert.Equal(question, read);
+    }
+
+    [Fact]
+    public void A_client_still_waits_in_the_line_of_a_leader_that_refuses_questions_with_times()
+    {
+        var connection = new WrappedConnection(_cluster.Connect());
+        connection.Handle = (_, send) =>
+            LockWaitRequest.TryDecode(connection.Requests[^1], out LockWaitRequest asked) && asked.Times is not null
+                ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed))
+                : send();
+        KvClient client = _cluster.CreateWrappedClient(_ => connection);
+        Running<TransactionResult>[] commits = [.. Enumerable.Range(0, 4).Select(number =>
+            BeginAndWait(() => client.Transaction().Put($"B{number}", "1").Increment("m").CommitAsync()))];
+        _held.Release();
+        Assert.Equal([2, 3, 4, 5], commits.Select(commit => commit.Result.Counters[0]));
+        Assert.Single(connection.Requests, request =>
+            LockWaitRequest.TryDecode(request, out LockWaitRequest asked) && asked.Times is not null);
+    }
+
+    [Fact]
     public void Only_the_leader_may_make_a_prepare_yield()
     {
         Replica leader = _cluster.ReplicaOn(_cluster.Leader());

@@ -19,12 +19,13 @@ public sealed partial class KvClient
             bool isLocked = refuser is not null && OwnsAllKeys(refuser, operation);
             string why = isLocked ? KeysLocked : RangeMoved;
             (GroupDescriptor owner, GroupDescriptor? other) = OwnersOf(operation);
-            if (isLocked) await WaitForKeysAsync(operation, from);
+            bool isInTime = true;
+            if (isLocked) isInTime = await WaitForKeysAsync(operation, from);
             else if (owner.Group == from || other is not null) await RefreshRoutesAsync(operation.Deadline);
             (owner, other) = OwnersOf(operation);
             if (other is not null) operation.End(new OperationAnswer(AnswerStatus.WrongRange, Descriptor: owner));
             // Check the deadline here: the periodic sweep only sees calls that are in a lane, and this call is not.
-            else if (Now >= EndOf(operation.Deadline)) operation.Expire(why);
+            else if (!isInTime || Now >= EndOf(operation.Deadline)) operation.Expire(why);
             else Queue.Enqueue(owner.Group, operation);
         }
 #pragma warning disable CA1031 // The caller must hear of every failure; nobody else waits for this task.
@@ -52,11 +53,30 @@ public sealed partial class KvClient
     /// <summary>
     /// A read needs no place in the line, because a key is free for a moment between any two writers.
     /// </summary>
-    private Task WaitForKeysAsync(PendingOperation operation, GroupId group) =>
-        operation.Kind == RequestKind.Write
-            ? WaitInLineAsync(group, LockTicket.Of(operation.LastSession, operation.Encoded), operation.LockWaits++,
-                operation.Deadline, () => operation.IsEnded)
-            : WaitForLockAsync(operation.LockWaits++, operation.Deadline);
+    /// <returns>False if the call would take a lock that it has no time left to use.</returns>
+    private async Task<bool> WaitForKeysAsync(PendingOperation operation, GroupId group)
+    {
+        if (operation.Kind != RequestKind.Write)
+        {
+            await WaitForLockAsync(operation.LockWaits++, operation.Deadline);
+            return true;
+        }
+        if (operation.LockWaits > 0) _attemptTime.Note(Now - operation.RetriedAt);
+        bool isPrepare = Operation.KindOf(operation.Encoded) == OperationKind.Prepare, isCalled;
+        Queue.CountInLine(1);
+        try
+        {
+            isCalled = await WaitInLineAsync(group, LockTicket.Of(operation.LastSession, operation.Encoded),
+                operation.LockWaits++, operation.Deadline, () => operation.IsEnded, takesLock: isPrepare);
+        }
+        finally
+        {
+            Queue.CountInLine(-1);
+        }
+        // A leader of 0.7.0 knows a prepare only in the session of its lane.
+        (operation.RetriedAt, operation.IsCalled) = (Now, isCalled && isPrepare && !HasOldLeader);
+        return isCalled || !isPrepare || TimeToWait(operation.Deadline) > TimeSpan.Zero;
+    }
 
     private bool OwnsAllKeys(GroupDescriptor group, PendingOperation operation)
     {

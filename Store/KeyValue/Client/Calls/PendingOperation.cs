@@ -83,6 +83,12 @@ internal sealed class PendingOperation : TaskCompletionSource<OperationAnswer>
     /// <summary>How many times the call has found its keys locked.</summary>
     public int LockWaits { get; set; }
 
+    /// <summary>When the write last stopped waiting for a lock.</summary>
+    public TimeSpan RetriedAt { get; set; }
+
+    /// <summary>Whether the leader keeps a lock free for this prepare, so that its whole line waits for it.</summary>
+    public bool IsCalled { get; set; }
+
     public bool IsEnded => Task.IsCompleted;
 
     /// <summary>

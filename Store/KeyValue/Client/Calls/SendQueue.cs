@@ -29,7 +29,7 @@ internal sealed class SendQueue : IAsyncDisposable
     private readonly ITimer _sweeper;
     private readonly Lock _lock = new();
     private readonly Dictionary<(GroupId Group, RequestKind Kind, bool IsUrgent), GroupLane> _lanes = [];
-    private int _count, _reads;
+    private int _count, _reads, _inLine;
     private long _callFill, _byteFill;
 
     // In ticks of the client's clock.
@@ -78,12 +78,16 @@ internal sealed class SendQueue : IAsyncDisposable
 
     public void Remove(RequestKind kind, int bytes, KvClientOptions options) => Fill(kind, bytes, options, -1);
 
+    /// <summary>Counts the writes that begin or cease to wait in a leader's line for locks.</summary>
+    public void CountInLine(int change) => Interlocked.Add(ref _inLine, change);
+
     /// <summary>Puts an admitted call into the lane of a group, for the first time or again.</summary>
     public void Enqueue(GroupId group, PendingOperation call)
     {
         GroupLane lane = LaneOf(group, call.Kind, isUrgent: false);
-        // Urgent writes pass a backlog in a lane of their own.
-        if (call.Kind == RequestKind.Write && lane.IsBehind && call.IsUrgent)
+        // Urgent writes pass a backlog in a lane of their own. So do the steps that a line for locks waits for, because
+        // the attempts of the line's newcomers always keep a batch in flight.
+        if (call.Kind == RequestKind.Write && ((lane.IsBehind && call.IsUrgent) || MovesLine(call)))
             lane = LaneOf(group, call.Kind, isUrgent: true);
         lane.Enqueue(call);
         // The last sweep may already have run.
@@ -155,9 +159,14 @@ internal sealed class SendQueue : IAsyncDisposable
     /// <summary>
     /// Only a busy client lets its lanes wait for each other. With few calls, that would cost time and save nothing.
     /// Reads count for the writes too: if a few writes share their flushes, the silos have more time for the reads.
+    /// But if many calls stand in a line for locks, the time of each step matters more than its cost.
     /// </summary>
     private bool MayWaitForOthers(RequestKind kind) => _client.Options.Convoys && _client.Connection.IsRemote
-        && (kind == RequestKind.Write ? Count : Volatile.Read(ref _reads)) >= Rounds.BusyCalls;
+        && (kind == RequestKind.Write ? Count : Volatile.Read(ref _reads)) >= Rounds.BusyCalls
+        && (kind != RequestKind.Write || Volatile.Read(ref _inLine) < Count / 4);
+
+    private bool MovesLine(PendingOperation call) => call.IsCalled
+        || (Volatile.Read(ref _inLine) > 0 && Operation.KindOf(call.Encoded) == OperationKind.Finish);
 
     private GroupLane LaneOf(GroupId group, RequestKind kind, bool isUrgent)
     {

@@ -20,6 +20,9 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     // groups.
     private long _abortCounter;
 
+    /// <summary>How long this client's decisions take.</summary>
+    public StepTime DecisionTime { get; } = new();
+
     /// <summary>Applies all of a transaction or nothing, at one moment.</summary>
     /// <param name="deadline">On the client's clock.</param>
     public async Task<TransactionResult> CommitAsync(
@@ -80,8 +83,10 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         // If this throws, only the deciding group knows the outcome. The other groups will ask it.
         try
         {
+            TimeSpan sentAt = client.Now;
             deciding.Answer = await client.SendWrite(
                 deciding.Owner.Group, decision, call.Deadline, canMove: true, call.Token, call.MayUseReserve);
+            DecisionTime.Note(client.Now - sentAt);
         }
         catch (KeyValueException refusal) when (refusal is StoreFullException or UnavailableException)
         {
@@ -143,6 +148,12 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
         {
             return await client.SendWrite(
                 part.Owner.Group, step, call.Deadline, canMove: mayWait, call.Token, call.MayUseReserve);
+        }
+        catch (UnavailableException)
+        {
+            // The step is never applied, so the group needs no abort.
+            part.MayHoldLocks = false;
+            throw;
         }
         catch (OutcomeUnknownException)
         {

@@ -27,11 +27,30 @@ internal readonly record struct LockTicket(SessionId Session, uint Checksum)
         Operation.KindOf(operation) == OperationKind.DeleteRange ? SessionId.None : session, Crc32C.Compute(operation));
 }
 
+/// <summary>What a client has measured, so that the leader calls its write only while that can still finish.</summary>
+/// <param name="StepMilliseconds">How long the write may take to arrive once it is called.</param>
+/// <param name="LeftMilliseconds">How much longer the write can wait; 0 if it takes no lock, and so needs no
+/// limit.</param>
+internal readonly record struct LockWaitTimes(uint StepMilliseconds, uint LeftMilliseconds)
+{
+    public TimeSpan Step => TimeSpan.FromMilliseconds(StepMilliseconds);
+
+    public TimeSpan? Left => LeftMilliseconds == 0 ? null : TimeSpan.FromMilliseconds(LeftMilliseconds);
+
+    public static LockWaitTimes Of(TimeSpan step, TimeSpan? left) => new(RoundUp(step), RoundUp(left ?? TimeSpan.Zero));
+
+    private static uint RoundUp(TimeSpan time) =>
+        (uint)Math.Clamp(Math.Ceiling(time.TotalMilliseconds), 0, uint.MaxValue);
+}
+
 /// <summary>Asks a leader to answer when a write that a lock has refused should be sent again.</summary>
 /// <remarks>It is a <see cref="LongPoll"/>.</remarks>
 /// <param name="Leaves">Whether the write gives up its place instead, because its call has ended.</param>
 internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves = false)
 {
+    /// <summary>Null in the form that a leader of 0.7.0 understands.</summary>
+    public LockWaitTimes? Times { get; init; }
+
     /// <summary>A reply that does not answer the question counts as <see cref="LockWaitStatus.NoPlace"/>.</summary>
     public static LockWaitStatus StatusOf(in GroupReply reply) =>
         reply is { Status: GroupReplyStatus.Answered, Answers.Span: [<= (byte)LockWaitStatus.NoPlace and var status] }
@@ -44,19 +63,27 @@ internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves =
         var reader = new ByteReader(request.Batch.Span);
         if (request.Kind != RequestKind.WaitForLock || !reader.TryByte(out _)
             || !reader.TryVarint(out ulong session) || !reader.TryUInt32(out uint checksum)
-            || !reader.TryByte(out byte leaves) || leaves > 1 || !reader.IsAtEnd)
+            || !reader.TryByte(out byte leaves) || leaves > 1)
             return false;
         asked = new LockWaitRequest(new LockTicket(new SessionId(session), checksum), leaves == 1);
-        return true;
+        if (reader.IsAtEnd) return true;
+        if (!reader.TryUInt32(out uint step) || !reader.TryUInt32(out uint left)) return false;
+        asked = asked with { Times = new LockWaitTimes(step, left) };
+        return reader.IsAtEnd;
     }
 
     public GroupRequest Encode()
     {
-        var buffer = new ByteBuffer(capacity: 16);
+        var buffer = new ByteBuffer(capacity: 24);
         buffer.Byte((byte)RequestKind.WaitForLock);
         buffer.Varint(Ticket.Session.Value);
         buffer.UInt32(Ticket.Checksum);
         buffer.Byte(Leaves ? (byte)1 : (byte)0);
+        if (Times is { } times)
+        {
+            buffer.UInt32(times.StepMilliseconds);
+            buffer.UInt32(times.LeftMilliseconds);
+        }
         return new GroupRequest(RequestKind.WaitForLock, buffer.ToArray());
     }
 }

@@ -18,8 +18,13 @@ internal sealed class LockLine(Replica replica)
 
     private const int MaxClaimBytes = 1 << 20;
 
-    /// <summary>How long a question is held, and how long a place is kept without one.</summary>
+    /// <summary>
+    /// How long a question is held. Without one, a place is kept for this time and its client's step.
+    /// </summary>
     private static readonly TimeSpan Timeout = LongPoll.MaxWait;
+
+    /// <summary>The longest step that counts, because a client that has died holds up the line for its step.</summary>
+    private static readonly TimeSpan MaxStepTime = TimeSpan.FromSeconds(1.5);
 
     /// <summary>
     /// A lock stays while its deciding group is down. So when a place has waited this long for a lock, all places whose
@@ -43,6 +48,9 @@ internal sealed class LockLine(Replica replica)
     private ulong _rangeVersion;
     private (LogIndex Applied, TimeSpan At) _served;
     private bool _hasChanged;
+
+    // The step that any client has told last. It counts for the places whose clients have not asked yet.
+    private TimeSpan _stepTime;
 
     // The end of the latest period in which locked places let others pass.
     private TimeSpan _othersPassUntil;
@@ -82,7 +90,7 @@ internal sealed class LockLine(Replica replica)
     {
         if (IsEmpty) return;
         for (var commands = new CommandBatchReader(request.Request.Batch.Span); commands.MoveNext();)
-            _byTicket.GetValueOrDefault(LockTicket.Of(commands.Session, commands.Operation))?.Reply = request.Reply;
+            _byTicket.GetValueOrDefault(TicketOf(in commands))?.Reply = request.Reply;
     }
 
     /// <summary>Gives places to the refused writes of an applied batch, and ends the places of the others.</summary>
@@ -97,7 +105,7 @@ internal sealed class LockLine(Replica replica)
             bool isRefused = answer.Status == LockedAnswer.Status || (answer.Status == AnswerStatus.Mismatch
                 && Operation.KindOf(commands.Operation) == OperationKind.DeleteRange);
             if (IsEmpty && !isRefused) continue;
-            var ticket = LockTicket.Of(commands.Session, commands.Operation);
+            LockTicket ticket = TicketOf(in commands);
             if (_byTicket.TryGetValue(ticket, out LockPlace? place))
             {
                 // After Busy, the client sends the write again at once.
@@ -112,9 +120,12 @@ internal sealed class LockLine(Replica replica)
     /// <summary>Holds a client's question until its write may be sent again.</summary>
     public void Ask(RequestInput question, LockWaitRequest asked)
     {
-        LockPlace? place = _byTicket.GetValueOrDefault(asked.Ticket);
+        LockPlace? place = _byTicket.GetValueOrDefault(asked.Ticket)
+            ?? _byTicket.GetValueOrDefault(asked.Ticket with { Session = SessionId.None });
+        if (asked.Times is { Step: var step }) _stepTime = step < MaxStepTime ? step : MaxStepTime;
         if (place is { Claims: not null } && !asked.Leaves)
         {
+            if (asked.Times is { } times) (place.StepTime, place.LeavesAt) = (_stepTime, replica.Now + times.Left);
             place.Questions.Add((question, replica.Now));
             (place.HasAsked, _hasChanged) = (true, true);
             return;
@@ -134,7 +145,11 @@ internal sealed class LockLine(Replica replica)
         {
             LockPlace place = _places[i];
             if (place.Reply is { IsCompleted: false }) place.Since = now;
-            if (place.Questions.Count == 0 && now - place.Since >= Timeout)
+            bool isAbandoned = place.Questions.Count == 0
+                && now - place.Since >= Timeout + (place.StepTime ?? _stepTime);
+            // In a line that is longer than the timeout, the first places are always about to leave. If their clients
+            // had to say so, every call from the leader would reach a write that has just left.
+            if (isAbandoned || (place.Called == 0 && now >= place.LeavesAt))
             {
                 if (place is { IsFree: true, HasAsked: false, HoldsOthers: true })
                     _oldClientsIgnoredUntil = now + MaxHold;
@@ -201,11 +216,18 @@ internal sealed class LockLine(Replica replica)
     private bool MustYield(in CommandBatchReader command)
     {
         if (!MayYield(command.Operation)) return false;
-        LockPlace? own = _byTicket.GetValueOrDefault(LockTicket.Of(command.Session, command.Operation));
+        LockPlace? own = _byTicket.GetValueOrDefault(TicketOf(in command));
         LockClaims? claims = own?.Claims ?? ClaimsOf(command.Operation);
         int index = own is null || IsOldClientOverdue(own, replica.Now) ? _places.Count : _places.IndexOf(own);
         return claims is not null && FindAhead(claims, own, index) is not null;
     }
+
+    /// <summary>
+    /// A prepare is unique by its transaction's id, and its client may send it again in another session.
+    /// </summary>
+    private static LockTicket TicketOf(in CommandBatchReader command) => LockTicket.Of(
+        Operation.KindOf(command.Operation) == OperationKind.Prepare ? SessionId.None : command.Session,
+        command.Operation);
 
     private LockClaims? ClaimsOf(ReadOnlySpan<byte> operation) =>
         LockClaims.Of(ParsedOperation.Parse(operation, State.Limits, out _), State);

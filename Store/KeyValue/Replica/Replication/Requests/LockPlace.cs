@@ -35,6 +35,12 @@ internal sealed class LockPlace(LockTicket ticket, TimeSpan enteredAt)
     /// <summary>Since when a lock has kept this write waiting, or the write ahead of it; null if none does.</summary>
     public TimeSpan? LockedSince { get; set; }
 
+    /// <summary>The time after which the write could no longer finish; null if its client has told none.</summary>
+    public TimeSpan? LeavesAt { get; set; }
+
+    /// <summary>How long the client's steps take; null if it has not told that.</summary>
+    public TimeSpan? StepTime { get; set; }
+
     public bool IsFree { get; set; }
 
     /// <summary>False for a client before 0.7.0, which backs off and does not ask for its turn.</summary>
