@@ -59,10 +59,12 @@ internal static class GrainTransactions
             throw;
         }
         if (transaction.Conditions.Count + transaction.Writes.Count == 0) return (new(null, []), value);
-        if (call.MayYield && transaction.Yields(call)) return default;
+        if (transaction.Yields(call)) return default;
         transaction.IsOfCallback = false;
         token.ThrowIfCancellationRequested();
         KvTransactionResult result = await grain.Commit(transaction).WaitAsync(token);
-        return result.Conflict is { } conflict && transaction.RunsAgainAfter(conflict, call) ? default : (result, value);
+        return result.Conflict is { } conflict && transaction.RunsAgainAfter(conflict, call)
+            ? default
+            : (result, value);
     }
 }

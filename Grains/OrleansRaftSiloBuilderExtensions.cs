@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Hosting;
 
@@ -56,7 +57,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<CallFilters>().AddSingleton<IGrainPropertiesProvider>(new CallFilters.Announcer(services));
         services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
         services.AddSingleton(s =>
-            new Interfaces.TransactTimeout(s.GetRequiredService<SiloStore>().Client.Options.BoundedTimeout));
+            new TransactTimeout(s.GetRequiredService<SiloStore>().Client.Options.BoundedTimeout));
         services.AddSingleton<AuditLog>().AddSingleton<GatewayClients>().AddSingleton(s =>
             new AdministrationAudit(s.GetRequiredService<AuditLog>(), s.GetRequiredService<GatewayClients>(),
                 TimeProvider.System));

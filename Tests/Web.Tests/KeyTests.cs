@@ -33,6 +33,25 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     }
 
     [Fact]
+    public async Task An_increment_that_would_pass_its_bounds_answers_with_the_counter_and_its_time_to_live()
+    {
+        string hit = $"PATCH /v1/kv/{_key}?increment=1&max=1&initialTtl=6000";
+        var first = (await Api.SendAsync(hit)).Json;
+        Assert.Equal((1, 6000), ((long)first["counter"]!, (double)first["ttl"]!));
+        Assert.Equal(Mismatch, await ResultAsync(hit));
+        var refusal = (await Api.SendAsync(hit)).Json;
+        Assert.True((long)refusal["counter"]! == 1 && (double)refusal["ttl"]! is > 0 and <= 6000);
+        string sale = $$"""{"writes":[{"key":"{{_key}}/a","value":""},{"key":"{{_key}}","increment":-1,"min":0}]}""";
+        Assert.Equal("200", await ResultAsync("POST /v1/txn", sale));
+        refusal = (await Api.SendAsync("POST /v1/txn", sale)).Json;
+        Assert.Equal((1, 0), ((int)refusal["condition"]!, (long)refusal["counter"]!));
+        foreach (string query in new[] { "?min=0&ttl=5", "?increment=1&min=2&max=1", "?increment=1&max=x" })
+            Assert.Equal(Bad, await ResultAsync($"PATCH /v1/kv/{_key}{query}"));
+        Assert.Equal(Bad,
+            await ResultAsync("POST /v1/txn", $$"""{"writes":[{"key":"{{_key}}","value":"1","min":0}]}"""));
+    }
+
+    [Fact]
     public async Task A_patch_increments_and_renews_and_a_put_can_keep_the_time_to_live()
     {
         string path = $"/v1/kv/{_key}";

@@ -85,6 +85,9 @@ internal static class FuzzSteps
             {
                 Derivation = derivation,
                 Amount = (long)random.Number(),
+                Bounds = derivation == Derivation.Increment && random.OneIn(2)
+                    ? new CounterBounds(-random.Below(100), random.OneIn(2) ? long.MaxValue : random.Below(100))
+                    : null,
                 TimeToLive = derivation != Derivation.KeepDeadline ? content.Writes[^1].TimeToLive : null,
             };
         }

@@ -88,6 +88,15 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    public void An_increment_with_bounds_is_refused_until_all_nodes_are_upgraded_and_then_ends_the_wait()
+    {
+        CounterResult Sell() => _cluster.Run(() => _client.IncrementWithinAsync("a", -1, min: 0));
+        Assert.Throws<UpgradeNeededException>(() => Sell());
+        RestartAll(options => options);
+        Assert.Equal((true, false, "0.8.0"), (Sell().Applied, Sell().Applied, Formats));
+    }
+
+    [Fact]
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
         Assert.StartsWith("A new call needs all nodes to run version 0.8.0", Assert.Throws<UpgradeNeededException>(

@@ -16,6 +16,12 @@ public sealed class OrleansShellTests(RaftTestCluster cluster) : ShellContract
     }
 
     [Fact]
+    public Task An_increment_with_bounds_prints_the_present_value_if_it_would_pass_one() => ExpectAsync(
+        ["incr n 2 --max 2", "incr n --max 2", "incr n -3 --min -1 --json", "incr n -1 --min -1 --json"],
+        "2", "MISMATCH 2", """{"value":-1,"ok":true,"expiresInSeconds":null}""",
+        """{"value":-1,"ok":false,"expiresInSeconds":null}""");
+
+    [Fact]
     public async Task Counters_times_to_live_and_ranges_work_in_the_shell()
     {
         await ExpectAsync(["incr n", "incr n -3", "renew m --forever", "renew n --ttl 1h", "put n 5 --keep-ttl", "incr n 2 --json"],

@@ -36,7 +36,7 @@ public sealed class FiveWaysTests(Callers callers)
             outcomes.AddRange(await new GeneratedProgram(new Model(), seed).RunAsync(Steps));
         Assert.All(
             ["EmptyKey", "KeyTooLarge", "ValueTooLarge", "BadArgument", "NotANumber", "Overflow", "conflict 1",
-                "conflict ,", "thrown"],
+                "conflict ,", "thrown", "applied True", "applied False"],
             expected => Assert.Contains(outcomes, outcome => outcome.Contains(expected, StringComparison.Ordinal)));
         Assert.Contains(outcomes, outcome => outcome.Split("attempt:").Length > 2);
     }

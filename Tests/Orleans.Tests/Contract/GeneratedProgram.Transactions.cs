@@ -18,12 +18,20 @@ internal sealed partial class GeneratedProgram
 
     private Task<string> CommitAsync() => WithOneCounterErrorAsync(async () =>
     {
-        Item[] writes = Several(0, () => Write(Writes)), items = [.. Several(0, Condition).Take(2), .. writes];
+        Item[] writes = Several(0, () => Write(Writes));
+        // Only one increment can fail then, so the groups that own the keys do not decide which is reported.
+        if (_random.Next(3) == 0)
+        {
+            Item[] others = Array.FindAll(writes, write => write.Kind != ItemKind.Increment);
+            writes = [.. others.Take(2), Bounded(), .. others.Skip(2)];
+        }
+        Item[] items = [.. Several(0, Condition).Take(2), .. writes];
         (byte[] Key, byte Family, bool Stays)[] keys =
             Array.ConvertAll(writes, write => (write.Key.ToArray(), write.Family, write.Kind != ItemKind.Delete));
         _items = Show(items);
         Outcome outcome = await way.CommitAsync(items, Overwrite);
-        return $"conflict {outcome.Conflict}, counters {string.Join(' ', outcome.Counters)}, versions "
+        return $"conflict {outcome.Conflict}, counters {string.Join(' ', outcome.Counters)}, "
+            + $"{Show(outcome.Refused)}, versions "
             + string.Join(' ', keys.Zip(outcome.Versions, (key, version) =>
                 key is { Family: 0, Stays: true } ? Place(key.Key, version) : $"{version > 0}"));
     });
@@ -65,6 +73,10 @@ internal sealed partial class GeneratedProgram
     private static string Show(Item[] items) => string.Concat(items.Select(
         item => $" {item.Kind}({item.Family}/{Show([.. item.Key.Take(1)])}, {item.TimeToLive?.TotalHours} h)"));
 
+    private static string Show(Counter? counter) => counter is null
+        ? "no refusal"
+        : $"applied {counter.Applied} {counter.Value} for {Math.Ceiling(counter.TimeLeft?.TotalHours ?? 0)} h";
+
     private static void AddCopies(IAttempt attempt, Item[] writes)
     {
         foreach (Item write in writes)
@@ -75,6 +87,12 @@ internal sealed partial class GeneratedProgram
             Array.Clear(copy.Value ?? []);
         }
     }
+
+    private Item Bounded() =>
+        new(ItemKind.Increment, Key(), Number: Pick(1, -1, -7, long.MaxValue), TimeToLive: TimeToLive())
+        {
+            Limits = IsBad() ? (1, 0) : (Pick<long?>(null, 0, -40), Pick<long?>(null, 1, 2)),
+        };
 
     private Item Condition()
     {

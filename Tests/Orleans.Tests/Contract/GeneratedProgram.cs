@@ -73,7 +73,7 @@ internal sealed partial class GeneratedProgram(IWay way, int seed)
     }
 
     /// <summary>Each call draws all its arguments before it can fail, so that all ways draw the same.</summary>
-    private (string, Func<Task<string>>) Draw() => _random.Next(24) switch
+    private (string, Func<Task<string>>) Draw() => _random.Next(26) switch
     {
         0 or 1 or 2 => ("put", () => DoneAsync(way.PutAsync(KeyOrNull(), ValueOrNull(), Family()))),
         3 => ("append", () => DoneAsync(way.AppendAsync(KeyOrNull(), ValueOrNull(), Family()))),
@@ -96,6 +96,7 @@ internal sealed partial class GeneratedProgram(IWay way, int seed)
         17 => ("stamp", async () => { _stamps.Add(await Reuse(way.StampAsync(Range()))); return "done"; }),
         18 or 19 => ("commit", CommitAsync),
         20 => ("side by side", SideBySideAsync),
+        21 or 22 => ("increment within", () => ShowAsync(way.IncrementWithinAsync(Bounded()), Show)),
         _ => ("transact", TransactAsync),
     };
 

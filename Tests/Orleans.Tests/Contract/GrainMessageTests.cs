@@ -55,6 +55,20 @@ public sealed class GrainMessageTests
     }
 
     [Fact]
+    public void An_increment_with_bounds_has_the_bytes_of_0_8_0_and_an_empty_key_for_older_silos()
+    {
+        const string Sample = "ICDgIQADIehAIwAAAAAAAAAA/////////39uwQHBAQEBQQEBB+Dg4A==";
+        Assert.Equal(Sample, Convert.ToBase64String(
+            _serializer.SerializeToArray(new KvTransaction().IncrementWithin("n", -2, min: 0))));
+        KvTransactionWrite write =
+            Assert.Single(_serializer.Deserialize<KvTransaction>(Convert.FromBase64String(Sample))!.Writes);
+        Assert.Equal($"6E Increment -2 0 {long.MaxValue}",
+            $"{Convert.ToHexString(write.Key)} {write.Kind} {write.Amount} {write.Min} {write.Max}");
+        Assert.True(write is { DerivedKey: [], SentValue: null });
+        Assert.True((write with { Key = [1] }) is { Key: [1], Min: 0 });
+    }
+
+    [Fact]
     public void A_filter_sees_the_bounds_and_the_family_of_a_range()
     {
         Assert.Null(Received.Conditions[0].Range);

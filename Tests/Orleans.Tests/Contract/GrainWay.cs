@@ -30,6 +30,9 @@ internal sealed class GrainWay(IKvGrain kv, bool missesOwnWrites = false) : IWay
     public Task<long> IncrementAsync(byte[] key, long by, TimeSpan? timeToLive) =>
         timeToLive is null ? kv.Increment(key, by) : kv.Increment(key, by, timeToLive);
 
+    public async Task<Counter> IncrementWithinAsync(Item increment) => ToCounter(await kv.IncrementWithin(
+        increment.Key, increment.Number, increment.Limits?.Min, increment.Limits?.Max, increment.TimeToLive))!;
+
     public Task<bool> RenewAsync(byte[] key, TimeSpan? timeToLive) => kv.Renew(key, timeToLive);
 
     public Task<byte[]?> GetAsync(byte[]? key, byte family, byte consistency) =>
@@ -68,11 +71,19 @@ internal sealed class GrainWay(IKvGrain kv, bool missesOwnWrites = false) : IWay
         foreach (Item item in items) attempt.Add(item);
         added();
         KvTransactionResult result = await kv.Commit(attempt.Transaction);
-        return new Outcome(result.Conflict?.Condition, result.Versions, result.Counters);
+        return new Outcome(result.Conflict?.Condition, result.Versions, result.Counters,
+            ToCounter(result.Conflict?.Counter));
     }
 
-    public Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work) =>
-        kv.Transact(keys, (values, transaction) => work(values, new Attempt(kv, transaction, missesOwnWrites)));
+    public Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work, CancellationToken token) =>
+        kv.Transact(keys, async (values, transaction) =>
+        {
+            await work(values, new Attempt(kv, transaction, missesOwnWrites));
+            return true;
+        }, token);
+
+    private static Counter? ToCounter(KvCounterResult? result) =>
+        result is null ? null : new Counter(result.Applied, result.Value, result.TimeLeft);
 
     private static Row ToRow(KvRow row) => new(row.Key, row.Value);
 
@@ -90,6 +101,8 @@ internal sealed class GrainWay(IKvGrain kv, bool missesOwnWrites = false) : IWay
                 ItemKind.PutKeepingTimeToLive =>
                     Transaction.Put(item.Key, item.Value, item.TimeToLive, keepTimeToLive: true, family),
                 ItemKind.Delete => Transaction.Delete(item.Key, family),
+                ItemKind.Increment when item.Limits is var (min, max) =>
+                    Transaction.IncrementWithin(item.Key, item.Number, min, max, item.TimeToLive, family),
                 ItemKind.Increment => Transaction.Increment(item.Key, item.Number, item.TimeToLive, family),
                 _ => Transaction.Renew(item.Key, item.TimeToLive, family),
             };

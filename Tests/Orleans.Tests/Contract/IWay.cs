@@ -19,6 +19,8 @@ internal interface IWay
 
     Task<long> IncrementAsync(byte[] key, long by, TimeSpan? timeToLive = null);
 
+    Task<Counter> IncrementWithinAsync(Item increment);
+
     Task<bool> RenewAsync(byte[] key, TimeSpan? timeToLive);
 
     Task<byte[]?> GetAsync(byte[]? key, byte family, byte consistency);
@@ -39,7 +41,7 @@ internal interface IWay
     /// <param name="added">Is called once the transaction has all items, before its commit.</param>
     Task<Outcome> CommitAsync(Item[] items, Action added);
 
-    Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work);
+    Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work, CancellationToken token = default);
 }
 
 /// <summary>The transaction that a callback gets.</summary>
@@ -59,6 +61,9 @@ internal sealed record Item(ItemKind Kind, byte[] Key, byte[]? Value = null, lon
     TimeSpan? TimeToLive = null,
     byte Family = 0, string? Stamp = null)
 {
+    /// <summary>The bounds of an increment.</summary>
+    public (long? Min, long? Max)? Limits { get; init; }
+
     public bool IsCondition => Kind <= ItemKind.RequireUnchanged;
 }
 
@@ -67,4 +72,7 @@ internal sealed record Bounds(byte[] Start, byte[] End);
 internal sealed record Row(byte[] Key, byte[] Value, long Version = 0, TimeSpan? TimeLeft = null);
 
 /// <param name="Conflict">The index of the first condition that has failed.</param>
-internal sealed record Outcome(int? Conflict, long[] Versions, long[] Counters);
+internal sealed record Outcome(int? Conflict, long[] Versions, long[] Counters, Counter? Refused = null);
+
+/// <summary>The result of an increment with bounds.</summary>
+internal sealed record Counter(bool Applied, long Value, TimeSpan? TimeLeft);

@@ -42,6 +42,11 @@ internal sealed class Model : IWay
     public async Task<long> IncrementAsync(byte[] key, long by, TimeSpan? timeToLive) =>
         (await CommitAsync([new(ItemKind.Increment, key, Number: by, TimeToLive: timeToLive)])).Counters[0];
 
+    public async Task<Counter> IncrementWithinAsync(Item increment) =>
+        await CommitAsync([increment]) is var outcome && outcome.Refused is { } refused
+            ? refused
+            : new Counter(true, outcome.Counters[0], Find(_rows, increment.Key, 0)!.TimeLeft);
+
     public async Task<bool> RenewAsync(byte[] key, TimeSpan? timeToLive) =>
         (await CommitAsync([new(ItemKind.Renew, key, TimeToLive: timeToLive)])).Versions[0] != 0;
 
@@ -85,6 +90,11 @@ internal sealed class Model : IWay
         _version++;
         foreach (Item write in items.Where(item => !item.IsCondition))
         {
+            if (FindRefusal(Find(rows, write.Key, write.Family), write) is { } refused)
+            {
+                int place = items.Count(item => item.IsCondition) + versions.Count;
+                return Task.FromResult(new Outcome(place, [], [], refused));
+            }
             rows = Apply(rows, write);
             Row? row = Find(rows, write.Key, write.Family);
             versions.Add(write.Kind == ItemKind.Renew && row is null ? 0 : _version);
@@ -94,7 +104,7 @@ internal sealed class Model : IWay
         return Task.FromResult(new Outcome(null, [.. versions], [.. counters]));
     }
 
-    public async Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work)
+    public async Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work, CancellationToken token)
     {
         while (true)
         {
@@ -139,6 +149,7 @@ internal sealed class Model : IWay
             if (!stamp.Contains('|', StringComparison.Ordinal)) throw Error("BadArgument");
             return;
         }
+        if (item.Limits is var (min, max) && min > max) throw Error("BadArgument");
         Find(Rows.Empty, item.Key, item.Family);
         if (item.Value?.Length > 1 << 20) throw Error("ValueTooLarge");
         if (item.TimeToLive <= TimeSpan.Zero || item is { Kind: ItemKind.RequireVersion, Number: < 0 }
@@ -146,6 +157,12 @@ internal sealed class Model : IWay
             or { Kind: ItemKind.RequireValue or ItemKind.Put or ItemKind.PutKeepingTimeToLive, Value: null })
             throw Error("BadArgument");
     }
+
+    private static Counter? FindRefusal(Row? old, Item write) => write.Limits is var (min, max)
+        && long.TryParse(old is null ? "0" : Text(old.Value), CultureInfo.InvariantCulture, out long number)
+        && (Int128)number + write.Number is var sum && (sum < min || sum > max)
+            ? new Counter(false, number, old?.TimeLeft)
+            : null;
 
     private static byte[] Add(byte[]? old, long amount)
     {

@@ -31,6 +31,9 @@ internal sealed class StoreWay(IKeyValueStore store) : IWay
     public Task<long> IncrementAsync(byte[] key, long by, TimeSpan? timeToLive) =>
         timeToLive is null ? store.IncrementAsync(key, by) : store.IncrementAsync(key, by, timeToLive);
 
+    public async Task<Counter> IncrementWithinAsync(Item increment) => ToCounter(await store.IncrementWithinAsync(
+        increment.Key, increment.Number, increment.Limits?.Min, increment.Limits?.Max, increment.TimeToLive))!;
+
     public Task<bool> RenewAsync(byte[] key, TimeSpan? timeToLive) => store.RenewAsync(key, timeToLive);
 
     public async Task<byte[]?> GetAsync(byte[]? key, byte family, byte consistency) =>
@@ -76,20 +79,24 @@ internal sealed class StoreWay(IKeyValueStore store) : IWay
         }
         added();
         TransactionResult result = await attempt.Transaction.CommitAsync();
-        return new Outcome(result.Conflict?.Condition, [.. result.Versions], [.. result.Counters]);
+        return new Outcome(result.Conflict?.Condition, [.. result.Versions], [.. result.Counters],
+            ToCounter(result.Conflict?.Counter));
     }
 
-    public Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work)
+    public Task TransactAsync(byte[][] keys, Func<byte[]?[], IAttempt, Task> work, CancellationToken token)
     {
         byte[][] own = Array.ConvertAll(keys, key => key.ToArray());
         return store.TransactAsync(async transaction =>
         {
-            VersionedValue?[] rows = await Task.WhenAll(own.Select(key => transaction.ReadAsync(key)));
+            VersionedValue?[] rows = await Task.WhenAll(own.Select(key => transaction.ReadAsync(key, default, token)));
             await work(Array.ConvertAll(rows, row => row?.Value.ToArray()), new Attempt(transaction));
-        });
+        }, token);
     }
 
     private static KeyRange ToRange(Bounds range) => new(range.Start, range.End);
+
+    private static Counter? ToCounter(CounterResult? result) =>
+        result is var (applied, value, timeLeft) ? new Counter(applied, value, timeLeft) : null;
 
     private static Row ToRow(KeyValueEntry row) => new(row.Key.ToArray(), row.Value.ToArray());
 
@@ -106,6 +113,8 @@ internal sealed class StoreWay(IKeyValueStore store) : IWay
                 ItemKind.PutKeepingTimeToLive =>
                     Transaction.Put(item.Key, item.Value, item.TimeToLive, keepTimeToLive: true, family),
                 ItemKind.Delete => Transaction.Delete(item.Key, family),
+                ItemKind.Increment when item.Limits is var (min, max) =>
+                    Transaction.IncrementWithin(item.Key, item.Number, min, max, item.TimeToLive, family),
                 ItemKind.Increment => Transaction.Increment(item.Key, item.Number, item.TimeToLive, family),
                 _ => Transaction.Renew(item.Key, item.TimeToLive, family),
             };

@@ -167,7 +167,7 @@ public partial interface IKeyValueStore
     /// <summary>
     /// Runs an atomic read-modify-write. If a key that <paramref name="work"/> read has changed by the time of the
     /// commit, nothing is written, and the delegate runs again on a new transaction. This client's delegates that
-    /// contend for one key take turns, and a call's timeout begins anew whenever one before it has committed.
+    /// contend for one key take turns, and may then take up to six times the timeout.
     /// </summary>
     /// <param name="work">
     /// Reads and writes through the given transaction, and need not commit it. It may run several times. Its calls on

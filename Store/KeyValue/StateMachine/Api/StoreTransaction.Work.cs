@@ -39,8 +39,7 @@ public sealed partial class StoreTransaction
             return default!;
         }
         bool isEmpty = transaction._conditions.Count + transaction._writes.Count == 0;
-        if (isEmpty || await transaction.IsCommittedAsync() || (call.MayYield && transaction.Yields(call)))
-            return result;
+        if (isEmpty || await transaction.IsCommittedAsync() || transaction.Yields(call)) return result;
         transaction._isOfCallback = false;
         return (await transaction.CommitAsync(token)).Conflict is { } conflict
             && !transaction.RunsAgainAfter(conflict, call)

@@ -8,9 +8,9 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <remarks>
 /// Safety never depends on turns, because every commit checks its conditions. <c>Grains.Interfaces</c> compiles this
-/// file too, with <see cref="TransactionCall"/> and <see cref="TurnLine"/>.
+/// file too, with <see cref="TransactionCall"/> and the turns.
 /// </remarks>
-/// <param name="timeout">How long a call may conflict, apart from its time in a line that moves.</param>
+/// <param name="timeout">How long a call may conflict, unless it is one of a crowd that moves.</param>
 /// <param name="nextUnit">Draws a number from 0 to 1.</param>
 /// <param name="createError">Makes the exception for a call whose time is over.</param>
 internal sealed class TransactionLoop(
@@ -22,12 +22,13 @@ internal sealed class TransactionLoop(
     /// <summary>The turn within which the current code runs.</summary>
     private static readonly AsyncLocal<Turn?> s_turn = new();
 
-    private readonly TurnLines _lines = new(time, timeout);
+    // A century at most, so that adding timeouts cannot overflow.
+    private readonly TurnLines _lines = new(time, new TimeSpan(Math.Min(timeout.Ticks, 36_500 * TimeSpan.TicksPerDay)));
 
     /// <param name="attempt">Runs the callback once and commits. It tells the call if it must run again.</param>
     public async Task<T> RunAsync<T>(Func<TransactionCall, Task<T>> attempt, CancellationToken token)
     {
-        TimeSpan began = _lines.Now, end = began + timeout;
+        TimeSpan began = _lines.Now, end = began + _lines.Timeout;
         // A callback that runs another transaction must not wait for the turn that it has itself.
         bool takesTurns = s_turn.Value is not { IsHeld: true };
         var call = new TransactionCall(takesTurns ? _lines : null);
@@ -39,24 +40,25 @@ internal sealed class TransactionLoop(
                 token.ThrowIfCancellationRequested();
                 TimeSpan start = attempts == 1 ? began : _lines.Now;
                 T result = await attempt(call);
+                call.ReleaseKeys();
                 if (call.TakeLoss() is not { } loss)
                 {
                     turn?.NoteEnd();
                     return result;
                 }
                 TimeSpan now = _lines.Now;
+                end = turn?.NoteLoss(now - start) ?? end;
                 if (now >= end && !loss.HasYielded)
                     throw createError("Conflict", TransactionRules.DescribeAllConflicted(attempts, loss.Key.Span));
-                if (turn is not null) turn.NoteLoss(now - start);
-                // A callback that only reads the key does not make the key's other readers lose, so it first tries again.
-                else if (attempts == 1 && !loss.IsWritten) continue;
-                else
+                // A callback that only reads the key does not make its other readers lose, so it first tries again.
+                if (attempts == 1 && !loss.IsWritten) continue;
+                if (turn is null)
                 {
                     call.StopYielding();
                     turn = takesTurns
-                        ? _lines.Join(loss.Key, now - start, end, latestEnd: began + (MaxTimeouts * timeout))
-                        : _lines.Outside(now - start);
-                    end = await turn.WaitAsync(token) ?? end;
+                        ? _lines.Join(loss.Key, now - start, end, latestEnd: began + (MaxTimeouts * _lines.Timeout))
+                        : _lines.Outside(now - start, end);
+                    await turn.WaitAsync(token);
                     if (takesTurns) s_turn.Value = turn;
                 }
                 if (turn.NextPause(nextUnit()) is { Ticks: > 0 } pause) await Task.Delay(pause, time, token);
@@ -64,6 +66,7 @@ internal sealed class TransactionLoop(
         }
         finally
         {
+            call.ReleaseKeys();
             turn?.Leave();
         }
     }

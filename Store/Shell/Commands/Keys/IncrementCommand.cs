@@ -42,7 +42,8 @@ internal sealed class IncrementCommand : ShellCommand
         if (context.Output.Json is { } json)
         {
             json.Number("value", counter.Value);
-            if (hasBounds) json.Flag("ok", counter.Applied).Fraction("expiresInSeconds", counter.TimeLeft?.TotalSeconds);
+            if (hasBounds)
+                json.Flag("ok", counter.Applied).Fraction("expiresInSeconds", counter.TimeLeft?.TotalSeconds);
         }
         else if (counter.Applied) context.Output.Line(counter.Value.ToString(CultureInfo.InvariantCulture));
         else context.Output.Mismatch(counter.Value.ToString(CultureInfo.InvariantCulture));
