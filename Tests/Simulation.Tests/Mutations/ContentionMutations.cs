@@ -13,6 +13,10 @@ public sealed class ContentionMutations
         "in a healthy store", faults =>
             Run(new(Seed: 1, ContentionLoad.RangeDeletes) { Clients = 8, Faults = faults }));
 
+    [Fact]
+    public void Detects_a_counter_that_passes_its_bounds() => Mutation.IsFound(FaultPoint.BoundsCheckedBeforeAdding,
+        "its bounds", faults => Run(new(Seed: 1, ContentionLoad.Stock) { Clients = 3, Seconds = 1, Faults = faults }));
+
     [Theory]
     [InlineData(1)]
     [InlineData(8)]

@@ -24,6 +24,11 @@ internal enum ContentionLoad
 
     /// <summary>16 callbacks each read and write one of 1,000 keys, which are drawn by Zipf's law.</summary>
     Zipfian,
+
+    /// <summary>
+    /// Callers sell from a counter with bounds, alone and together with another group, and refill it.
+    /// </summary>
+    Stock,
 }
 
 /// <param name="Call">Gets the caller's client and number.</param>
@@ -33,12 +38,13 @@ internal sealed record Caller(string Kind, Func<KvClient, int, Task> Call, int P
 internal sealed class ContentionCalls
 {
     public const int Groups = 3;
-    private const int Prices = 20;
+    private const int Prices = 20, MaxStock = 10;
 
     private readonly KvClient _client;
     private readonly Random _random;
     private readonly string _own, _middle, _high;
-    private long _increments;
+    private long _increments, _stock;
+    private string? _stockViolation;
 
     public ContentionCalls(KvClient client, StoreCluster cluster, Random random)
     {
@@ -50,6 +56,8 @@ internal sealed class ContentionCalls
     }
 
     private string Total => $"{_middle}total";
+
+    private string Stock => $"{_middle}stock";
 
     private string QueuePrefix => $"{_high}queue/";
 
@@ -79,11 +87,23 @@ internal sealed class ContentionCalls
         ContentionLoad.RangeDeletes => [.. Enumerable.Repeat(RangeReader, 16), RangeDeleter],
         ContentionLoad.Callbacks => Enumerable.Repeat(new Caller("callbacks", AddByCallbackAsync), 8),
         ContentionLoad.Zipfian => Enumerable.Repeat(new Caller("zipfian callbacks", AddToZipfianKeyAsync), 16),
+        ContentionLoad.Stock =>
+        [
+            .. Enumerable.Repeat(new Caller("sales", (store, _) => ChangeStockAsync(store.Transaction(), -2), 5), 4),
+            .. Enumerable.Repeat(new Caller("sales with an order",
+                (store, n) => ChangeStockAsync(store.Transaction().Put(_own + n, "0"), -1), 5), 4),
+            .. Enumerable.Repeat(new Caller("refills", (store, _) => ChangeStockAsync(store.Transaction(), 3), 5), 3),
+        ],
         _ => [.. AllKinds().SelectMany(kind => Enumerable.Repeat(kind, _random.Next(7)))],
     };
 
     public async Task<string?> FindLostIncrementAsync() => await _client.IncrementAsync(Total, 0) is var total
         && total == _increments ? null : $"the total is {total} after {_increments} increments";
+
+    public async Task<string?> FindWrongStockAsync() => _stockViolation
+        ?? (await _client.IncrementAsync(Stock, 0) is var stock && stock == _stock
+            ? null
+            : $"the stock is {stock}, but the applied increments add up to {_stock}");
 
     private Caller[] AllKinds() =>
     [
@@ -128,6 +148,15 @@ internal sealed class ContentionCalls
         string key = $"{(rank % 2 == 0 ? _middle : _high)}zipf/{rank}";
         return store.TransactAsync(async t =>
             t.Put(key, $"{long.Parse((await t.ReadAsync(key))?.Text ?? "0", null) + 1}"));
+    }
+
+    private async Task ChangeStockAsync(StoreTransaction transaction, int by)
+    {
+        CounterResult result = (await transaction.IncrementWithin(Stock, by, 0, MaxStock).CommitAsync()).ToCounter();
+        if (result.Applied) _stock += by;
+        if (result.Value is < 0 or > MaxStock) _stockViolation ??= $"the stock has left its bounds: {result.Value}";
+        else if (!result.Applied && result.Value + by is >= 0 and <= MaxStock)
+            _stockViolation ??= $"a stock of {result.Value} has refused {by}, which is within its bounds";
     }
 
     private async Task AddByCallbackAsync(KvClient store, int number)

@@ -67,13 +67,14 @@ internal sealed class ContentionRun(ContentionOptions options)
         for (int steps = 0; steps < 60 && !Array.TrueForAll(callers, caller => caller.HasEnded); steps++)
             cluster.RunFor(s_limit / 20);
         if (!Array.TrueForAll(callers, caller => caller.HasEnded && caller.Result)) _violation ??= "a call never ends";
-        return _violation ?? cluster.Run(calls.FindLostIncrementAsync);
+        return _violation ?? cluster.Run(calls.FindLostIncrementAsync) ?? cluster.Run(calls.FindWrongStockAsync);
     }
 
     /// <summary>In a mix, some clients are farther away than others, and some do not ask for their turn.</summary>
     private KvClient Connect(StoreCluster cluster) => cluster.CreateWrappedClient(connection =>
         options.Load == ContentionLoad.Mixed
-            ? new DistantConnection(connection, cluster.Time, _random.Next(3), isOlder: _random.Next(4) == 0)
+            ? new DistantConnection(connection, cluster.Time, TimeSpan.FromMilliseconds(_random.Next(3)), default,
+                isOlder: _random.Next(4) == 0)
             : connection);
 
     private async Task CallUntilAsync(Caller caller, KvClient client, int number, VirtualTime time, TimeSpan end)
@@ -95,21 +96,6 @@ internal sealed class ContentionRun(ContentionOptions options)
             if (!_times.TryGetValue(caller.Kind, out List<double>? times)) _times[caller.Kind] = times = [];
             times.Add(taken.TotalMilliseconds);
             await Task.Delay(caller.PauseMilliseconds * TimeSpan.FromMilliseconds(1), time);
-        }
-    }
-
-    /// <param name="isOlder">Whether the client backs off without asking for its turn, as those before 0.7.0
-    /// do.</param>
-    private sealed class DistantConnection(IStoreConnection inner, TimeProvider time, int milliseconds, bool isOlder)
-        : IStoreConnection
-    {
-        public ValueTask<StoreRoutes?> GetRoutesAsync() => inner.GetRoutesAsync();
-
-        public async Task<GroupReply> ExecuteAsync(GroupId group, GroupRequest request)
-        {
-            if (isOlder && LockWaitRequest.TryDecode(request, out _)) return GroupReply.Of(GroupReplyStatus.Malformed);
-            await Task.Delay(TimeSpan.FromMilliseconds(milliseconds), time);
-            return await inner.ExecuteAsync(group, request);
         }
     }
 }
