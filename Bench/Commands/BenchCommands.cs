@@ -33,6 +33,7 @@ internal static class BenchCommands
         ViewCommand.Create(options),
         JsonCommand.Create(options),
         StoreCommands.CreateTransactions(options),
+        ContentionCommand.Create(options),
         StoreCommands.CreateWatch(options),
         StoreCommands.CreateExpiry(options),
         RangeCommand.Create(options),

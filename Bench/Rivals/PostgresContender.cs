@@ -39,9 +39,7 @@ internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int 
     public async Task<string> PrepareAsync(LoadPlan plan, CancellationToken cancellationToken)
     {
         const int FillRows = 256;
-        object version = await QueryAsync(VersionIfDurable, cancellationToken) ?? throw new BenchException(
-            $"PostgreSQL at {EndpointList.Text(servers[0])} does not flush commits on itself and on a synchronous "
-            + "standby. Start it with Bench/postgresql-cluster, and name the primary first.");
+        object version = await RequireDurableAsync(cancellationToken);
         await QueryAsync(CreateTable, cancellationToken);
         byte[] value = plan.CreateValue();
         foreach (byte[][] keys in Enumerable.Range(0, plan.Keys).Select(LoadKeys.Key).Chunk(FillRows))
@@ -61,6 +59,17 @@ internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int 
                 : ReadAsync(ChooseKeys(mix, rows, connection, number), plan, cancellationToken), cancellationToken);
         return Measurement.From(statements with { Operations = statements.Operations * rows },
             loadShare: null, busyShare: null, cpuMicroseconds: null);
+    }
+
+    /// <summary>Each caller has a connection, and lowers one stock while that is above zero.</summary>
+    public async Task<Measurement> SellAsync(LoadPlan plan, CancellationToken cancellationToken)
+    {
+        await RequireDurableAsync(cancellationToken);
+        await QueryAsync($"drop table if exists stock; create table stock as select 1 id, {long.MaxValue} amount; "
+            + "alter table stock add primary key (id)", cancellationToken);
+        return await LoadRunner.RunAgainstOthersAsync(plan, async (_, _) => await QueryAsync(
+            "update stock set amount = amount - 1 where id = 1 and amount > 0 returning amount", cancellationToken),
+            cancellationToken);
     }
 
     public void Dispose() => _primary.Dispose();
@@ -99,6 +108,12 @@ internal sealed class PostgresContender(IReadOnlyList<DnsEndPoint> servers, int 
     private static NpgsqlParameter Parameter(byte[][] column) => column.Length == 1
         ? new NpgsqlParameter<byte[]> { TypedValue = column[0] }
         : new NpgsqlParameter<byte[][]> { TypedValue = column };
+
+    /// <returns>The server's version.</returns>
+    private async Task<object> RequireDurableAsync(CancellationToken cancellationToken) =>
+        await QueryAsync(VersionIfDurable, cancellationToken) ?? throw new BenchException(
+            $"PostgreSQL at {EndpointList.Text(servers[0])} does not flush commits on itself and on a synchronous "
+            + "standby. Start it with Bench/postgresql-cluster, and name the primary first.");
 
     private async Task<object?> QueryAsync(string query, CancellationToken cancellationToken)
     {
