@@ -51,7 +51,7 @@ public interface IKvGrain : IGrainWithIntegerKey
 
     /// <summary>
     /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
-    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
+    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, and a range of only such keys is refused.
     /// </summary>
     [Alias("DeleteRange"), CheckedCall, ResponseTimeout("00:05:00")]
     Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default);

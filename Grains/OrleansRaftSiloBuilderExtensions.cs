@@ -55,7 +55,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddTransient<SlotTableStore>();
         services.AddSingleton<SiloStore>().AddSingleton<GatewayIsolation>();
         services.AddSingleton<CallFilters>().AddSingleton<IGrainPropertiesProvider>(new CallFilters.Announcer(services));
-        services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client);
+        services.TryAddSingleton<IKeyValueStore>(s => s.GetRequiredService<SiloStore>().Client.ForApplications());
         services.AddSingleton(s =>
             new TransactTimeout(s.GetRequiredService<SiloStore>().Client.Options.BoundedTimeout));
         services.AddSingleton<AuditLog>().AddSingleton<GatewayClients>().AddSingleton(s =>

@@ -32,7 +32,8 @@ internal sealed class SiloStore : IAsyncDisposable
             BacklogServed = waited => nodes.FormedStore?.Control?.Strain?.NoteBacklog(waited),
         });
         Memory = new CallMemory(CallMemory.HeapBytes / 10, gateway);
-        Calls = new KvCalls(Client, new OpenWatches(Client, lifetime.ApplicationStopping), Memory.Reserve);
+        KvClient guarded = Client.ForApplications();
+        Calls = new KvCalls(guarded, new OpenWatches(guarded, lifetime.ApplicationStopping), Memory.Reserve);
         Administration = new Raft.Client.ClusterAdministration(
             grains, _connection, StatusTimeout, nodes.Options.Client.Timeout);
     }

@@ -37,7 +37,7 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton(provider =>
             new KvClient(provider.GetRequiredService<ClusterConnection>(), TimeProvider.System, TaskScheduler.Default,
             provider.GetRequiredService<IOptions<OrleansRaftClientOptions>>().Value.Client,
-            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))));
+            BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)))).ForApplications());
         services.AddSingleton<IKeyValueStore>(provider => provider.GetRequiredService<KvClient>());
         services.AddSingleton(provider =>
             new TransactTimeout(provider.GetRequiredService<KvClient>().Options.BoundedTimeout));

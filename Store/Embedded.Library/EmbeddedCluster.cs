@@ -95,7 +95,8 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
 
     /// <summary>Makes another client, with sessions of its own.</summary>
     public KvClient CreateClient(KvClientOptions? options = null) =>
-        new(this, TimeProvider.System, TaskScheduler.Default, options ?? _options.Client, NextSeed());
+        new KvClient(this, TimeProvider.System, TaskScheduler.Default, options ?? _options.Client, NextSeed())
+            .ForApplications();
 
     /// <summary>Waits until every group has a leader.</summary>
     public async Task WaitForLeadersAsync(CancellationToken cancellationToken = default)

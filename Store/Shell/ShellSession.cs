@@ -123,7 +123,7 @@ internal sealed class ShellSession(IKeyValueStore store, IClusterAdministration 
             $"longer than {_options.LineMaxBytes} bytes; it was skipped, write shorter lines");
 
     private ShellContext CreateContext(ShellOutput output, Func<Stream[]>? takeInput = null) =>
-        new(store, administration, faults, nodes, _options, output)
+        new(store.ForProviders(), administration, faults, nodes, _options, output)
         {
             TakeInput = takeInput,
             States = States,

@@ -112,12 +112,12 @@ public sealed class BackupCommandTests : ShellTests
     public async Task Reserved_keys_are_exported_and_restored_as_their_table_says()
     {
         string[] keys = ["~orleans/backup/x", "~orleans/classes/x", "~orleans/indexes/s/aliases/x", "~orleans/locks/x"];
-        foreach (string key in keys) await Host.Store.PutAsync(key, "1");
+        foreach (string key in keys) await Host.Store.ForProviders().PutAsync(key, "1");
         await LinesAsync($"export {Quoted("rows.tsv")}\nbackup {Quoted("full")}");
         string exported = await File.ReadAllTextAsync(PathOf("rows.tsv"));
         Assert.Equal(keys[1..3], keys.Where(exported.Contains));
 
-        await Host.Store.DeleteRangeAsync(KeyRange.Prefix("~orleans/"));
+        await Host.Store.ForProviders().DeleteRangeAsync(KeyRange.Prefix("~orleans/"));
         await LinesAsync($"restore {Quoted("full")}");
         await ExpectAsync([.. keys.Select(key => $"get {key}")], "(nil)", "1", "1", "(nil)");
     }

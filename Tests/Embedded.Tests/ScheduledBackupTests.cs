@@ -47,7 +47,8 @@ public sealed class ScheduledBackupTests : ShellTests
     {
         for (int i = 0; i < 2; i++) await BackUpAsync();
         using var place = new FolderPlace(Place);
-        var taker = new BackupTaker((KvClient)_cluster.Cluster.Client, place, () => _key, _keep, TimeSpan.FromHours(1), TimeProvider.System);
+        var taker = new BackupTaker(_cluster.Cluster.Client.ForProviders(), place, () => _key, _keep,
+            TimeSpan.FromHours(1), TimeProvider.System);
         Assert.Null(await taker.FindDamageAsync(_record, default));
         await File.WriteAllBytesAsync(Files[0], (await File.ReadAllBytesAsync(Files[0]))[..^1]);
         Assert.Equal("BadBackup", (await taker.FindDamageAsync(_record, default))?.Failure?.Code);
@@ -131,7 +132,8 @@ public sealed class ScheduledBackupTests : ShellTests
         await LinesAsync("put day monday");
         await BackUpAsync();
         DateAMonthAhead(Assert.Single(Files));
-        await BackupRecords.Restore.WriteAsync(Host.Store, new RestoreRecord(_record.Good!.Id, 1, true), default);
+        await BackupRecords.Restore.WriteAsync(
+            Host.Store.ForProviders(), new RestoreRecord(_record.Good!.Id, 1, true), default);
         _record = new ScheduleRecord(Guid.NewGuid());
         await LinesAsync("put day tuesday");
         await BackUpAsync();
@@ -292,7 +294,7 @@ public sealed class ScheduledBackupTests : ShellTests
 
     private async Task AttemptAsync()
     {
-        var client = (KvClient)_cluster.Cluster.Client;
+        var client = _cluster.Cluster.Client.ForProviders();
         // Groups tell their changes only at the newest feature level, which a count waits for.
         await client.CountAsync(KeyRange.All);
         await WriteRecordAsync();

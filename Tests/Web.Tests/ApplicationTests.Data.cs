@@ -8,7 +8,7 @@ namespace Orleans.Raft.Web.Tests;
 /// <summary>The routes behind the page's views of data.</summary>
 public sealed partial class ApplicationTests
 {
-    private IKeyValueStore Store => application.Web.Services.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store => application.Web.Services.GetRequiredService<IKeyValueStore>().ForProviders();
 
     [Fact]
     public async Task A_bare_key_is_the_stored_one_and_appKey_is_the_applications()

@@ -176,7 +176,7 @@ public sealed partial class ApplicationTests(Application application) : IClassFi
     [Fact]
     public async Task A_move_shows_its_report_and_finishes_only_after_a_complete_copy()
     {
-        var store = application.Web.Services.GetRequiredService<IKeyValueStore>();
+        var store = application.Web.Services.GetRequiredService<IKeyValueStore>().ForProviders();
         var move = new MoveRows(store, new RecordStore(store), new MoveKeys("elsewhere", "Default"));
         await store.PutAsync(move.Keys.Stage, new[] { (byte)MoveStage.Moving });
         await move.WriteAccountAsync(new("incomplete", DateTimeOffset.UnixEpoch, [("failed", 1)], ["why"]), default);

@@ -52,7 +52,7 @@ public sealed class FailedErasureTests(Application application) : IClassFixture<
         await Services.GetRequiredService<IGrainFactory>().GetGrain<IDraftGrain>(key)
             .Write(new Draft(), new Draft(), new Draft(), new Draft());
         IKeyValueStore failing = DispatchProxy.Create<IKeyValueStore, FailingStore>();
-        ((FailingStore)failing).Store = Services.GetRequiredService<IKeyValueStore>();
+        ((FailingStore)failing).Store = Services.GetRequiredService<IKeyValueStore>().ForProviders();
         return failing;
     }
 

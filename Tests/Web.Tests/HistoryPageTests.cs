@@ -78,7 +78,7 @@ public sealed class HistoryPageTests(Application application) : BrowserTest, ICl
 
     private async Task CompareSizesAsync()
     {
-        var store = application.Web.Services.GetRequiredService<IKeyValueStore>();
+        var store = application.Web.Services.GetRequiredService<IKeyValueStore>().ForProviders();
         var address = new StateAddress(await new StateBrowser(store).KindsAsync(new(Type: "draft"), default).SingleAsync(), "binary");
         var edits = new HandEdits(store, silos: null);
         await edits.ChangeAsync(address, new byte[3], (_, _) => true, default);

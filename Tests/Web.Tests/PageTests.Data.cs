@@ -63,7 +63,7 @@ public sealed partial class PageTests
 
     private async Task HandleBackgroundWorkAsync()
     {
-        IKeyValueStore store = site.Cluster.Client;
+        IKeyValueStore store = site.Cluster.Client.ForProviders();
         await Shop.AddDeadLetterAsync(store);
         await Link("Streams").ClickAsync();
         await Button("Discard mail/ada").ClickAsync();

@@ -21,7 +21,7 @@ public sealed partial class PageTests(EmbeddedSite site) : BrowserTest, IClassFi
     [ProgramFact("chromium"), Trait(Tier.Name, Tier.All)]
     public async Task A_person_watches_a_node_fail_splits_a_group_and_edits_a_state()
     {
-        await using var shop = new Shop(site.Cluster.Client, callers: MakesPicture ? 128 : 2);
+        await using var shop = new Shop(site.Cluster.Client.ForProviders(), callers: MakesPicture ? 128 : 2);
         await OpenAsync();
         await KillAndStartAsync();
         await SplitAsync();

@@ -73,7 +73,7 @@ internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<Clien
 
         KvClient With(TimeSpan timeout) =>
             Store.With(Store.Options.ForGrainCalls(timeout, _responseTimeout,
-                GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
+                GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)).ForApplications();
     }
 
     private async Task<GatewayTerms.Terms> AskFirstAsync()

@@ -22,7 +22,7 @@ public sealed class RaftLockProvider : IDistributedLockProvider
         options ??= new OrleansRaftLockOptions();
         if (options.Validate() is { Count: > 0 } problems)
             throw new ArgumentException(string.Join(' ', problems), nameof(options));
-        _context = new LockContext(store, options.LeaseTime, logger ?? NullLogger.Instance);
+        _context = new LockContext(store.ForProviders(), options.LeaseTime, logger ?? NullLogger.Instance);
         _instance = options.InstanceName;
     }
 

@@ -7,6 +7,10 @@ namespace Orleans.Raft.Extensions;
 internal static class StoreLookup
 {
     public static IKeyValueStore GetStore(this IServiceProvider services) =>
+        services.GetApplicationStore().ForProviders();
+
+    /// <summary>The store as the application has it, without access to the providers' rows.</summary>
+    public static IKeyValueStore GetApplicationStore(this IServiceProvider services) =>
         services.GetService<IKeyValueStore>() ?? throw new InvalidOperationException(
             "An Orleans.Raft provider was added, but no store. Call UseOrleansRaft on the silo builder or the client "
             + "builder, or register an IKeyValueStore.");

@@ -21,6 +21,8 @@ public sealed record DeadLetter(string Service, string Provider, int Queue, stri
 /// <summary>Shows the queues of all stream providers in a store, and handles their dead letters.</summary>
 public sealed class StreamInspector(IKeyValueStore store)
 {
+    private readonly IKeyValueStore _store = store.ForProviders();
+
     /// <summary>Lists every queue of every provider.</summary>
     public async IAsyncEnumerable<StreamQueueStatus> GetQueuesAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -44,7 +46,7 @@ public sealed class StreamInspector(IKeyValueStore store)
             {
                 string prefix = layout.Keys.Queue(queue).DeadLetters;
                 await foreach (
-                    KeyValueEntry row in store.ScanAsync(KeyRange.Prefix(prefix), default, cancellationToken))
+                    KeyValueEntry row in _store.ScanAsync(KeyRange.Prefix(prefix), default, cancellationToken))
                 {
                     var letter = DeadLetterRow.Decode(row.Key, row.Value);
                     yield return new DeadLetter(layout.Service, layout.Provider, queue,
@@ -83,8 +85,8 @@ public sealed class StreamInspector(IKeyValueStore store)
     internal async Task<int> GiveUpAsync(
         StreamLayout layout, string subscriber, bool onlyAbsent, CancellationToken token)
     {
-        int queues = await GiveUpOrder.GiveAsync(store, layout, subscriber, onlyAbsent, token);
-        await SubscriberClass.ForgetAsync(store, layout, subscriber, token);
+        int queues = await GiveUpOrder.GiveAsync(_store, layout, subscriber, onlyAbsent, token);
+        await SubscriberClass.ForgetAsync(_store, layout, subscriber, token);
         return queues;
     }
 
@@ -125,25 +127,25 @@ public sealed class StreamInspector(IKeyValueStore store)
     private ResentLetters LettersOf(DeadLetter letter)
     {
         ArgumentNullException.ThrowIfNull(letter);
-        return new(store, new StreamKeys(letter.Service, letter.Provider).Queue(letter.Queue));
+        return new(_store, new StreamKeys(letter.Service, letter.Provider).Queue(letter.Queue));
     }
 
-    private IAsyncEnumerable<StreamLayout> LayoutsAsync(CancellationToken token) => store
+    private IAsyncEnumerable<StreamLayout> LayoutsAsync(CancellationToken token) => _store
         .ScanAsync(KeyRange.Prefix(StreamKeys.LayoutPrefix), default, token)
         .Select(row => StreamLayout.Decode(row.Key, row.Value));
 
     private async Task<StreamQueueStatus> DescribeAsync(StreamLayout layout, int number, CancellationToken token)
     {
         QueueRowKeys keys = layout.Keys.Queue(number);
-        var queue = new StoreQueue(store, keys.Events);
-        ReaderRecord record = await ReaderRecord.ReadAsync(new RecordStore(store), keys, token);
+        var queue = new StoreQueue(_store, keys.Events);
+        ReaderRecord record = await ReaderRecord.ReadAsync(new RecordStore(_store), keys, token);
         long first = Math.Max(record.FirstUndelivered, 1);
-        TimeSpan lag = ProviderRuntime.System.Now - await FindOldestAsync(store, keys, first, token) ?? TimeSpan.Zero;
+        TimeSpan lag = ProviderRuntime.System.Now - await FindOldestAsync(_store, keys, first, token) ?? TimeSpan.Zero;
         long behind = await queue.CountAsync(first - 1, token)
-            + await store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
+            + await _store.CountAsync(KeyRange.Prefix(keys.Outbox), default, token);
         return new StreamQueueStatus(layout.Service, layout.Provider, number, record.Silo,
             lag > TimeSpan.Zero ? lag : TimeSpan.Zero, behind, record.Waiting.Length,
             record.Indexed.Bytes - record.Removed.Bytes,
-            await store.CountAsync(KeyRange.Prefix(keys.DeadLetters), default, token), record.Losses);
+            await _store.CountAsync(KeyRange.Prefix(keys.DeadLetters), default, token), record.Losses);
     }
 }

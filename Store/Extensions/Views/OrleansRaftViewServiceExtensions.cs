@@ -39,7 +39,8 @@ public static class OrleansRaftViewServiceExtensions
                 $"A view of {typeof(T).Name} is registered already. Give each of them a serviceKey of its own.");
         bool followsStore = services.Any(service => service.ServiceType == typeof(IKeyValueStore));
         services.AddKeyedSingleton(serviceKey, (provider, _) => new StoreView<T>(
-            new ViewSource(provider.GetStore(), range, maxBytes, provider.GetService<ILogger<StoreView<T>>>()), parse));
+            new ViewSource(provider.GetApplicationStore(),
+                range, maxBytes, provider.GetService<ILogger<StoreView<T>>>()), parse));
         return services.AddSingleton<IHostedService>(provider => new ViewLoader(
             () => provider.GetRequiredKeyedService<StoreView<T>>(serviceKey).LoadAsync(), followsStore,
             provider.GetService<StoreClosure>()));

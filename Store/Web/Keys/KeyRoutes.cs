@@ -175,7 +175,7 @@ internal sealed class KeyRoutes(Backend backend)
             KeysOnly = call.Flag("keysOnly"),
             WithVersions = true,
         };
-        return call.PageAsync(backend.Store.ScanAsync(KeyQuery.RangeOf(call), call.After, options, call.Token).Select(
+        return call.PageAsync(backend.Keys.ScanAsync(KeyQuery.RangeOf(call), call.After, options, call.Token).Select(
             row => (row.Key, row.Value.Length,
                 KeyRow.Of(row.Key, options.KeysOnly ? default(ReadOnlyMemory<byte>?) : row.Value, row.Version))));
     }

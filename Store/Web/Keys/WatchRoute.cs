@@ -77,7 +77,7 @@ internal sealed class WatchRoute(Backend backend, CancellationToken stopping)
     {
         WatchToken? from = (string?)call.Request.Headers[Resume.Name] is [_, ..] id ? WatchToken.Parse(id) : null;
         await using IAsyncEnumerator<Change> changes =
-            backend.Store.WatchAsync(KeyQuery.RangeOf(call), from, running.Token).GetAsyncEnumerator(running.Token);
+            backend.Keys.WatchAsync(KeyQuery.RangeOf(call), from, running.Token).GetAsyncEnumerator(running.Token);
         Task<bool> next = changes.MoveNextAsync().AsTask();
         try
         {

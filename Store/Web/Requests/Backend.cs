@@ -11,12 +11,15 @@ namespace Orleans.Raft.Web;
 /// </remarks>
 internal sealed class Backend(IServiceProvider services)
 {
-    public IKeyValueStore Store => field ??= services.GetRequiredService<IKeyValueStore>();
+    public IKeyValueStore Store => field ??= Keys.ForProviders();
+
+    /// <summary>The store as an application sees it, whose listings skip the providers' rows.</summary>
+    public IKeyValueStore Keys => field ??= services.GetRequiredService<IKeyValueStore>();
 
     /// <summary>For the records of backups. In a closed store, they must not share a batch with calls that are refused.</summary>
     public IKeyValueStore Records => Backups?.Store ?? Store;
 
-    public KvClient Client => Store as KvClient ?? services.GetService<KvClient>()
+    public KvClient Client => Store as KvClient ?? services.GetService<KvClient>()?.ForProviders()
         ?? throw new Refusal(409, "Refused", "This needs the store's own client, which the application has replaced.");
 
     public IClusterAdministration Administration => field ??= services.GetRequiredService<IClusterAdministration>();

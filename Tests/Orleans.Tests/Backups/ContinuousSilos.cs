@@ -20,7 +20,7 @@ internal static class ContinuousSilos
         silos.StartAsync(folder,
             options => (options.Follow, options.Backup.To, options.Backup.Continuous) = (place, shipsTo, shipsTo is not null), AddApplication);
 
-    public static IKeyValueStore Store(this IHost host) => host.Get<IKeyValueStore>();
+    public static IKeyValueStore Store(this IHost host) => host.Get<IKeyValueStore>().ForProviders();
 
     public static IAlarmGrain Alarm(this IHost host, int id = 0) => host.Get<IGrainFactory>().GetGrain<IAlarmGrain>(id);
 

@@ -114,7 +114,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         await _silos.StopAsync(first);
         IHost interrupted = await _silos.StartAsync("second");
         await BackupRecords.Restore.TryWriteAsync(
-            interrupted.Get<IKeyValueStore>(), null, new RestoreRecord(backup.Id, 1L << 50, HasEnded: false), default);
+            interrupted.Store(), null, new RestoreRecord(backup.Id, 1L << 50, HasEnded: false), default);
         await _silos.StopAsync(interrupted);
 
         Task? early = null;

@@ -50,7 +50,7 @@ public sealed class OldApplicationTests : IAsyncLifetime
         foreach (StoreEngine? engine in new StoreEngine?[] { null, StoreEngine.Disk, StoreEngine.Memory })
         {
             IHost silo = await StartAsync("a", engine);
-            IKeyValueStore store = silo.Get<IKeyValueStore>();
+            IKeyValueStore store = silo.Store();
             List<(string Key, string Value, long Version, bool Expires)> rows = [];
             await foreach (KeyValueEntry entry in store.ScanAsync(KeyRange.All))
             {

@@ -25,7 +25,8 @@ public sealed class GrainDirectoryTests(ProviderCluster cluster)
         {
             GrainAddress[] rivals = [.. Enumerable.Range(1, 12).Select(silo => Address(_grain, Gone(silo)))];
             GrainAddress?[] answers = await Task.WhenAll(rivals.Select((rival, i) =>
-                On(cluster.Silos[i % 3].GetRequiredService<IKeyValueStore>()).Register(rival, previous)));
+                On(cluster.Silos[i % 3].GetRequiredService<IKeyValueStore>().ForProviders())
+                    .Register(rival, previous)));
             previous = Assert.Single(answers.Distinct());
             Assert.Contains(previous, rivals);
             Assert.Equal(previous, await Registry.Lookup(_grain));

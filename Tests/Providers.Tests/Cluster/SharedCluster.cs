@@ -41,7 +41,7 @@ public sealed class SharedCluster : IAsyncLifetime
 
     public IServiceProvider Silo => Cluster.Silos[0].ServiceProvider;
 
-    public IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
+    public IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>().ForProviders();
 
     public static InProcessTestCluster Build(int silos, Action<ISiloBuilder> configureSilo,
         Action<IClientBuilder> configureClient)

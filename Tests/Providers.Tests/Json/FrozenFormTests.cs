@@ -81,7 +81,7 @@ public sealed class FrozenFormTests(SharedCluster cluster)
     [Fact]
     public async Task The_row_of_the_parameters_opens()
     {
-        await cluster.Silo.GetRequiredService<IKeyValueStore>().PutAsync(
+        await cluster.Silo.GetRequiredService<IKeyValueStore>().ForProviders().PutAsync(
             ProviderKeys.Encode($"~orleans/classes/{_silo.Service}/Orleans.Raft.Providers.Tests.Shapes.Cell%28%29"),
             Convert.FromHexString("01040000000001410000000005247A65726F0100000001420100000005247A65726F"));
         Assert.Equal(new Cell(1, 2), await _silo.Json.DeserializeAsync<Cell>("""{"B":2,"A":1}"""u8.ToArray(), default));

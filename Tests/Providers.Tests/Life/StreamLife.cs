@@ -45,7 +45,7 @@ internal sealed class StreamLife : IAsyncDisposable
 
     private IServiceProvider Silo => _cluster.Silos[0].ServiceProvider;
 
-    private IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>().ForProviders();
 
     private IClusterClient Client => Silo.GetRequiredService<IClusterClient>();
 

@@ -82,7 +82,7 @@ internal sealed class StreamLifeModel(StreamWorld world)
 
     public async Task<List<LifeLetter>> ListLettersAsync(IServiceProvider silo)
     {
-        var store = silo.GetRequiredService<IKeyValueStore>();
+        var store = silo.GetRequiredService<IKeyValueStore>().ForProviders();
         List<LifeLetter> letters = [];
         await foreach (DeadLetter letter in new StreamInspector(store).GetDeadLettersAsync())
         {

@@ -259,7 +259,7 @@ public sealed class AccountTests
         string service = ProviderKeys.Part(cluster.Silo.GetCluster().ServiceId);
         foreach ((string key, string value) in written)
         {
-            await cluster.Silo.GetRequiredService<IKeyValueStore>().PutAsync(
+            await cluster.Silo.GetRequiredService<IKeyValueStore>().ForProviders().PutAsync(
                 ProviderKeys.Encode(ProviderKeys.Root + key.Replace("{0}", service)), Convert.FromBase64String(value));
         }
 

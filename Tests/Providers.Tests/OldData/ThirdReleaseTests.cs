@@ -66,7 +66,7 @@ public sealed class ThirdReleaseTests : IDisposable
         await silo.GetRequiredKeyedService<IGrainStorage>("moving").ReadStateAsync("s", GrainId.Create("maker", "1"), moved);
         Assert.Equal(7, moved.State?.Age);
         Assert.True(await silo.GetRequiredKeyedService<GrainStateMove>("moving").HasBegunAsync());
-        var store = silo.GetRequiredService<IKeyValueStore>();
+        var store = silo.GetRequiredService<IKeyValueStore>().ForProviders();
         Assert.Equal("after the full backup", (await store.ReadAsync("late"))?.Text);
     }
 }

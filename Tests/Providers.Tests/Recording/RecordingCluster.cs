@@ -40,7 +40,7 @@ public sealed class RecordingCluster : IAsyncLifetime
 
     public IClusterClient Client => _cluster.Client;
 
-    public IKeyValueStore Store => Silo().GetRequiredService<IKeyValueStore>();
+    public IKeyValueStore Store => Silo().GetRequiredService<IKeyValueStore>().ForProviders();
 
     internal StateRows Rows => Silo().GetRequiredService<SiloStates>().Rows;
 

@@ -25,7 +25,7 @@ public sealed class LateRuleTests
         await WriteAsync("binary", "made", new() { Age = 5 });
         // As version 0.2.0 does, this leaves no note of the class.
         StateAddress old = await WriteAsync("Default", "old", new() { Age = 5 });
-        await Silo.GetRequiredService<IKeyValueStore>().DeleteAsync(old.Kind.ClassKey);
+        await Silo.GetRequiredService<IKeyValueStore>().ForProviders().DeleteAsync(old.Kind.ClassKey);
 
         await DeployAsync(silo => silo.AddStateIndex<User>("age", user => user.Age));
         Assert.Equal(2, await Silo.GetRequiredService<IGrainStates>().Index<User>("age").FindAllAsync(5).CountAsync());
@@ -68,7 +68,7 @@ public sealed class LateRuleTests
         StateAddress goes = await WriteAsync("Default", "goes", new() { Life = TimeSpan.Zero });
         StateAddress stays = await WriteAsync("Default", "stays", new());
         await DeployAsync(silo => silo.AddStateExpiry<User>(user => user.Life));
-        var store = Silo.GetRequiredService<IKeyValueStore>();
+        var store = Silo.GetRequiredService<IKeyValueStore>().ForProviders();
         await Wait.UntilAsync(async () => await store.GetAsync(goes.RowKey) is null);
         Assert.NotNull(await store.GetAsync(stays.RowKey));
     }

@@ -17,7 +17,8 @@ public sealed class OldSiloTests : IAsyncLifetime
     private bool _evicts = true;
     private bool _isNextOld;
 
-    private IKeyValueStore Store => _cluster.Silos[0].ServiceProvider.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store =>
+        _cluster.Silos[0].ServiceProvider.GetRequiredService<IKeyValueStore>().ForProviders();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -34,7 +35,7 @@ public sealed class OldSiloTests : IAsyncLifetime
         await Wait.UntilAsync(() => Task.FromResult(versions.Levels.ContainsKey(old.SiloAddress)));
         Assert.Equal(1, versions.FindLowestLevel());
 
-        var store = old.ServiceProvider.GetRequiredService<IKeyValueStore>();
+        var store = old.ServiceProvider.GetRequiredService<IKeyValueStore>().ForProviders();
         // A call that ends before the first refusal arrives fails without the reason.
         await Wait.UntilAsync(async () =>
         {

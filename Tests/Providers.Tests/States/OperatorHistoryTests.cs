@@ -15,7 +15,8 @@ namespace Orleans.Raft.Providers.Tests;
 /// <summary>The shell's commands for histories, feeds and counts, on a real silo.</summary>
 public sealed class OperatorHistoryTests(OperatorHistoryTests.Silo silo) : IClassFixture<OperatorHistoryTests.Silo>
 {
-    private IKeyValueStore Store => silo.Cluster.Client.ServiceProvider.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store =>
+        silo.Cluster.Client.ServiceProvider.GetRequiredService<IKeyValueStore>().ForProviders();
 
     [Fact]
     public async Task Versions_are_listed_newest_first_and_read_by_number_or_by_their_printed_time()

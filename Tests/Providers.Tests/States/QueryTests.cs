@@ -176,7 +176,7 @@ public sealed class QueryTests(QueryCluster fixture) : IClassFixture<QueryCluste
 
     private async Task SplitAtLastEntriesAsync()
     {
-        IKeyValueStore store = Client.ServiceProvider.GetRequiredService<IKeyValueStore>();
+        IKeyValueStore store = Client.ServiceProvider.GetRequiredService<IKeyValueStore>().ForProviders();
         (string service, StoredIndex index) =
             await IndexCatalogRow.ListAsync(store, default).LastAsync(one => one.Index.Shape.Name == "due");
         byte[] key = [.. index.Entries(service), .. IndexValues.Encode((_desk, Many - 10))];

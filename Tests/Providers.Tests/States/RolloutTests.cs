@@ -172,7 +172,7 @@ public sealed class RolloutTests(SharedCluster cluster)
             SharedCluster.Build(1, silo => silo.AddStateIndex<User>("age", user => user.Age), _ => { });
         await own.DeployAsync();
         IServiceProvider silo = own.Silos[0].ServiceProvider;
-        StoreTransaction rows = silo.GetRequiredService<IKeyValueStore>().Transaction();
+        StoreTransaction rows = silo.GetRequiredService<IKeyValueStore>().ForProviders().Transaction();
         foreach (string key in keys)
         {
             rows.Put(

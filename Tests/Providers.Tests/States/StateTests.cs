@@ -30,7 +30,7 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
 
     private IGrainStates States => Client.ServiceProvider.GetRequiredService<IGrainStates>();
 
-    private IKeyValueStore Store => Client.ServiceProvider.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store => Client.ServiceProvider.GetRequiredService<IKeyValueStore>().ForProviders();
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_listing_has_each_state_once_and_goes_on_from_any_place()

@@ -22,7 +22,7 @@ public sealed class SubscriptionTests : IAsyncLifetime
 
     private IServiceProvider Silo => _cluster.Silos[0].ServiceProvider;
 
-    private IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
+    private IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>().ForProviders();
 
     [Theory, Trait(Tier.Name, Tier.All)]
     [InlineData(false)]

@@ -83,7 +83,7 @@ public sealed class DataProtectionTests(EmbeddedSite site) : KeyRingFixture(site
         await using (WebApplication web = builder.Build())
         {
             await web.StartAsync();
-            var store = web.Services.GetRequiredService<IKeyValueStore>();
+            var store = web.Services.GetRequiredService<IKeyValueStore>().ForProviders();
             Assert.Equal(isBefore ? 0 : 1, await store.CountAsync(KeyRange.Prefix(Prefix)));
             Assert.Equal("ada", Protector(web.Services).Unprotect(Protector(web.Services).Protect("ada")));
             Assert.Equal(1, await store.CountAsync(KeyRange.Prefix(Prefix)));

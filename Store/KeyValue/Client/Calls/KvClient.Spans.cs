@@ -2,37 +2,45 @@ using static Orleans.Raft.KeyValue.StoreSpans;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>The calls that add a span to their caller's trace.</content>
+/// <content>The calls that add a span to their caller's trace, and keep applications from the reserved keys.</content>
 public sealed partial class KvClient
 {
     public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Put"), PutCoreAsync(key, value, family, cancellationToken));
+        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        : EndWith(StartInTrace("Put"), PutCoreAsync(key, value, family, cancellationToken));
 
     public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Append"), AppendCoreAsync(key, suffix, family, cancellationToken));
+        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        : EndWith(StartInTrace("Append"), AppendCoreAsync(key, suffix, family, cancellationToken));
 
     public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Delete"), DeleteCoreAsync(key, family, cancellationToken));
+        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        : EndWith(StartInTrace("Delete"), DeleteCoreAsync(key, family, cancellationToken));
 
     public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
         ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
-        CancellationToken cancellationToken = default) => EndWith(
-        StartInTrace("CompareAndSet"), CompareAndSetCoreAsync(key, expected, replacement, family, cancellationToken));
+        CancellationToken cancellationToken = default) =>
+        Refuses(key, family) ? RefuseReservedAsync<CompareAndSetResult>()
+        : EndWith(StartInTrace("CompareAndSet"),
+            CompareAndSetCoreAsync(key, expected, replacement, family, cancellationToken));
 
     /// <inheritdoc/>
     public Task<long> IncrementAsync(StoreBytes key, long by = 1, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Increment"), IncrementCoreAsync(key, by, timeToLive: null, cancellationToken));
+        Refuses(key.Optional ?? default) ? RefuseReservedAsync<long>()
+        : EndWith(StartInTrace("Increment"), IncrementCoreAsync(key, by, timeToLive: null, cancellationToken));
 
     /// <inheritdoc/>
     public Task<long> IncrementAsync(
         StoreBytes key, long by, TimeSpan? timeToLive, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Increment"), IncrementCoreAsync(key, by, timeToLive, cancellationToken));
+        Refuses(key.Optional ?? default) ? RefuseReservedAsync<long>()
+        : EndWith(StartInTrace("Increment"), IncrementCoreAsync(key, by, timeToLive, cancellationToken));
 
     public Task BatchAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Batch"), BatchCoreAsync(operations, cancellationToken));
+        Refuses(operations) ? RefuseReservedAsync<bool>()
+        : EndWith(StartInTrace("Batch"), BatchCoreAsync(operations, cancellationToken));
 
     public Task<ReadOnlyMemory<byte>?> GetAsync(ReadOnlyMemory<byte> key, ReadOptions options = default,
         CancellationToken cancellationToken = default) =>
@@ -48,6 +56,7 @@ public sealed partial class KvClient
         StoreTransaction transaction, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
+        if (Refuses(transaction.Writes)) return RefuseReservedAsync<TransactionResult>();
         return transaction.FindAppliedCommit() ?? transaction.Track(
             EndWith(StartInTrace("Commit"), CommitCoreAsync(transaction, cancellationToken)));
     }
@@ -55,22 +64,28 @@ public sealed partial class KvClient
     /// <inheritdoc/>
     public Task<long> EnqueueAsync(
         ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Enqueue"), EnqueueCoreAsync(prefix, value, cancellationToken));
+        Refuses(prefix) ? RefuseReservedAsync<long>()
+        : EndWith(StartInTrace("Enqueue"), EnqueueCoreAsync(prefix, value, cancellationToken));
 
     /// <inheritdoc/>
     public Task<long> CountAsync(
         KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Count"), CountCoreAsync(range, options, cancellationToken));
+        EndWith(StartInTrace("Count"), Skips(range, options.Family)
+            ? CountPartsAsync(range, options, cancellationToken)
+            : CountCoreAsync(range, options, cancellationToken));
 
     /// <inheritdoc/>
     public Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("DeleteRange"), DeleteRangeCoreAsync(range, family, cancellationToken));
+        Refuses(range, family) ? RefuseReservedAsync<long>()
+        : EndWith(StartInTrace("DeleteRange"), DeleteRangeCoreAsync(range, family, cancellationToken));
 
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOptions options = default, CancellationToken cancellationToken = default)
     {
-        IAsyncEnumerable<KeyValueEntry> rows = ScanCoreAsync(start, end, options, cancellationToken);
+        IAsyncEnumerable<KeyValueEntry> rows = Skips(new KeyRange(start, end), options.Family)
+            ? ScanPartsAsync(new KeyRange(start, end), options, cancellationToken)
+            : ScanCoreAsync(start, end, options, cancellationToken);
         return IsInTrace ? Around(static () => StartInTrace("Scan"), rows, CancellationToken.None) : rows;
     }
 }

@@ -30,10 +30,12 @@ public sealed partial class KvClient
         WatchSender sender = LazyInitializer.EnsureInitialized(ref _watchSender, () => new WatchSender(this, _time));
         var watcher = new Watcher(this, sender, range, from);
         created?.Invoke(watcher);
+        bool skips = Skips(range, ColumnFamily.Default);
         sender.NoteStarted();
         try
         {
-            await foreach (Change change in watcher.FollowAsync(cancellationToken)) yield return change;
+            await foreach (Change change in watcher.FollowAsync(cancellationToken))
+                if (!skips || !ReservedKeys.Contains(change.Key.Span, ColumnFamily.Default)) yield return change;
         }
         finally
         {

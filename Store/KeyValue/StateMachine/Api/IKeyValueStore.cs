@@ -126,7 +126,7 @@ public partial interface IKeyValueStore
 
     /// <summary>
     /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
-    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, unless the whole range lies among them.
+    /// not all at the same. Keys that begin with <c>~orleans/</c> stay, and a range of only such keys is refused.
     /// </summary>
     /// <remarks>
     /// It takes one log entry for each group, and the deadline applies to each. A key that a transaction has locked is

@@ -63,11 +63,26 @@ public sealed partial class StoreTransaction
         Require(given.Range, given.Family, isSame ? rows : null, limits);
     }
 
-    /// <inheritdoc cref="JoinedRanges.Join"/>
+    /// <summary>
+    /// The conditions to send, each with its index in the transaction; null if they are sent as they are. Ranges are
+    /// joined if they exceed the limits, and cut where their scans have skipped the reserved keys.
+    /// </summary>
     internal (TransactionCondition Condition, int Index)[]? JoinConditions()
     {
         if (_ranges is null) return null;
-        lock (_lock) return _ranges.Join(_conditions);
+        lock (_lock)
+        {
+            if (_ranges.Join(_conditions) is { } joined) return joined;
+            return _conditions.Exists(SkipsReservedKeys) ? [.. _conditions.SelectMany(Cut)] : null;
+        }
+
+        static IEnumerable<(TransactionCondition, int)> Cut(TransactionCondition condition, int index) =>
+            !SkipsReservedKeys(condition) ? [(condition, index)]
+            : ReservedKeys.Spare(new KeyRange(condition.Key, condition.Range!.End))
+                .Select(part => (condition with { Key = part.Start, Range = condition.Range.CutTo(part) }, index));
+
+        static bool SkipsReservedKeys(TransactionCondition condition) => condition.Range is { } read
+            && ReservedKeys.AreSkippedIn(new KeyRange(condition.Key, read.End), condition.Family);
     }
 
     /// <inheritdoc cref="KeyValueStoreExtensions.ScanWithStampAsync"/>
@@ -90,11 +105,15 @@ public sealed partial class StoreTransaction
             options.Reverse) { WithVersions = true };
         List<KeyValueEntry> rows = [];
         long bytes = 0;
-        await foreach (KeyValueEntry row in store.ScanAsync(range.Start, range.End, scan, token))
+        foreach (KeyRange part in ReservedKeys.PartsToRead(range, scan).TakeWhile(_ => rows.Count < scan.Limit))
         {
-            rows.Add(row);
-            if ((bytes += row.Key.Length + row.Value.Length) > limits.MaxBatchBytes || rows.Count > RangeRead.MaxRows)
-                return null;
+            ScanOptions rest = scan with { Limit = scan.Limit - rows.Count };
+            await foreach (KeyValueEntry row in store.ScanAsync(part.Start, part.End, rest, token))
+            {
+                rows.Add(row);
+                bytes += row.Key.Length + row.Value.Length;
+                if (bytes > limits.MaxBatchBytes || rows.Count > RangeRead.MaxRows) return null;
+            }
         }
         if (options.Reverse) rows.Reverse();
         return rows;
@@ -108,7 +127,13 @@ public sealed partial class StoreTransaction
         if (!range.Contains(range.Start.Span)) return;
         lock (_lock)
         {
-            RangeRead read = (_ranges ??= new JoinedRanges()).Add(_conditions.Count, family, range, rows, limits);
+            JoinedRanges ranges = _ranges ??= new JoinedRanges();
+            RangeRead[] parts = [.. ReservedKeys.PartsToRead(range, new ScanOptions(family)).Select(part => ranges.Add(
+                _conditions.Count, family, part, rows?.Where(row => part.Contains(row.Key.Span)).ToArray(), limits))];
+            // A part without rows is known to have changed.
+            RangeRead read = (parts is [var only] ? only
+                : Array.Find(parts, part => part.Rows is null) ?? JoinedRanges.Describe(range, rows!))
+                with { End = range.End };
             _conditions.Add(new TransactionCondition(range.Start, Version: 0, Family: family) { Range = read });
         }
     }
