@@ -15,7 +15,8 @@ internal sealed class ProgramOptions
             + "--nodes."),
         new("AutoJoin", "Implies --join if this silo's name is none of --nodes, so that all silos can have the same "
             + "options."),
-        new("Data", "The directory in which each silo has a directory of its name (default ./data).")
+        new("Data", "The directory in which each silo has a directory of its name. Without it, that is ./data, where a "
+            + "new cluster begins only with --clustering development.")
             { Check = own => IsPath(own.Data) ? null : "a directory" },
         new("NoFsync", "Acknowledge writes before they are on the disk: a power failure may lose acknowledged writes."),
         new("ListenAny", "Listen on all addresses of this machine, not only on --address."),

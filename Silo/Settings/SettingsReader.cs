@@ -40,7 +40,10 @@ internal sealed class SettingsReader(IConfiguration configuration)
             : Path.Combine(directory, "store");
         _problems.AddRange(_shared.Validate());
         _problems.Add(SecuritySettings.FindProblem(configuration));
-        return new SiloSettings(_shared, _own, formation, store, slots);
+        return new SiloSettings(_shared, _own, formation, store, slots)
+        {
+            HasDirectory = (directory ?? TextOf("Data")) is not null,
+        };
     }
 
     /// <summary>Null if there are no slots, or if there is a problem.</summary>

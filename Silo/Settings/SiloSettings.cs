@@ -16,6 +16,9 @@ internal sealed record SiloSettings(OrleansRaftSiloOptions Shared, ProgramOption
     public static IReadOnlyList<Setting> All { get; } =
         [.. SharedSettings.All, .. ProgramOptions.All, .. SecuritySettings.All, .. BackupOptionsReader.All];
 
+    /// <summary>Whether <c>Data</c> or <c>DataDirectory</c> is set.</summary>
+    public bool HasDirectory { get; init; }
+
     public NodeName Name => new(Shared.Name!);
 
     public bool UsesSeeds => Shared.Seeds is not null;

@@ -80,13 +80,13 @@ public sealed class ConfigurationTests : ILoggerProvider, ILogger
     }
 
     [Fact]
-    public async Task A_subscription_outlives_a_restart_and_another_service_id_is_told_of_it()
+    public async Task A_subscription_outlives_a_restart_and_another_service_id_is_refused()
     {
         await RunAsync("one", subscriber => subscriber.Subscribe());
         await RunAsync("one", async subscriber => Assert.Equal(1, await subscriber.CountSubscriptions()));
-        Assert.DoesNotContain(_warnings, line => line.Contains("service id"));
-        await RunAsync("two", async subscriber => Assert.Equal(0, await subscriber.CountSubscriptions()));
-        Assert.Contains(_warnings, line => line.Contains("service id 'two', but it has some of 'one'"));
+        Assert.Contains("service id 'two', but it has some of 'one'",
+            (await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync("two", _ => Task.CompletedTask)))
+            .Message);
 
         async Task RunAsync(string service, Func<ISubscriber, Task> work)
         {
@@ -107,10 +107,9 @@ public sealed class ConfigurationTests : ILoggerProvider, ILogger
         using IHost guest = Silo(builder => builder.UseOrleansRaft(), "Orleans:ServiceId=two", "OrleansRaft:Name=guest",
             "OrleansRaft:StoresData=false", $"OrleansRaft:Seeds=127.0.0.1:{_port}", $"OrleansRaft:DataDirectory={_directory}/guest",
             $"OrleansRaft:SeedPort={port}", $"OrleansRaft:SiloPort={port + 1}", $"OrleansRaft:GatewayPort={port + 2}");
-        await guest.StartAsync();
-        await guest.StopAsync();
+        Assert.Contains("service id 'two', but it has some of",
+            (await Assert.ThrowsAsync<OrleansConfigurationException>(() => guest.StartAsync())).Message);
         await silo.StopAsync();
-        Assert.Contains(_warnings, line => line.Contains("service id 'two', but it has some of"));
     }
 
     public void Dispose()

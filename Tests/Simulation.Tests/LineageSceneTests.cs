@@ -8,7 +8,11 @@ namespace Orleans.Raft.Simulation.Tests;
 [Trait(Tier.Name, Tier.All)]
 public sealed class LineageSceneTests
 {
-    private static readonly BackupSettings Scheduled = new("", TimeSpan.FromHours(1), new(null, 100), null, RestoreFrom: "", null);
+    private static readonly BackupSettings Scheduled =
+        new("", TimeSpan.FromHours(1), new(null, 100), null, RestoreFrom: "", null)
+        {
+            BeginEmpty = [Evidence.AnyStore],
+        };
     private static readonly BackupSettings Usual =
         Scheduled with { Continuous = new(TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), TimeSpan.FromDays(7)) };
     private static readonly BackupSettings Following = Usual with { RestoreFrom = null, Follow = "" };
@@ -62,6 +66,27 @@ public sealed class LineageSceneTests
         Assert.Contains("several timelines", Problem(production));
         production.Crash();
         Assert.Contains("name the folder of one", Refusal(Usual));
+    }
+
+    [Fact]
+    public void A_store_whose_successor_was_removed_is_a_timeline_again_beside_a_later_restore_of_it()
+    {
+        Region first = Start(Usual), copy = new(_world, "copy", Usual, first) { Seeds = first.Seeds };
+        Write(first);
+        first.Crash();
+        Restart(copy, Usual);
+        copy.Crash();
+        BackupSettings named = Usual with { RestoreFrom = StoredBackup.FolderOf(first.Store!.Value) };
+        Region successor = Start(named);
+        successor.Crash();
+        Region kept = Start(named with { BeginEmpty = [Refusal(named)!.Split('\'')[^2]] });
+        kept.Crash();
+
+        foreach (Region other in new[] { copy, successor }) Remove(StoredBackup.FolderOf(other.Store!.Value));
+
+        Assert.Contains("name the folder of one", Refusal(Usual));
+        Remove(named.RestoreFrom);
+        Assert.Equal(first.Keys, Start(Usual).ReadKeys());
     }
 
     [Fact]

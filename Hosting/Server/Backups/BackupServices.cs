@@ -56,6 +56,8 @@ internal static class BackupServices
             ? new LogSettings(backup.ShipEvery, backup.KeepAll, BackupTimes.ParseRetention(backup.Keep)!.Age!.Value)
             : null,
         Follow = options.Follow,
+        BeginEmpty = options.BeginEmpty?.Split(
+            ',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [],
     };
 
     /// <summary>These services are looked up late, because they need the host, which needs the agreement.</summary>

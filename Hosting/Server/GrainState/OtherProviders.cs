@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Storage;
@@ -33,8 +34,7 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
     ];
 
     /// <summary>The names, as in <see cref="SiloProvider"/>, whose data may stay behind.</summary>
-    public string[] BeginningEmpty => services.GetOptions<OrleansRaftSiloOptions>().BeginEmpty?
-        .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
+    public string[] BeginningEmpty => services.GetRequiredService<BackupSettings>().BeginEmpty;
 
     /// <summary>The store's own registrations, also those that the application has since replaced with a wrapper.</summary>
     private IEnumerable<ServiceDescriptor> Own => registered.Where(service => !service.IsKeyedService)

@@ -22,8 +22,12 @@ public sealed class OrleansRaftSiloOptions
     public string? Seeds { get; set; }
 
     /// <summary>Where this silo keeps its name and its replicas. Each silo needs its own. Default:
-    /// <c>./data</c>.</summary>
-    public string DataDirectory { get; set; } = "./data";
+    /// <c>./data</c>, in which a new cluster begins only in the environment Development.</summary>
+    public string DataDirectory
+    {
+        get;
+        set => (field, HasDataDirectory) = (value, true);
+    } = "./data";
 
     /// <summary>The silo's name, unique in its cluster. It is kept in the data directory and cannot change once the
     /// directory holds a store. Default: Orleans' <c>SiloName</c> if that is set, or else the host name.</summary>
@@ -126,10 +130,13 @@ public sealed class OrleansRaftSiloOptions
     /// grain until it is promoted. It has no effect after that. Default: none.</summary>
     public string? Follow { get; set; }
 
-    /// <summary>The grain storages that take another provider's place without a move, and so begin empty, separated by
-    /// commas. <c>reminder-table</c> stands for the reminders, and <c>transactional:NAME</c>, <c>events:NAME</c> and
-    /// <c>journals:NAME</c> for such providers. Default: none, so such a provider refuses to serve.</summary>
+    /// <summary>What may begin empty although the silo has evidence of other data, separated by commas. The refusal
+    /// names the word to add, such as <c>store</c> or a grain storage's name. Default: none, so such a silo refuses to
+    /// serve.</summary>
     public string? BeginEmpty { get; set; }
+
+    /// <summary>Whether <see cref="DataDirectory"/> has been set.</summary>
+    internal bool HasDataDirectory { get; private set; }
 
     // Only the configuration sets these. Code sets the same in OrleansRaftOptions.
     internal int? Groups { get; set; }

@@ -60,6 +60,8 @@ internal static class SharedSettings
     private static Row[] OfStorage() =>
     [
         new("DataDirectory", "This silo's own directory, as in an application; instead of --data."),
+        new("BeginEmpty", "Lets a new store begin although the silo has evidence of other data. The refusal names the "
+            + "word to give (default: none)."),
         new("StoresData", "With false, the silo keeps nothing and needs no name: it only serves clients "
             + "(default true).") { ToStore = (silo, store) => store.StoresData &= silo.StoresData },
         new("Engine", "Where the silo keeps its rows: Disk or Memory. A directory of the other engine is converted "

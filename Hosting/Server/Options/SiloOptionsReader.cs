@@ -10,7 +10,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
 {
     /// <summary>The settings that the <c>Silo</c> program does not have.</summary>
     private static readonly Setting<OrleansRaftSiloOptions>[] s_ofApplications =
-        [new("Instance"), new("Recovering"), new("BeginEmpty")];
+        [new("Instance"), new("Recovering")];
 
     /// <summary>Reads what an application and the <c>Silo</c> program share.</summary>
     public static void ReadShared(IConfigurationSection section, OrleansRaftSiloOptions options)

@@ -9,7 +9,8 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Keeps a silo from using another provider whose data has begun to move into the store, and from using the store for
-/// data that has not moved. Also records which providers have their data elsewhere.
+/// data that has not moved. Also records which providers have their data elsewhere, and runs the
+/// <see cref="RenameCheck"/> before any grain reads a state.
 /// </summary>
 internal sealed partial class OtherProviderGuard(IServiceProvider services, OtherProviders others, UnmovableProviders unmovable,
     SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger)
@@ -19,8 +20,11 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
 
     private volatile bool _isChecked;
 
-    public override bool IsNeeded =>
-        others.All is not [] || unmovable.MayHaveAny || subscriptions.MayLackOne || others.BeginningEmpty is not [];
+    public override bool IsNeeded => Renames is not null
+        || others.All is not [] || unmovable.MayHaveAny || subscriptions.MayLackOne || others.BeginningEmpty is not [];
+
+    /// <summary>Null if the silo has none of the store's providers.</summary>
+    private RenameCheck? Renames => services.GetService<RenameCheck>();
 
     private string SiloName => services.GetRequiredService<ILocalSiloDetails>().Name;
 
@@ -116,7 +120,8 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         }
         foreach (SiloProvider provider in unmovable.All)
             if (await Guard.JudgeAsync(provider, token) != ProviderRefusal.None) return UnmovableProviders.Explain(provider.Name);
-        return await subscriptions.FindRefusalAsync(Guard, token);
+        return await subscriptions.FindRefusalAsync(Guard, token)
+            ?? (Renames is { } renames ? await renames.FindRefusalAsync(token) : null);
     }
 
     [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]

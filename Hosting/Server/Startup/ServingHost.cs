@@ -44,6 +44,16 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     public PlacementOptions? FillsBy =>
         nodes.FormedStore?.GetStatus().Health?.Engine is null ? null : nodes.Options.Controller.Placement;
 
+    public bool StoresData => nodes.Options.StoresData;
+
+    /// <remarks>The Silo program has other settings for its directory, and registers what it has found.</remarks>
+    public Evidence? DirectoryEvidence => services.GetService<Evidence>()
+        ?? (Formation is null || services.GetOptions<OrleansRaftSiloOptions>().HasDataDirectory
+            || services.GetService<IHostEnvironment>()?.IsDevelopment() == true
+            ? null
+            : Evidence.DefaultDirectory(
+                services.GetRequiredService<SiloFolder>().StoreDirectory, "OrleansRaft:DataDirectory"));
+
     /// <summary>Null unless the store is in an application's data directory.</summary>
     public StoreFormation? Formation => nodes.Options is { OutlivesGrains: true, FindsNodes: true, StoresData: true }
         ? services.GetRequiredService<StoreFormation>()
@@ -218,8 +228,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
             await Task.Delay(CheckPeriod, token);
         }
         // Side by side, an outage of the store delays the start only once.
-        await Task.WhenAll(services.GetService<ServiceIdCheck>()?.RunAsync(token) ?? Task.CompletedTask,
-            services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
+        await Task.WhenAll(services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
             services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
     }

@@ -20,7 +20,7 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
 
     /// <summary>Every provider adds the check of the service id, and needs the store at once.</summary>
     public bool MayBeLate => options.Value is { NodeNames: not null, RestoreFrom: null, Follow: null }
-        && services.GetService<ServiceIdCheck>() is null;
+        && services.GetService<RenameCheck>() is null;
 
     /// <summary>
     /// Whether the store is being deployed to a running cluster, and a silo of <c>Nodes</c> lacks it. The start must

@@ -67,6 +67,20 @@ internal sealed class RestoreAgreement(
         return true;
     }
 
+    /// <summary>Whether no silo serves the store, and nobody has written to it.</summary>
+    /// <exception cref="UnavailableException">A silo that may serve it does not answer. Try again.</exception>
+    public async Task<bool> IsNewAsync(Func<Task<bool>> hasBeenWritten)
+    {
+        if (_stance == RestoreStance.Vouches) return false;
+        // Ask first, so that a silo that joins needs no answer from the store.
+        SiloStance[] others = await AskAsync();
+        if ((Find(others, RestoreStance.Vouches) ?? Find(others, RestoreStance.NotSaid)) is not null
+            || await hasBeenWritten()) return false;
+        return Find(others, RestoreStance.NoAnswer) is { } absent
+            ? throw new UnavailableException($"{absent} has not said yet whether it serves the empty store")
+            : true;
+    }
+
     /// <summary>Whether another silo with a source does not know yet that the store is whole.</summary>
     public async Task<bool> IsAnyFillingAsync() => Find(await AskAsync(), RestoreStance.HasSource) is not null;
 

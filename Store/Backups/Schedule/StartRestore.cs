@@ -48,19 +48,20 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
                 $"the store holds only a part of the backup id={id:N}; set RestoreFrom "
                 + "on this silo to finish the restore, or begin with empty data directories",
             { HasEnded: false } => "the store waits for its restore; set RestoreFrom on this silo too, or start it again after "
-                + "the restore. To give the restore up and begin empty, set it to an empty folder on all silos",
+                + "the restore. To give the restore up and begin empty, set it to an empty folder on all silos, and "
+                + "BeginEmpty to 'store'",
             _ => null,
         };
 
     /// <summary>Chooses and checks a backup, or takes the one that was chosen before, and restores it.</summary>
-    /// <param name="tryClaim">Records the lineage. False makes this call return null.</param>
+    /// <param name="tryBegin">Gets the chosen backup, or null for an empty source. False ends this call.</param>
     /// <param name="checking">Gets the bytes that are checked, and all bytes.</param>
     /// <param name="progress">Gets the backup, the rows that are done, and all its rows.</param>
     /// <returns>
-    /// The backup and its rows, with no backup if the source is empty; null if another silo was faster.
+    /// The backup and its rows, with no backup if the source is empty; null if it has not restored the store.
     /// </returns>
     public async Task<(BackupFile? Backup, long Rows)?> RunAsync(BackupSource source, DateTimeOffset? latest,
-        Func<BackupFile, CancellationToken, Task<bool>> tryClaim,
+        Func<BackupFile?, Task<bool>> tryBegin,
         Action<long, long> checking, Action<BackupFile, long, long> progress, CancellationToken token)
     {
         if (await BackupRecords.Restore.ReadAsync(client, token) is not ({ HasEnded: false } record, var stored))
@@ -68,6 +69,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         BackupFile? backup = record.Backup is { } id
             ? await source.OpenAsync(id, token)
             : await source.OpenLatestAsync(latest, time.GetUtcNow(), token);
+        if (backup is null && !await tryBegin(null)) return null;
         long rows = 0;
         if (backup is not null)
         {
@@ -77,7 +79,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
             {
                 // The choice is recorded only after the check, so that a wrong key or time can still be corrected.
                 record = record with { Backup = backup.Head.Id, BaseVersion = await restore.PrepareAsync(token) };
-                if (!await tryClaim(backup, token)) return null;
+                if (!await tryBegin(backup)) return null;
                 if (!await BackupRecords.Restore.TryWriteAsync(client, stored, record, token)) return null;
                 stored = BackupRecords.Restore.Encode(record);
             }

@@ -15,6 +15,9 @@ internal record BackupSettings(
     /// <summary>The destination that a standby follows.</summary>
     public string? Follow { get; init; }
 
+    /// <summary>The words of the setting <c>BeginEmpty</c>.</summary>
+    public string[] BeginEmpty { get; init; } = [];
+
     public FaultPoints Faults { get; init; }
 
     public StoreSource Source =>

@@ -19,6 +19,11 @@ internal interface IServingHost : ILogEvents
     /// <inheritdoc cref="StartRestore.FillsBy"/>
     PlacementOptions? FillsBy { get; }
 
+    bool StoresData { get; }
+
+    /// <summary>What speaks against beginning a store in this silo's directory; null if nothing does.</summary>
+    Evidence? DirectoryEvidence { get; }
+
     Task<Observation.Surveyed> SurveyAsync();
 
     /// <summary>Does the work unless another silo is doing it, and returns whether this silo has done it.</summary>

@@ -97,7 +97,7 @@ internal sealed partial class ServingDriver
         bool hadLeaders = State.HasLeaders;
         try
         {
-            bool isWhole = settings.Source switch
+            bool isWhole = await AcceptsDirectoryAsync(token) && settings.Source switch
             {
                 StoreSource.Follow => Note(await StandbyControl.EnlistAsync(client, agreement, token), isCurrent: true),
                 StoreSource.RestoreFrom => await TryRestoreAsync(NewRestore(), token),
@@ -147,6 +147,7 @@ internal sealed partial class ServingDriver
         {
             LogRestoreUnknown(logger, unreadable.Message);
         }
+        if (!await AcceptsEmptyStoreAsync(hadLeaders, token)) return false;
         agreement.Vouch(restore.EndVersion);
         return true;
     }
@@ -172,18 +173,23 @@ internal sealed partial class ServingDriver
         try
         {
             NoteCheck(done: 0, all: 1);
-            var claim = new RestoreClaim(
-                client, settings.To is null ? null : Folder.Place, source, settings.RestoreAt, host.Seeds, settings.Faults);
-            if (await restore.RunAsync(source, settings.RestoreAt, claim.TryClaimAsync, NoteCheck, NoteLoad, token)
+            if (await restore.RunAsync(source, settings.RestoreAt, TryBeginAsync, NoteCheck, NoteLoad, token)
                 is not var (backup, rows)) return false;
-            if (backup is null) LogEmpty(logger, settings.RestoreFrom!);
-            else LogRestored(logger, rows, backup.Path, backup.Name);
+            if (backup is not null) LogRestored(logger, rows, backup.Path, backup.Name);
             return true;
         }
         finally
         {
             host.NoteProgress(RestoreProgress.Checking, 0, 0);
             host.NoteProgress(RestoreProgress.Loading, 0, 0);
+        }
+
+        async Task<bool> TryBeginAsync(BackupFile? backup)
+        {
+            if (!await AcceptsRestoreAsync(backup, token)) return false;
+            IBackupPlace? place = settings.To is null ? null : Folder.Place;
+            var claim = new RestoreClaim(client, place, source, settings.RestoreAt, host.Seeds, settings.Faults);
+            return backup is null || await claim.TryClaimAsync(backup, token);
         }
 
         void NoteCheck(long done, long all) =>
@@ -275,9 +281,6 @@ internal sealed partial class ServingDriver
         }
         if (Backup.Record?.Failure is { } failure) throw new IOException($"The changes cannot be shipped: {failure.Message}");
     }
-
-    [LoggerMessage(340, LogLevel.Warning, "The store is new, and {Place} holds no backup. The store begins empty.")]
-    private static partial void LogEmpty(ILogger logger, string place);
 
     [LoggerMessage(341, LogLevel.Warning, "The store was new, and now has the {Rows} rows of {Path} ({Backup}).")]
     private static partial void LogRestored(ILogger logger, long rows, string path, string backup);

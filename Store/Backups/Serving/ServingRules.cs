@@ -48,6 +48,13 @@ internal static class ServingRules
         return state is { Phase: Deciding, IsProven: true, HasTried: true } ? state with { Phase = CheckingProviders } : state;
     }
 
+    /// <summary>A silo that has evidence of other data does not serve, unless a person has waived it.</summary>
+    /// <returns>Null if the silo may serve.</returns>
+    public static string? WhyRefused(Evidence evidence, BackupSettings settings) =>
+        settings.BeginEmpty.Contains(evidence.Waiver) || settings.Faults.Has(FaultPoint.EvidenceIgnored) ? null
+        : $"{evidence.Finding}. {evidence.Remedy}. To start anyway, add '{evidence.Waiver}' to the setting "
+            + "OrleansRaft:BeginEmpty, for this start only.";
+
     public static bool IsDue(ServingState state, ServingWork work) => state.Phase != Refused && work switch
     {
         // Every planned end has one order: deactivate the grains, ship, close.

@@ -922,6 +922,9 @@ internal enum FaultPoint
     /// <summary>A failed start is repeated silently. Breaks: every silo serves or is refused.</summary>
     RefusalIgnored,
 
+    /// <summary>A silo serves despite evidence of other data. Breaks: no empty or old store serves.</summary>
+    EvidenceIgnored,
+
     /// <summary>A restore waits for no answer. Breaks: no restore replaces a store that answers.</summary>
     RestoreDoesNotAsk,
 

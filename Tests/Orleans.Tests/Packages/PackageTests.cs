@@ -132,6 +132,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     {
         ProcessStartInfo start = ProgramFiles.Command(feed.AssemblyOf("WebSilo"), ["--urls", "http://127.0.0.1:0"]);
         start.WorkingDirectory = feed.Folder;
+        // This is what `dotnet run` sets for a web project.
+        start.Environment["ASPNETCORE_ENVIRONMENT"] = "Development";
         start.Environment["OrleansRaft__SiloPort"] = $"{_siloPort}";
         start.Environment["OrleansRaft__GatewayPort"] = $"{_gatewayPort}";
         start.Environment["OrleansRaft__SeedPort"] = $"{_seedPort}";

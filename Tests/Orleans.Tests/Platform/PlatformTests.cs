@@ -60,7 +60,7 @@ public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
         string place = Directory.CreateDirectory(_platform.DirectoryOf("backups")).FullName;
         string[] settings =
             [$"OrleansRaft:Backup:To={place}", "OrleansRaft:Backup:Every=1s", $"OrleansRaft:RestoreFrom={place}"];
-        await _platform.BeginAsync(silos: 3, settings);
+        await _platform.BeginAsync(silos: 3, settings[..^1]);
         await _platform.StopAsync(await _platform.AskAsync(async client =>
         {
             await RestoreAtStartTests.WaitForBackupAsync(client);

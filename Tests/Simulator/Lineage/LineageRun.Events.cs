@@ -17,6 +17,8 @@ internal sealed partial class LineageRun
         string seeds = _world.OneIn(2) ? owner.Seeds : $"other-{_names}";
         string? obstacle = !isNamed && _current.Count > 1 ? "has guessed one of several histories"
             : !isNamed && owner.IsOfPromotion && seeds != owner.Seeds ? "restores itself after its replacement"
+            : isEarlier && _restored.Exists(one => (one.Store, one.At) == (from, moment.Time) && HasBackups(one.Heir))
+                ? "restores an old time again"
             : null;
         bool lives = owner is { Serves: true, IsAway: false };
         BackupSettings settings =
@@ -26,7 +28,8 @@ internal sealed partial class LineageRun
         Tell(isNamed ? "named-restore" : "restore", added[0]);
         added.ForEach(region => region.Start());
         Settle();
-        _world.Require(obstacle is not null || lives || added.Exists(region => region.Serves),
+        _world.Require(obstacle is not null || lives || added.Exists(region => region.Serves)
+            || (added[0].Silos.Exists(silo => silo.AsksForWaiver) && _restored.Exists(one => one.Store == from)),
             $"{added[0]} is refused in vain: {added[0].Silos[0].State.Why}");
         foreach (Region region in _world.Violation is null ? added : [])
         {
@@ -50,9 +53,13 @@ internal sealed partial class LineageRun
     private void Succeed(Guid from, Region heir, HashSet<string> keys, bool isOfPromotion)
     {
         _current.Remove(from);
+        _restored.Add((from, heir.Settings.RestoreAt, heir));
         (_successors[from], heir.IsOfPromotion) = (heir.Read(BackupRecords.Schedule)!.Store, isOfPromotion);
         heir.Keys.UnionWith(keys);
     }
+
+    private bool HasBackups(Region region) => _world.Share.Files.Keys.Any(
+        name => StoreFamily.StoreOf(name) == region.Store && StoreFamily.IsBackup(new PlacedFile(name, 0)));
 
     private bool Follow()
     {

@@ -20,6 +20,9 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     private readonly HashSet<Guid> _promoted = [];
     private readonly Dictionary<Guid, Guid> _successors = [];
     private readonly Dictionary<Guid, List<Moment>> _moments = [];
+
+    // The stores that a restore or a standby has begun from, each with the time that was restored.
+    private readonly List<(Guid Store, DateTimeOffset? At, Region Heir)> _restored = [];
     private int _names;
 
     /// <summary>The events and their outcomes.</summary>
@@ -41,7 +44,7 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     /// <returns>The first violation; null if there is none.</returns>
     public string? Run()
     {
-        Add(Usual, "east").Start();
+        Add(Usual with { BeginEmpty = [Evidence.AnyStore] }, "east").Start();
         if (IsScheduled) Tell("scheduled", _regions[0]);
         Settle();
         Func<bool>[] events = [Restore, Restore, Follow, Follow, Promote, Promote, Clone, Stop, Lose, Return, Return, Remount, Choose];

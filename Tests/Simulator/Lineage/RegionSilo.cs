@@ -46,6 +46,13 @@ internal sealed class RegionSilo : IServingHost, ILogger
 
     public PlacementOptions? FillsBy => null;
 
+    public bool StoresData { get; init; } = true;
+
+    public Evidence? DirectoryEvidence { get; init; }
+
+    /// <summary>Whether it was refused for evidence of other data.</summary>
+    public bool AsksForWaiver => AsksForWaiverIn(State);
+
     /// <summary>Whether its log says that the backup lacks writes.</summary>
     public bool HasWarned { get; private set; }
 
@@ -117,7 +124,8 @@ internal sealed class RegionSilo : IServingHost, ILogger
     {
         if (after.Phase == before.Phase || _isDead) return;
         Inform($"{after.Phase}: {after.WhyNotReady}");
-        World.Require(after.Refusal is null or IOException { InnerException: BackupException or IOException },
+        World.Require(after.Refusal is null or IOException { InnerException: BackupException or IOException }
+            || AsksForWaiverIn(after),
             $"{_region} is refused without a reason: {after.Refusal}");
         if (after.Phase == ServingPhase.Serving) _region.Cluster.Begin(RequireWholeAsync);
         if (after.Phase != ServingPhase.Retired) return;
@@ -148,6 +156,9 @@ internal sealed class RegionSilo : IServingHost, ILogger
         HasWarned |= eventId.Id == 648;
         Inform(formatter(state, exception));
     }
+
+    private static bool AsksForWaiverIn(ServingState state) =>
+        state.Refusal?.Message.Contains("OrleansRaft:BeginEmpty", StringComparison.Ordinal) == true;
 
     private async Task RunAsync()
     {

@@ -1,0 +1,67 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Refuses a silo whose service id or provider has another name than its stored data. The keys contain these names, so
+/// all grains would begin empty, and write. Thread-safe.
+/// </summary>
+internal sealed partial class RenameCheck(IServiceProvider services, ILogger<RenameCheck> logger)
+{
+    private readonly Lock _lock = new();
+    private Task<string?>? _refusal;
+
+    /// <summary>Searches once. Call it only when the store answers.</summary>
+    /// <returns>Null if the silo may serve.</returns>
+    public Task<string?> FindRefusalAsync(CancellationToken token)
+    {
+        // The first caller may be a grain, whose scheduler and token must not serve the others.
+        lock (_lock) return (_refusal ??= Task.Run(CheckAsync, CancellationToken.None)).WaitAsync(token);
+    }
+
+    private async Task<string?> CheckAsync()
+    {
+        string service = services.GetCluster().ServiceId;
+        IKeyValueStore store = services.GetStore();
+        try
+        {
+            // Stale reads need no majority. What they find is confirmed before it refuses the silo.
+            if (!await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync()) return null;
+            List<(Evidence Evidence, byte[] Key)> waived = [];
+            await foreach ((Evidence evidence, string left) in
+                new RenameSearch(services, Consistency.Linearizable).FindAsync())
+            {
+                // The waiver lasts, because the new name may get its first row long after the setting is gone.
+                byte[] key = ProviderKeys.Encode(
+                    ProviderKeys.Prefix("waived", service, evidence.Waiver) + ProviderKeys.Part($"renamed:{left}"));
+                if (await store.GetAsync(key) is not null) continue;
+                if (ServingRules.WhyRefused(evidence, services.GetRequiredService<BackupSettings>()) is { } refusal)
+                    return refusal;
+                waived.Add((evidence, key));
+            }
+            foreach ((Evidence evidence, byte[] key) in waived)
+            {
+                await store.PutAsync(key, "1"u8.ToArray());
+                LogWaived(logger, evidence.Finding, evidence.Waiver);
+            }
+        }
+        catch (KeyValueException failure)
+        {
+            // One group that is down must not keep the silo from serving the others.
+            LogNotChecked(logger, service, failure.Message);
+        }
+        return null;
+    }
+
+    [LoggerMessage(166, LogLevel.Warning,
+        "{Finding}. That data stays behind, because BeginEmpty has '{Waiver}'. Remove that after this deployment.")]
+    private static partial void LogWaived(ILogger logger, string finding, string waiver);
+
+    [LoggerMessage(167, LogLevel.Information, "This silo starts without checking that the store's data belongs to its "
+        + "service id '{ServiceId}' and to its providers. {Reason}")]
+    private static partial void LogNotChecked(ILogger logger, string serviceId, string reason);
+}

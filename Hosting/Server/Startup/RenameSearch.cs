@@ -1,0 +1,118 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Transactions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Looks for data that this silo would miss, because it lies under another service id or provider. A provider that was
+/// only added or removed is no such evidence, so neither is a rollback.
+/// </summary>
+internal sealed class RenameSearch(IServiceProvider services, Consistency consistency)
+{
+    /// <summary>The rows whose keys continue with the service id.</summary>
+    private static readonly string[] s_folders =
+        ["grains", "state", "transactional", "reminders", "events", "journals"];
+
+    /// <summary>The providers whose keys are <c>FOLDER/SERVICE/PROVIDER/HASH/GRAIN TYPE/...</c>.</summary>
+    private static readonly (string Prefix, string Folder, string Data)[] s_byGrain =
+    [
+        (ElsewhereRow.Transactions, "transactional", "transactional states"),
+        (ElsewhereRow.Events, "events", "the events of journaled grains"),
+    ];
+
+    private readonly string _service = services.GetCluster().ServiceId;
+    private readonly IKeyValueStore _store = services.GetStore();
+    private readonly SiloStates _states = services.GetRequiredService<SiloStates>();
+
+    /// <summary>Returns each finding with a name for the data that would be left behind.</summary>
+    public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync() => FindServicesAsync()
+        .Concat(FindStatesAsync()).Concat(s_byGrain.ToAsyncEnumerable().SelectMany(FindByGrainAsync));
+
+    private async IAsyncEnumerable<(Evidence, string)> FindServicesAsync()
+    {
+        foreach (string folder in s_folders)
+            if (await FindKeyAsync(KeyRange.Prefix(ProviderKeys.Prefix(folder, _service))) is not null) yield break;
+        var others = new SortedSet<string>(StringComparer.Ordinal);
+        foreach (string folder in s_folders)
+            others.UnionWith((await ListAsync(ProviderKeys.Prefix(folder))).Select(parts => parts[0]));
+        // Another silo may have written the first state meanwhile.
+        if (others.Count > 0 && !others.Contains(ProviderKeys.Part(_service)))
+            yield return (Evidence.OtherService(_service, others.Select(TextOf)), "service");
+    }
+
+    /// <summary>Finds the states that a grain class declares in one storage, and that lie only in another.</summary>
+    private async IAsyncEnumerable<(Evidence, string)> FindStatesAsync()
+    {
+        List<string[]> storages = await ListAsync(ProviderKeys.Prefix("grains", _service));
+        ILookup<StateKind, DeclaredState> declared = DeclaredState.FindAll(services).Where(IsInGrainStorage)
+            .ToLookup(state => _states.KindOf(state.Provider, state.GrainType, state.Name));
+        foreach (StateKind own in declared.Select(kind => kind.Key).Where(kind => _states.OptionsOf(kind) is not null))
+        {
+            foreach (StateKind other in storages.Select(parts => own with { Provider = parts[0] }))
+            {
+                if (declared.Contains(other) || !await HasStatesAsync(other) || await HasStatesAsync(own)) continue;
+                DeclaredState state = declared[own].First();
+                string data = $"the states '{state.Name}' of {state.GrainClass.Name}";
+                yield return (Evidence.OtherProvider(state.Provider, TextOf(other.Provider), data), other.Prefix);
+            }
+        }
+    }
+
+    /// <summary>Finds an empty provider beside a missing one that has rows of this silo's grain classes.</summary>
+    private async IAsyncEnumerable<(Evidence, string)> FindByGrainAsync(
+        (string Prefix, string Folder, string Data) kind)
+    {
+        string[] own = [.. services.GetServices<OwnUnmovableProvider>().Select(provider => provider.Name)
+            .Where(name => name.StartsWith(kind.Prefix, StringComparison.Ordinal))];
+        if (own is []) yield break;
+        List<string[]> stored = await ListAsync(ProviderKeys.Prefix(kind.Folder, _service));
+        foreach (string empty in own.Except(stored.Select(NameOf)))
+        {
+            foreach (string[] parts in stored.Where(parts => !own.Contains(NameOf(parts))))
+            {
+                if (parts is [_, _, var type, ..] && ProviderKeys.BytesOf(type) is [_, ..] bytes
+                    && DeclaredState.FindClass(new GrainType(bytes), services) is not null)
+                    yield return (Evidence.OtherProvider(empty, NameOf(parts), kind.Data), parts[0]);
+            }
+        }
+
+        string NameOf(string[] parts) => kind.Prefix + TextOf(parts[0]);
+    }
+
+    /// <summary>Orleans chooses the storage of subscriptions itself, and transactions may have a provider.</summary>
+    private bool IsInGrainStorage(DeclaredState state) => !OtherProviders.IsOfOrleans(state.GrainClass)
+        && !(state.StateClass.IsGenericType
+            && state.StateClass.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
+            && services.GetServices<OwnUnmovableProvider>().Contains(new(ElsewhereRow.Transactions + state.Provider)));
+
+    /// <summary>Only the confirming search tells states from the rows that lie beside them.</summary>
+    private async Task<bool> HasStatesAsync(StateKind kind) => consistency == Consistency.Stale
+        ? await FindKeyAsync(KeyRange.Prefix(kind.Prefix)) is not null
+        : await new StateBrowser(_store).ScanAsync(kind.Prefix, keysOnly: true, after: null, default).AnyAsync();
+
+    /// <summary>Reads the first key of each folder below a prefix, and returns its parts after that prefix.</summary>
+    private async Task<List<string[]>> ListAsync(string prefix)
+    {
+        List<string[]> found = [];
+        for (var rest = KeyRange.Prefix(prefix); await FindKeyAsync(rest) is { } key;)
+        {
+            int slash = key.Span[prefix.Length..].IndexOf((byte)'/');
+            if (slash >= 0) found.Add(ProviderKeys.Describe(key[prefix.Length..]).Split('/'));
+            ReadOnlyMemory<byte> folder = key[..(prefix.Length + slash + 1)];
+            rest = rest with { Start = slash < 0 ? KeyRange.NextKey(key.Span) : KeyRange.Prefix(folder).End };
+        }
+        return found;
+    }
+
+    private async Task<ReadOnlyMemory<byte>?> FindKeyAsync(KeyRange range)
+    {
+        var first = new ScanOptions(Consistency: consistency, Limit: 1) { KeysOnly = true };
+        await foreach (KeyValueEntry row in _store.ScanAsync(range, first)) return row.Key;
+        return null;
+    }
+
+    private static string TextOf(string part) => ProviderKeys.TextOf(part) ?? part;
+}

@@ -1,0 +1,78 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Backups;
+
+/// <summary>Looks in a new store's own destination for the backups that it would pass over.</summary>
+internal sealed class DestinationEvidence(KvClient client, OwnFolder folder)
+{
+    private string Address => folder.Place.Describe("");
+
+    /// <summary>
+    /// For a store that would begin empty. The backups of every store count, not only those with this cluster's seeds,
+    /// because the hosts that replace lost ones often have other names.
+    /// </summary>
+    public async Task<Evidence?> FindBackupsAsync(CancellationToken token)
+    {
+        try
+        {
+            PlaceListing listing = await PlaceListing.ReadAsync(folder.Place, token);
+            Guid[] stores = [.. (await FindLastFilesAsync(listing, token)).Keys
+                .Union(listing.Unreadable.Select(hidden => StoreFamily.StoreOf(hidden.Folder)).OfType<Guid>())];
+            return stores is [] ? null : Evidence.Backups(Address, stores);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // The first backup creates the folder.
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or BackupException)
+        {
+            return Evidence.UnreadableDestination(Address, failure.Message);
+        }
+    }
+
+    /// <summary>For a restore: finds the stores that have begun with this backup, and have their own.</summary>
+    public async Task<Evidence?> FindLaterBackupsAsync(BackupFile backup, CancellationToken token)
+    {
+        List<Guid> heirs = [];
+        try
+        {
+            PlaceListing listing = await PlaceListing.ReadAsync(folder.Place, token);
+            foreach ((Guid store, PlacedFile last) in await FindLastFilesAsync(listing, token))
+                if (await ReadSourceAsync(last, token) == backup.Head.Id) heirs.Add(store);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException
+            && !backup.Path.StartsWith(Address, StringComparison.Ordinal))
+        {
+            // A restore must work while another destination is down, as after the loss of its region.
+            return null;
+        }
+        return heirs is [] ? null : Evidence.LaterBackups(backup.Path, Address, [.. heirs]);
+    }
+
+    private async Task<Guid?> ReadSourceAsync(PlacedFile file, CancellationToken token)
+    {
+        try
+        {
+            return (await folder.TryReadAsync(file, token))?.RestoredFrom;
+        }
+        catch (Exception failure) when (failure is UnauthorizedAccessException or FileNotFoundException)
+        {
+            // The file is another user's, or its running store has just removed it.
+            return null;
+        }
+    }
+
+    /// <summary>Leaves out this store, whose other silos may have begun their backups meanwhile.</summary>
+    private async Task<Dictionary<Guid, PlacedFile>> FindLastFilesAsync(PlaceListing listing, CancellationToken token)
+    {
+        Guid? own = (await BackupRecords.Schedule.ReadAsync(client, token)).Record?.Store;
+        Dictionary<Guid, PlacedFile> last = [];
+        foreach (PlacedFile file in listing.Files.Where(StoreFamily.IsBackup).OrderBy(
+            file => file.Name, StringComparer.Ordinal))
+        {
+            if (StoreFamily.StoreOf(file.Name) is { } store && store != own) last[store] = file;
+        }
+        return last;
+    }
+}

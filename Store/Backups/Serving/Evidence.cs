@@ -1,0 +1,55 @@
+namespace Orleans.Raft.Backups;
+
+/// <summary>
+/// A sign that the real data is not in the store that a silo is about to serve. This is the list of all such signs, and
+/// <see cref="ServingRules.WhyRefused"/> judges them.
+/// </summary>
+/// <param name="Finding">What was found, as a sentence without its full stop.</param>
+/// <param name="Remedy">How to get the real data, likewise.</param>
+/// <param name="Waiver">The word in the setting <c>BeginEmpty</c> that lets the silo serve anyway.</param>
+internal sealed record Evidence(string Finding, string Remedy, string Waiver)
+{
+    /// <summary>The waiver for evidence that names no particular data.</summary>
+    public const string AnyStore = "store";
+
+    /// <param name="setting">The setting that names the directory.</param>
+    public static Evidence DefaultDirectory(string path, string setting) => new(
+        $"The store in {path} is new, and that folder depends on the working directory",
+        $"Set {setting} to the folder that has this silo's data, or that will keep it", AnyStore);
+
+    public static Evidence NoVolume(string path) => new(
+        $"The store in {path} is new, and is on no mounted volume, so it would be lost with this container",
+        "Mount a volume there", AnyStore);
+
+    public static Evidence EmptySource(string place) => new(
+        $"The store is new, and '{place}' holds no backup to restore",
+        "Mount the backups' volume, or correct OrleansRaft:RestoreFrom", AnyStore);
+
+    public static Evidence UnreadableDestination(string place, string reason) => new(
+        $"The store is new, and '{place}', which may hold its backups, cannot be read ({reason.TrimEnd('.')})",
+        "Repair that, or correct OrleansRaft:Backup:To", AnyStore);
+
+    public static Evidence Backups(string place, Guid[] stores) => new(
+        $"The store is new, but '{place}' holds the backups of an earlier one",
+        "To get that data back, set OrleansRaft:RestoreFrom to that destination on all silos. If it is another "
+        + "cluster's, give this one another Backup:To", WaiverOf(stores));
+
+    public static Evidence LaterBackups(string backup, string place, Guid[] stores) => new(
+        $"'{backup}' was restored before, and '{place}' holds the backups that were taken after that",
+        "To restore the latest data, remove OrleansRaft:RestoreAt, and set RestoreFrom to that destination",
+        WaiverOf(stores));
+
+    public static Evidence OtherService(string own, IEnumerable<string> others) => new(
+        $"The store has no grain state or reminder of this silo's service id '{own}', but it has some of "
+        + $"'{string.Join("', '", others)}'",
+        "If that data is this application's, set Orleans:ServiceId to its id", $"service:{own}");
+
+    /// <param name="own">The provider's name in <c>BeginEmpty</c>.</param>
+    public static Evidence OtherProvider(string own, string other, string data) => new(
+        $"This silo looks for {data} in the provider '{own}', which has none, but the store has some under '{other}'",
+        "If you have renamed the provider, give it its earlier name again", own);
+
+    /// <summary>The word changes with each further store, so a forgotten setting does not hide the next loss.</summary>
+    private static string WaiverOf(Guid[] stores) =>
+        $"{AnyStore}-{stores.Aggregate(0, (all, store) => all ^ BitConverter.ToInt32(store.ToByteArray())):x8}";
+}

@@ -1,0 +1,78 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+/// <summary>Deployments that change the service id, or a provider's name.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class RenamedDataTests : IAsyncLifetime
+{
+    private readonly ApplicationSilos _silos = new();
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _silos.DisposeAsync();
+
+    [Fact]
+    public async Task Another_service_id_is_refused_until_one_start_waives_the_data_and_the_first_id_still_has_it()
+    {
+        await DeployAsync(Service("one"), work: silo => silo.Draft().Type("saved"));
+        Assert.Contains("add 'service:two'", await RefusalAsync(Service("two")));
+        Assert.Contains("add 'service:two'", await RefusalAsync(Service("two"), beginEmpty: "store"));
+
+        await DeployAsync(Service("two"), beginEmpty: "service:two");
+
+        await DeployAsync(Service("two"));
+        await DeployAsync(Service("one"), work: async silo => Assert.Equal("saved", await silo.Draft().Type("")));
+
+        static Action<ISiloBuilder> Service(string id) => silo => silo.Configure<ClusterOptions>(
+            cluster => cluster.ServiceId = id);
+    }
+
+    [Fact]
+    public async Task A_state_that_lies_only_in_another_storage_is_refused_but_a_removed_storage_is_not()
+    {
+        Action<ISiloBuilder> withOld = silo => silo.AddOrleansRaftGrainStorage("Old");
+        await DeployAsync(withOld, work: silo => WriteAsync(silo, "removed"));
+        await DeployAsync(_ => { });
+        // This stands for a build whose grain names the storage 'Old'.
+        await DeployAsync(withOld, work: silo => WriteAsync(silo, "draft"));
+
+        Assert.Contains("the states 'draft' of DraftGrain in the provider 'Default', which has none, but the store has "
+            + "some under 'Old'", await RefusalAsync(_ => { }));
+
+        await DeployAsync(_ => { }, beginEmpty: "Default");
+        await DeployAsync(_ => { });
+
+        static Task WriteAsync(IHost silo, string state) => silo.Services.GetRequiredKeyedService<IGrainStorage>("Old")
+            .WriteStateAsync(state, silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+    }
+
+    [Fact]
+    public async Task A_renamed_provider_of_transactional_states_is_refused()
+    {
+        await DeployAsync(Transactional("Default"),
+            work: silo => silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("a").Add(1));
+        await DeployAsync(Transactional("Default") + Transactional("Added"));
+
+        Assert.Contains("add 'transactional:New'", await RefusalAsync(Transactional("New")));
+
+        static Action<ISiloBuilder> Transactional(string name) =>
+            silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);
+    }
+
+    private async Task DeployAsync(
+        Action<ISiloBuilder> build, string? beginEmpty = null, Func<IHost, Task>? work = null)
+    {
+        IHost silo = await _silos.StartAsync(
+            "a", options => options.BeginEmpty = beginEmpty,
+            builder => build(builder.UseOrleansRaft().AddOrleansRaftGrainDirectory(NoteGrain.DirectoryName)));
+        if (work is not null) await work(silo);
+        await _silos.StopAsync(silo);
+    }
+
+    private async Task<string> RefusalAsync(Action<ISiloBuilder> build, string? beginEmpty = null) =>
+        (await Assert.ThrowsAsync<OrleansConfigurationException>(() => DeployAsync(build, beginEmpty))).Message;
+}
