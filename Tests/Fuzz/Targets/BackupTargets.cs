@@ -116,6 +116,7 @@ internal sealed class BackupTextTarget : FuzzTarget
         new LineageRecord([]) { Origin = new([Guid.Empty], 1) }.With(new Succession(Guid.Empty, true, new(1, 2))).Encode(),
         Encoding.UTF8.GetBytes($"{Guid.Empty:N}/lineage/000000001.json"),
         LogEndsRequest.Encode([new LogEnd(new(1), new(2), new(3))]),
+        new UsageRequest(new("a"), [1], new UsagePlace(ColumnFamily.Lock, [1, 2])).Encode().Batch.ToArray(),
         new MaintenanceRequest(MaintenanceStep.Mark, 1) { Groups = [new(1)], Shipped = [2] }.Encode().Batch.ToArray(),
         SplitCounting.Encode([.. Enumerable.Repeat(new RowTotals(1, 2, 3), IRows.Families)]),
         new MarkSummary(new ImageSummary(new GroupDescriptor(new(2), [1], [], 2, 0, []), 3, [], []), new(9, 1, 2, []), new(4), 5, true).Encode(),
@@ -144,6 +145,7 @@ internal sealed class BackupTextTarget : FuzzTarget
             Try(() => BackupRecords.Lineage.Decode(input)), Try(() => BackupRecords.Writers.Decode(input)),
             LineageFiles.VersionOf(new PlacedFile(text, 1)) > 0 ? text : null,
             BackupPlace.IsNearMiss(text) ? text : null,
+            UsageRequest.Decode(new GroupRequest(RequestKind.Maintain, input)),
         ];
         return new Reading(read.Any(found => found is not null));
     }
