@@ -1,10 +1,12 @@
-# Three silos with TLS. Create the two secrets first (docs/operate/kubernetes.md), then: kubectl apply -k deploy/kubernetes
+# Three silos. Create their secret first (docs/operate/kubernetes.md), then: kubectl apply -k deploy/kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml
+# For certificates of your own authority. A cluster of 0.7.0 needs this for its upgrade.
+# patches: [{ path: certificates.yaml }]
 images:
   - name: orleans-raft
     # Where you have pushed the image.

@@ -63,13 +63,8 @@ spec:
             - { name: OrleansRaft__AutoJoin, value: "true" }
             - { name: OrleansRaft__Data, value: /data }
             - { name: OrleansRaft__HealthPort, value: "8080" }
-            - { name: OrleansRaft__TlsCert, value: /etc/orleans-raft/tls/tls.crt }
-            - { name: OrleansRaft__TlsKey, value: /etc/orleans-raft/tls/tls.key }
-            - { name: OrleansRaft__TlsCa, value: /etc/orleans-raft/tls/ca.crt }
-            - { name: OrleansRaft__TlsSiloNames, value: silo }
-            - { name: OrleansRaft__AdminTokenFile, value: /etc/orleans-raft/tokens/admin }
-            # For the kv tool under `kubectl exec`.
-            - { name: OrleansRaft__TokenFile, value: /etc/orleans-raft/tokens/admin }
+            # The kv tool under `kubectl exec` reads it too.
+            - { name: OrleansRaftSecretFile, value: /etc/orleans-raft/secret/secret }
           ports:
             - { name: seed, containerPort: 11110 }
             - { name: silo, containerPort: 11111 }
@@ -107,17 +102,14 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          # Secrets are mounted without subPath, so that renewed files reach a running silo.
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
-            - { name: tls, mountPath: /etc/orleans-raft/tls, readOnly: true }
-            - { name: tokens, mountPath: /etc/orleans-raft/tokens, readOnly: true }
+            - { name: raft-secret, mountPath: /etc/orleans-raft/secret, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
         # 288 is the mode 0440.
-        - { name: tls, secret: { secretName: orleans-raft-tls, defaultMode: 288 } }
-        - { name: tokens, secret: { secretName: orleans-raft-tokens, defaultMode: 288 } }
+        - { name: raft-secret, secret: { secretName: orleans-raft-secret, defaultMode: 288 } }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -34,17 +34,25 @@ public sealed class ChartSettingsTests : IDisposable
         ("copies", [1, 3, 5]), ("application.enabled", [true, false]), ("application.otherSilos", [0, 1]),
         ("page.enabled", [true, false]), ("zones.fromPodLabel", [true]), ("tokens.data", [true, false]),
         ("tls.optionalClientCert", [true, false]), ("tls.siloName", ["silo", "a.b", "a..b", "7", new string('a', 65)]),
+        ("tls.source", ["", "none", "generated", "cert-manager"]), ("beginEmpty", ["store"]),
         ("fullnameOverride", ["y", "null", "a-", new string('a', 52), new string('a', 53)]),
         ("clusterDomain", ["cluster.local.", "Corp.Example", "a b", ".local", "a,b", "a:1", "-a"]),
-        ("backup.continuous", [true, false]), ("backup.keySecretName", ["key"]), ("backup.every", s_times),
+        ("backup.continuous", [true, false]), ("backup.keySecretName", ["key", "none"]), ("backup.every", s_times),
         ("backup.keep", [.. s_times, 1, 0, "0", 1_000_000, 2_147_483_648, "2147483648"]),
-        ("backup.to", s_destinations),
+        ("backup.to", [.. s_destinations, "none"]),
         ("backup.restoreFrom", s_destinations[..8]), ("standby.follow", s_destinations[..8]),
     ];
 
     private readonly DirectoryInfo _work = Directory.CreateTempSubdirectory("chart-");
+    private readonly ChartRelease _release = new();
+    private readonly TestAuthority _authority = new();
 
-    public void Dispose() => _work.Delete(recursive: true);
+    public void Dispose()
+    {
+        _work.Delete(recursive: true);
+        _release.Dispose();
+        _authority.Dispose();
+    }
 
     [ProgramFact("helm")]
     public async Task Each_choice_is_refused_by_the_chart_or_accepted_by_the_silo()
@@ -88,8 +96,7 @@ public sealed class ChartSettingsTests : IDisposable
             parent[names[^1]] = JsonSerializer.SerializeToNode(choice);
         }
         await File.WriteAllTextAsync($"{_work}/values.json", values.ToJsonString());
-        (int code, string output, string errors) =
-            await HelmAsync("template", "shop", Folder, "--values", $"{_work}/values.json");
+        (int code, string output, string errors) = await _release.RenderAsync("--values", $"{_work}/values.json");
         if (code != 0)
         {
             Assert.Matches("execution error at|specifications of the schema", errors);
@@ -133,12 +140,27 @@ public sealed class ChartSettingsTests : IDisposable
         {
             string mount = pod.Containers[0].VolumeMounts.Single(one => one.Name == volume.Name).MountPath;
             DirectoryInfo folder = Directory.CreateDirectory(mount.Replace(Secrets, _work.FullName));
-            // The chart makes every secret but the backups' key.
-            IDictionary<string, byte[]> files =
-                chart.OfType<V1Secret>().SingleOrDefault(secret => secret.Name() == volume.Secret.SecretName)?.Data
-                ?? new Dictionary<string, byte[]> { ["key"] = [.. Enumerable.Repeat((byte)'a', 64)] };
+            IDictionary<string, byte[]> files = volume.Name switch
+            {
+                "tls" => IssueCertificate(pod),
+                "backup-key" => new Dictionary<string, byte[]> { ["key"] = [.. Enumerable.Repeat((byte)'a', 64)] },
+                _ => chart.OfType<V1Secret>().Single(secret => secret.Name() == volume.Secret.SecretName).Data,
+            };
             foreach ((string name, byte[] content) in files) File.WriteAllBytes($"{folder}/{name}", content);
         }
+    }
+
+    /// <summary>Stands in for cert-manager.</summary>
+    private Dictionary<string, byte[]> IssueCertificate(V1PodSpec pod)
+    {
+        OrleansRaftSiloSecurityOptions issued = _authority.Options(
+            pod.Containers[0].Env.Single(variable => variable.Name == "OrleansRaft__TlsSiloNames").Value);
+        return new()
+        {
+            ["ca.crt"] = File.ReadAllBytes(issued.TlsCa!),
+            ["tls.crt"] = File.ReadAllBytes(issued.TlsCert!),
+            ["tls.key"] = File.ReadAllBytes(issued.TlsKey!),
+        };
     }
 
     /// <summary>The environment as the kubelet expands it.</summary>

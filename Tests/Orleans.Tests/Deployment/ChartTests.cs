@@ -1,5 +1,3 @@
-using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Configuration;
@@ -36,7 +34,7 @@ public sealed class ChartTests
         silos.Template.Spec.Containers[0].ImagePullPolicy = null;
         object[] plain = [.. new[] { "statefulset", "services", "disruption-budget" }
             .SelectMany(file => KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}.yaml"))))];
-        Assert.Equal(Describe(plain), Describe(chart.Where(one => one is not (V1Secret or V1NetworkPolicy))));
+        Assert.Equal(Describe(plain), Describe(chart.Where(one => one is not V1NetworkPolicy)));
 
         static string Describe(IEnumerable<object> objects) => string.Concat(objects.Select(one =>
         {
@@ -48,25 +46,29 @@ public sealed class ChartTests
     }
 
     [ProgramFact("helm")]
-    public async Task An_image_alone_gives_TLS_a_token_and_a_closed_silo_port()
+    public async Task The_patch_of_the_plain_manifests_adds_what_the_chart_adds_for_certificates()
+    {
+        V1PodSpec chart = (await RenderAsync($"{Image},tls.source=cert-manager"))
+            .OfType<V1StatefulSet>().Single().Spec.Template.Spec;
+        Assert.Equal(Describe(chart), Describe(Load("statefulset"), Load("certificates")));
+
+        static V1PodSpec Load(string file) => KubernetesYaml.Deserialize<V1StatefulSet>(
+            File.ReadAllText(PathOf($"kubernetes/{file}.yaml")), strict: true).Spec.Template.Spec;
+
+        static IEnumerable<string> Describe(params V1PodSpec[] pods) => pods
+            .SelectMany(pod => (object[])[.. pod.Volumes, .. pod.Containers[0].Env, .. pod.Containers[0].VolumeMounts])
+            .Select(part => KubernetesYaml.Serialize(part)).Order(StringComparer.Ordinal);
+    }
+
+    [ProgramFact("helm")]
+    public async Task Only_silos_reach_the_silo_port()
     {
         object[] chart = await RenderAsync(Image);
-        Dictionary<string, IDictionary<string, byte[]>> secrets = chart.OfType<V1Secret>().ToDictionary(one => one.Name(), one => one.Data);
-        Assert.Equal(("silo", "client"), (NameIn("orleans-raft-tls"), NameIn("orleans-raft-client")));
-        Assert.Equal(secrets["orleans-raft-tls"]["ca.crt"], secrets["orleans-raft-client"]["ca.crt"]);
-        Assert.NotEqual(secrets["orleans-raft-tokens"]["admin"], secrets["orleans-raft-tokens"]["data"]);
-
         V1NetworkPolicySpec policy = chart.OfType<V1NetworkPolicy>().Single().Spec;
         Assert.Empty(policy.PodSelector.MatchLabels.Except(chart.OfType<V1StatefulSet>().Single().Spec.Template.Metadata.Labels));
         V1NetworkPolicyIngressRule toSiloPort =
             Assert.Single(policy.Ingress, rule => rule.Ports?.Any(port => port.Port.Value == "11111") != false);
         Assert.Equal(policy.PodSelector.MatchLabels, Assert.Single(toSiloPort.FromProperty).PodSelector.MatchLabels);
-
-        string NameIn(string secret)
-        {
-            using var certificate = X509Certificate2.CreateFromPem(Encoding.ASCII.GetString(secrets[secret]["tls.crt"]));
-            return certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false);
-        }
     }
 
     [ProgramFact("helm")]
@@ -119,37 +121,10 @@ public sealed class ChartTests
         }
     }
 
-    [ProgramFact("helm")]
-    public async Task Silos_are_removed_one_at_a_time()
-    {
-        // Without a cluster Helm looks nothing up, so a copy of the chart gets a StatefulSet of five pods instead.
-        const string Lookup = """(lookup "apps/v1" "StatefulSet" .Release.Namespace "").items""";
-        DirectoryInfo copy = Directory.CreateTempSubdirectory("chart-");
-        try
-        {
-            CopyTo(copy.FullName);
-            object[] five = await RenderAsync("shop", Folder, "--set", $"{Image},silos=5");
-            await File.WriteAllTextAsync($"{copy}/five.yaml",
-                KubernetesYaml.Serialize(five.OfType<V1StatefulSet>().Single()));
-            string checks = $"{copy}/templates/_changes.tpl";
-            await File.WriteAllTextAsync(checks,
-                (await File.ReadAllTextAsync(checks)).Replace(Lookup, """list (.Files.Get "five.yaml" | fromYaml)"""));
-            foreach (int silos in new[] { 0, 3, 4, 5, 7 })
-            {
-                (int code, _, string errors) =
-                    await HelmAsync("template", "shop", copy.FullName, "--set", $"{Image},silos={silos}");
-                Assert.True(silos == 3 ? errors.Contains("set silos=4", StringComparison.Ordinal) : code == 0, $"{silos}: {errors}");
-            }
-        }
-        finally
-        {
-            copy.Delete(recursive: true);
-        }
-    }
-
     /// <summary>The pod's settings, without those that name the files of its secrets.</summary>
     private static IConfiguration ConfigurationOf(V1PodTemplateSpec pod) => new ConfigurationBuilder().AddInMemoryCollection(
         from variable in pod.Spec.Containers[0].Env
+        where variable.Name != "OrleansRaftSecretFile"
         where !SecuritySettings.All.Any(setting => !setting.IsSecret && variable.Name == $"OrleansRaft__{setting.Key}")
         let value = variable.Value ?? (variable.Name.EndsWith("Address", StringComparison.Ordinal) ? "127.0.0.1" : "orleans-raft-0")
         select KeyValuePair.Create(variable.Name.Replace("__", ":"), (string?)value.Replace("$(DOMAIN)", "example"))).Build();

@@ -17,13 +17,6 @@ public sealed class ChartValuesTests : IDisposable
     public void Dispose() => _work.Delete(recursive: true);
 
     [ProgramFact("helm")]
-    public async Task No_revision_holds_a_secret_that_a_rollback_could_bring_back()
-    {
-        Assert.Equal(3, (await RenderAsync(Image)).OfType<V1Secret>().Count());
-        Assert.Empty((await RenderAsync("shop", Folder, "--set", Image, "--no-hooks")).OfType<V1Secret>());
-    }
-
-    [ProgramFact("helm")]
     public async Task A_release_keeps_the_names_and_the_selector_of_0_6_0()
     {
         // A chart that only wraps ours could be installed under its own name.
@@ -35,7 +28,7 @@ public sealed class ChartValuesTests : IDisposable
             await RenderAsync("shop", wrapper, "--set", $"orleans-raft.{Image}"),
         })
         {
-            Assert.Equal(["shop", "shop-client", "shop-silos", "shop-tls", "shop-tokens"],
+            Assert.Equal(["shop", "shop-silos"],
                 chart.Select(NameOf).Distinct().Order(StringComparer.Ordinal));
             Assert.Equal(KeyValuePair.Create("app.kubernetes.io/name", "shop"),
                 Assert.Single(chart.OfType<V1StatefulSet>().Single().Spec.Selector.MatchLabels));
@@ -93,26 +86,11 @@ public sealed class ChartValuesTests : IDisposable
         }
     }
 
-    /// <summary>Such an upgrade could delete the generated secrets, which were in the old manifest.</summary>
-    [ProgramFact("helm")]
-    public async Task A_release_whose_chart_is_too_old_is_refused_with_the_step_to_take()
-    {
-        // Without a cluster Helm looks nothing up, so a copy of the chart gets a StatefulSet without our annotations.
-        CopyTo(_work.FullName);
-        string checks = $"{_work}/templates/_changes.tpl";
-        await File.WriteAllTextAsync(checks, (await File.ReadAllTextAsync(checks)).Replace(
-            """(lookup "apps/v1" "StatefulSet" .Release.Namespace "").items""",
-            """list (dict "metadata" (dict "name" "shop"))""", StringComparison.Ordinal));
-        (int code, _, string errors) = await HelmAsync("template", "shop", _work.FullName, "--set", Image);
-        Assert.NotEqual(0, code);
-        Assert.Contains("the chart and the silos of 0.7.0 first", errors, StringComparison.Ordinal);
-    }
-
     [ProgramFact("helm")]
     public async Task A_variable_of_env_replaces_the_charts_own_and_leaves_the_seeds_alone()
     {
         Dictionary<string, string> variables = VariablesOf(await RenderAsync("shop", Folder, "--namespace", "live",
-            "--set", $"{Image},env[0].name=ORLEANSRAFT__TLSSILONAMES,env[0].value=next",
+            "--set", $"{Image},tls.source=cert-manager,env[0].name=ORLEANSRAFT__TLSSILONAMES,env[0].value=next",
             "--set", "env[1].name=DOMAIN,env[1].value=shop.example,env[2].name=NAMESPACE,env[2].value=mine"));
         Assert.Equal(("next", "shop.example"), (variables["OrleansRaft__TlsSiloNames"], variables["DOMAIN"]));
         Assert.Equal("shop-0.shop-silos.live.svc.cluster.local", variables["OrleansRaft__Seeds"].Split(',')[0]);

@@ -19,6 +19,9 @@ public sealed class PlatformFileTests
     /// </summary>
     private const string Analyzer = "systemd-analyze";
 
+    /// <summary>The name that 0.7.0 ignores, so that a rollback starts.</summary>
+    private const string SecretFile = "OrleansRaftSecretFile";
+
     /// <summary>How long a silo may take to exit if --stop-within has its default value.</summary>
     private static readonly TimeSpan s_stop = SiloRun.LimitOfStop(new Grains.OrleansRaftOptions().StopWithin);
 
@@ -49,8 +52,7 @@ public sealed class PlatformFileTests
     {
         V1StatefulSetSpec silos = Silos.Spec;
         V1Container silo = silos.Template.Spec.Containers.Single();
-        RequireKnown(silo.Env.Select(variable => variable.Name)
-            .Except(["NAMESPACE", "DOMAIN", "OrleansRaft__TokenFile"]));
+        RequireKnown(silo.Env.Select(variable => variable.Name).Except(["NAMESPACE", "DOMAIN"]));
         Assert.Equal(silo.Env.Single(variable => variable.Name == "OrleansRaft__Data").Value,
             silo.VolumeMounts.Single(mount => mount.Name == silos.VolumeClaimTemplates.Single().Name()).MountPath);
         Assert.True(silos.Template.Spec.TerminationGracePeriodSeconds > s_stop.TotalSeconds);
@@ -73,7 +75,8 @@ public sealed class PlatformFileTests
         Assert.NotEmpty(seeds.Spec.Selector.Except(deployment.Spec.Template.Metadata.Labels));
         OrleansRaftSiloOptions first = OptionsOf(storing.Spec.Template), second = OptionsOf(deployment.Spec.Template);
         Assert.Equal((seeds.Name(), storing.Spec.Replicas, true), (first.Seeds, first.FirstSilos, first.StoresData));
-        Assert.Equal(first.DataDirectory, storing.Spec.Template.Spec.Containers[0].VolumeMounts.Single().MountPath);
+        Assert.Equal(first.DataDirectory,
+            storing.Spec.Template.Spec.Containers[0].VolumeMounts.Single(mount => mount.Name == "data").MountPath);
         Assert.Equal((seeds.Name(), false), (second.Seeds, second.StoresData));
 
         static OrleansRaftSiloOptions OptionsOf(V1PodTemplateSpec pod)
@@ -117,9 +120,27 @@ public sealed class PlatformFileTests
         Assert.All(pod.Volumes ?? [], volume => Assert.True(volume.EmptyDir is not null || volume.Secret is not null));
     }
 
+    [Theory]
+    [InlineData("statefulset.yaml", "orleans-raft-secret")]
+    [InlineData("application/storing-silos.yaml", "my-app-secret")]
+    [InlineData("application/other-silos.yaml", "my-app-secret")]
+    public void Pods_read_the_secret_from_a_file(string file, string secret)
+    {
+        object owner = Load<object>(file)[0];
+        V1PodSpec pod = ((owner as V1StatefulSet)?.Spec.Template ?? ((V1Deployment)owner).Spec.Template).Spec;
+        string volume = pod.Volumes.Single(one => one.Secret?.SecretName == secret).Name;
+        Assert.Equal($"{pod.Containers[0].VolumeMounts.Single(mount => mount.Name == volume).MountPath}/secret",
+            pod.Containers[0].Env.Single(variable => variable.Name == SecretFile).Value);
+    }
+
     [Fact]
-    public void The_systemd_unit_sets_only_known_options() => RequireKnown(File.ReadLines(PathOf("systemd/silo.env"))
-        .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0]));
+    public void The_systemd_unit_sets_the_secret_and_only_known_options()
+    {
+        string[] variables = [.. File.ReadLines(PathOf("systemd/silo.env"))
+            .Where(line => line is [not '#', ..]).Select(line => line.Split('=')[0])];
+        Assert.Contains(SecretFile, variables);
+        RequireKnown(variables);
+    }
 
     [ProgramFact(Analyzer), Trait(Tier.Name, Tier.All)]
     public async Task Systemd_accepts_the_unit_without_a_warning()
@@ -135,7 +156,8 @@ public sealed class PlatformFileTests
     public async Task The_certificates_of_the_manual_pass_a_strict_check_of_their_names()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("certificates-");
-        string script = File.ReadAllText(PathOf("../docs/operate/security.md")).Split("```")[1] + """
+        string script = File.ReadAllText(PathOf("../docs/operate/security.md")).Split("```")
+            .Single(block => block.Contains("openssl req", StringComparison.Ordinal)) + """
             openssl verify -x509_strict -CAfile ca.crt -purpose sslserver -verify_hostname localhost silo.crt
             openssl verify -x509_strict -CAfile ca.crt -purpose sslclient shop.crt
             openssl x509 -noout -ext subjectAltName -in silo.crt
@@ -148,8 +170,8 @@ public sealed class PlatformFileTests
     }
 
     /// <summary>A silo would ignore a variable that is not named after an option.</summary>
-    private static void RequireKnown(IEnumerable<string> variables) =>
-        Assert.Empty(variables.Except(SiloSettings.All.Select(option => $"{SiloSettings.Section}__{option.Key}")));
+    private static void RequireKnown(IEnumerable<string> variables) => Assert.Empty(
+        variables.Except([SecretFile, .. SiloSettings.All.Select(option => $"{SiloSettings.Section}__{option.Key}")]));
 
     private static T[] Load<T>(string file) =>
         [.. KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}")), strict: true).Cast<T>()];

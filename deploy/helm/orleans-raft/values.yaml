@@ -69,11 +69,17 @@ affinity: {}
 topologySpreadConstraints: []
 priorityClassName: ""
 
+# A Secret whose key "secret" is the cluster's secret. By default Helm generates RELEASE-secret once. `helm template` and
+# Argo CD generate nothing, so the pods wait until you have created the Secret.
+secretName: ""
+
+# The cluster's secret encrypts all traffic between silos and clients. Certificates are for teams with their own authority.
 tls:
-  # generated: Helm makes the certificates once, for ten years. Do not use this with `helm template` or Argo CD.
+  # Empty: no certificates, except that a release keeps those that the chart of 0.7.0 has generated.
   # secret: secretName has ca.crt, tls.crt and tls.key.
   # cert-manager: it issues and renews them, with issuerRef or else with an authority of this release's own.
-  source: generated
+  # none: drops the release's certificates. Every silo must have the cluster's secret, and every client a token.
+  source: ""
   secretName: ""
   issuerRef: {}
   # The name in the silos' certificate. Whoever can get a certificate with this name counts as a silo.
@@ -82,37 +88,42 @@ tls:
   optionalClientCert: false
 
 tokens:
-  # A secret with the key "admin", and with "data" if that is on. By default Helm generates it once, as it does for TLS.
+  # A Secret with the key "admin", and with "data" if that is on. By default Helm generates RELEASE-tokens once.
   secretName: ""
-  # Whether clients need a token for data.
+  # Whether the silos accept the key "data", and demand it of clients with a certificate too. Without certificates, they
+  # always accept the generated one.
   data: false
 
 backup:
-  # s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, or /backups with claimName. Empty for no backups.
+  # s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX, or /backups with claimName. Only "none" ends a release's backups.
   to: ""
-  continuous: false
+  # Off by default. Once it is on, only false turns it off.
+  # continuous: true
   every: 1h
   keep: 7d
-  # A secret whose key "key" encrypts the backups.
+  # A secret whose key "key" encrypts the backups. Only "none" takes a release's key away.
   keySecretName: ""
   # A secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID.
   credentialsSecretName: ""
   # A ReadWriteMany claim, which is mounted at /backups.
   claimName: ""
-  # A new cluster is restored from this destination.
+  # A new cluster is restored from this destination, which must hold a backup.
   restoreFrom: ""
+# If a new cluster refuses to begin empty, as beside the backups of an earlier one, its log names the word for this.
+beginEmpty: ""
 standby:
   # A new cluster follows this destination until it is promoted.
   follow: ""
 
 page:
-  # The Silo program serves the dashboard and the HTTP API with TLS, as the service RELEASE-page.
+  # The Silo program serves the dashboard and the HTTP API as the service RELEASE-page. Callers need a token.
+  # It speaks HTTPS if the silos have certificates. Otherwise give its ingress TLS, or use a port-forward.
   enabled: false
 # The service of the dashboard, or that of an application. Orleans clients need each pod's own address instead.
 service:
   type: ClusterIP
   annotations: {}
-# An ingress for that service. The dashboard's ingress must speak HTTPS to it, and be among networkPolicy.clients.
+# An ingress for that service. The dashboard's ingress must be among networkPolicy.clients.
 ingress:
   enabled: false
   className: ""

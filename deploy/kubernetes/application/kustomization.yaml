@@ -1,4 +1,5 @@
-# An application that calls UseOrleansRaft (docs/operate/kubernetes.md): kubectl apply -k deploy/kubernetes/application
+# An application that calls UseOrleansRaft. Create its secret first (docs/operate/kubernetes.md), then:
+#   kubectl apply -k deploy/kubernetes/application
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

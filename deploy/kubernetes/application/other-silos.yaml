@@ -27,6 +27,7 @@ spec:
           image: my-app
           env:
             - { name: OrleansRaft__Seeds, value: my-app-seeds }
+            - { name: OrleansRaftSecretFile, value: /etc/orleans-raft/secret/secret }
             - { name: OrleansRaft__Address, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: OrleansRaft__StoresData, value: "false" }
           ports:
@@ -52,6 +53,11 @@ spec:
             allowPrivilegeEscalation: false
             capabilities:
               drop: [ALL]
+          volumeMounts:
+            - { name: raft-secret, mountPath: /etc/orleans-raft/secret, readOnly: true }
+      volumes:
+        # 288 is the mode 0440.
+        - { name: raft-secret, secret: { secretName: my-app-secret, defaultMode: 288 } }
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

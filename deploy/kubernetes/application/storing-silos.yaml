@@ -40,6 +40,7 @@ spec:
           image: my-app
           env:
             - { name: OrleansRaft__Seeds, value: my-app-seeds }
+            - { name: OrleansRaftSecretFile, value: /etc/orleans-raft/secret/secret }
             - { name: OrleansRaft__Address, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: OrleansRaft__DataDirectory, value: /data }
             # Lets a new cluster form. Remove it once the cluster runs.
@@ -77,6 +78,10 @@ spec:
               drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: raft-secret, mountPath: /etc/orleans-raft/secret, readOnly: true }
+      volumes:
+        # 288 is the mode 0440.
+        - { name: raft-secret, secret: { secretName: my-app-secret, defaultMode: 288 } }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -5,7 +5,7 @@ no cluster, and so gets none of these checks.
 {{- define "raft.checkChanges" -}}
 {{- $root := . }}
 {{- $name := include "raft.name" . }}
-{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- range (include "raft.statefulSets" . | fromJson).items }}
 {{- $facts := .metadata.annotations | default dict }}
 {{- if eq .metadata.name $name }}
 {{- if not (hasKey $facts "orleans-raft/chart") }}
@@ -13,6 +13,8 @@ no cluster, and so gets none of these checks.
 {{- end }}
 {{- include "raft.checkSilos" (dict "root" $root "live" .) }}
 {{- include "raft.checkClaims" (dict "root" $root "live" .) }}
+{{- include "raft.checkSecurity" (dict "root" $root "live" .) }}
+{{- include "raft.checkBackupsStay" (dict "root" $root "live" .) }}
 {{- else if and (hasKey (.spec.template.metadata.labels | default dict) "orleans-raft/cluster")
     (eq (get $facts "meta.helm.sh/release-name") $root.Release.Name)
     (eq (get $facts "orleans-raft/chart" | default "orleans-raft") $root.Chart.Name) }}
@@ -35,9 +37,33 @@ no cluster, and so gets none of these checks.
 {{- fail "copies cannot be changed, because the cluster has formed with that many seeds." }}
 {{- end }}
 {{- $siloName := get $facts "orleans-raft/silo-name" }}
-{{- if and (eq $v.tls.source "generated") (ne $v.tls.siloName $siloName)
-    (lookup "v1" "Secret" .root.Release.Namespace (include "raft.tlsSecret" .root)) }}
+{{- if and (has $v.tls.source (list "" "generated")) (ne $v.tls.siloName $siloName)
+    (include "raft.security" .root | fromJson).tls }}
 {{- fail (printf "tls.siloName cannot be changed, because the generated certificate is for %s." $siloName) }}
+{{- end }}
+{{- end }}
+
+{{/*
+`helm upgrade --set` resets all other values. So backups end, become rarer or lose their key only if a value says so.
+The message quotes no destination, which may hold a credential. Takes "root" and the "live" StatefulSet.
+*/}}
+{{- define "raft.checkBackupsStay" -}}
+{{- $backup := .root.Values.backup }}
+{{- $pod := include "raft.pod" (dict "root" .root "stores" true) | fromYaml }}
+{{- $old := (include "raft.podFacts" .live.spec | fromJson).env }}
+{{- $new := (include "raft.podFacts" (dict "template" $pod) | fromJson).env }}
+{{- $rules := list
+    (list "to" (eq $backup.to "none") "end the backups" "backup.to=none")
+    (list "continuous" (hasKey $backup "continuous") "end the continuous backup" "backup.continuous=false")
+    (list "keyfile" (eq $backup.keySecretName "none") "write backups without encryption" "backup.keySecretName=none") }}
+{{- if and (hasKey $old "orleansraft__backup__to") (ne $backup.to "none") }}
+{{- range $rules }}
+{{- $variable := printf "orleansraft__backup__%s" (first .) }}
+{{- if and (hasKey $old $variable) (not (hasKey $new $variable)) (not (index . 1)) }}
+{{- fail (printf "This upgrade would %s. Pass your values with -f, or add --reuse-values. If you mean it, set %s."
+    (index . 2) (index . 3)) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 

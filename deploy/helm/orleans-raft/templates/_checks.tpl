@@ -2,16 +2,17 @@
 {{- define "raft.checkBackups" -}}
 {{- $v := .Values }}
 {{- $keep := include "raft.backupKeep" . }}
+{{- $to := include "raft.unlessNone" $v.backup.to }}
 {{- if and $v.backup.continuous (not $v.backup.to) }}
 {{- fail "backup.continuous needs backup.to." }}
 {{- end }}
 {{- if and $v.standby.follow $v.backup.restoreFrom }}
 {{- fail "standby.follow and backup.restoreFrom exclude each other." }}
 {{- end }}
-{{- if and $v.backup.to (not $v.backup.continuous) }}
+{{- if and $to (not $v.backup.continuous) }}
 {{- include "raft.checkTime" (list "backup.every" $v.backup.every) }}
 {{- end }}
-{{- if not $v.backup.to }}
+{{- if not $to }}
 {{- else if not (regexMatch "^[0-9]+$" $keep) }}
 {{- include "raft.checkTime" (list "backup.keep" $keep) }}
 {{- else if $v.backup.continuous }}
@@ -26,7 +27,7 @@
 {{- $s3 := printf `s3://%s(\?(region=[\w-]+(&%s)?|%s(&region=[\w-]+)?))?` $path $endpoint $endpoint }}
 {{- $azure := printf `azure://%s(\?(account=[A-Za-z0-9]{1,24}|connection=\w+|%s))?` $path $endpoint }}
 {{- range $name, $destination := dict
-    "backup.to" $v.backup.to "backup.restoreFrom" $v.backup.restoreFrom "standby.follow" $v.standby.follow }}
+    "backup.to" $to "backup.restoreFrom" $v.backup.restoreFrom "standby.follow" $v.standby.follow }}
 {{- if hasPrefix "/" $destination }}
 {{- if not (and $v.backup.claimName (regexMatch "^/backups(/|$)" (clean $destination))
     (not (contains "://" $destination))) }}

@@ -23,6 +23,8 @@ because Kubernetes merges this list by name, and cannot handle a name that occur
 {{/* The chart's own variables. "given" has the keys of those in the value env. */}}
 {{- define "raft.ownEnv" -}}
 {{- $v := .root.Values }}
+{{- $security := include "raft.security" .root | fromJson }}
+{{- $backupTo := include "raft.unlessNone" $v.backup.to }}
 {{- /* An application may use these two names for something else, which must not change the seeds. */}}
 {{- $namespace := ternary .root.Release.Namespace "$(NAMESPACE)" (hasKey .given "NAMESPACE") }}
 {{- $domain := printf "%s-silos.%s.svc.%s" (include "raft.name" .root) $namespace $v.clusterDomain }}
@@ -44,12 +46,23 @@ because Kubernetes merges this list by name, and cannot handle a name that occur
 {{- else }}
 - { name: OrleansRaft__StoresData, value: "false" }
 {{- end }}
+{{- /* An application of 0.7.0 ignores the second name, and so would be open without certificates. It refuses the first. */}}
+{{- if and $v.application.enabled (not $security.tls) (not (hasKey .given "OrleansRaftSecretFile")) }}
+- { name: OrleansRaft__SecretFile, value: /etc/orleans-raft/secret/secret }
+{{- else }}
+- { name: OrleansRaftSecretFile, value: /etc/orleans-raft/secret/secret }
+{{- end }}
+{{- if $security.tls }}
 - { name: OrleansRaft__TlsCert, value: /etc/orleans-raft/tls/tls.crt }
 - { name: OrleansRaft__TlsKey, value: /etc/orleans-raft/tls/tls.key }
 - { name: OrleansRaft__TlsCa, value: /etc/orleans-raft/tls/ca.crt }
 - { name: OrleansRaft__TlsSiloNames, value: {{ $v.tls.siloName | quote }} }
+{{- end }}
+{{- if $security.tokens }}
 - { name: OrleansRaft__AdminTokenFile, value: /etc/orleans-raft/tokens/admin }
-{{- if not $v.application.enabled }}
+{{- end }}
+{{- /* For kv under `kubectl exec`. That of 0.7.0 cannot use the secret. */}}
+{{- if and $security.tls (not $v.application.enabled) }}
 - { name: OrleansRaft__TokenFile, value: /etc/orleans-raft/tokens/admin }
 {{- end }}
 {{- if and .stores $v.zones.fromPodLabel }}
@@ -58,14 +71,15 @@ because Kubernetes merges this list by name, and cannot handle a name that occur
 {{- end }}
 {{- $optional := dict
     "Replicas" (and (ne (int $v.copies) 3) $v.copies)
-    "Http" (and $v.page.enabled 8443)
-    "TlsOptionalClientCert" $v.tls.optionalClientCert
-    "DataTokenFile" (and $v.tokens.data "/etc/orleans-raft/tokens/data")
-    "Backup__To" $v.backup.to
-    "Backup__Continuous" $v.backup.continuous
-    "Backup__Every" (and $v.backup.to (not $v.backup.continuous) $v.backup.every)
-    "Backup__Keep" (and $v.backup.to (include "raft.backupKeep" .root))
-    "Backup__KeyFile" (and $v.backup.keySecretName "/etc/orleans-raft/backup/key")
+    "Http" (and $v.page.enabled (include "raft.pagePort" .root))
+    "TlsOptionalClientCert" (and $security.tls $v.tls.optionalClientCert)
+    "DataTokenFile" (and $security.dataToken "/etc/orleans-raft/tokens/data")
+    "Backup__To" $backupTo
+    "Backup__Continuous" (and $backupTo $v.backup.continuous)
+    "Backup__Every" (and $backupTo (not $v.backup.continuous) $v.backup.every)
+    "Backup__Keep" (and $backupTo (include "raft.backupKeep" .root))
+    "Backup__KeyFile" (and (include "raft.unlessNone" $v.backup.keySecretName) "/etc/orleans-raft/backup/key")
+    "BeginEmpty" $v.beginEmpty
     "RestoreFrom" $v.backup.restoreFrom
     "Follow" $v.standby.follow }}
 {{- range $key, $value := $optional }}
@@ -79,4 +93,9 @@ because Kubernetes merges this list by name, and cannot handle a name that occur
 {{- define "raft.backupKeep" -}}
 {{- $keep := .Values.backup.keep }}
 {{- ternary $keep (int64 $keep) (kindIs "string" $keep) }}
+{{- end }}
+
+{{/* A value for which "none" says that it is empty on purpose. */}}
+{{- define "raft.unlessNone" -}}
+{{ if ne . "none" }}{{ . }}{{ end }}
 {{- end }}

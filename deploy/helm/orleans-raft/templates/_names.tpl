@@ -80,6 +80,15 @@ match an application's pods, but a StatefulSet adopts only pods that have no own
 {{- end }}
 {{- end }}
 
+{{/* The dashboard speaks HTTPS only if the silos have certificates. */}}
+{{- define "raft.pagePort" -}}
+{{ ternary 8443 8081 (include "raft.security" . | fromJson).tls }}
+{{- end }}
+
+{{- define "raft.clusterSecret" -}}
+{{ .Values.secretName | default (printf "%s-secret" (include "raft.name" .)) }}
+{{- end }}
+
 {{- define "raft.tlsSecret" -}}
 {{ .Values.tls.secretName | default (printf "%s-tls" (include "raft.name" .)) }}
 {{- end }}

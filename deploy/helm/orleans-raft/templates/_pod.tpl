@@ -2,6 +2,8 @@
 {{- define "raft.pod" -}}
 {{- $v := .root.Values }}
 {{- $app := $v.application.enabled }}
+{{- $has := include "raft.security" .root | fromJson }}
+{{- $backupKey := include "raft.unlessNone" $v.backup.keySecretName }}
 {{- $live := dict "path" (ternary $v.application.livePath "/health/live" $app) "port" "health" }}
 {{- $ready := dict "path" (ternary $v.application.readyPath "/health/caught-up" $app) "port" "health" }}
 {{- $labels := include (ternary "raft.storing" "raft.other" .stores) .root | fromJson -}}
@@ -63,7 +65,7 @@ spec:
         - { name: gateway, containerPort: 30000 }
         - { name: health, containerPort: 8080 }
         {{- if $v.page.enabled }}
-        - { name: page, containerPort: 8443 }
+        - { name: page, containerPort: {{ include "raft.pagePort" .root }} }
         {{- end }}
       {{- /* An application opens its port only when its silo has found its cluster and read its data. */}}
       startupProbe: {{ include "raft.override" (list (dict "httpGet" $live
@@ -85,9 +87,14 @@ spec:
         - { name: data, mountPath: /data }
         {{- end }}
         - { name: tmp, mountPath: /tmp }
+        - { name: raft-secret, mountPath: /etc/orleans-raft/secret, readOnly: true }
+        {{- if $has.tls }}
         - { name: tls, mountPath: /etc/orleans-raft/tls, readOnly: true }
+        {{- end }}
+        {{- if $has.tokens }}
         - { name: tokens, mountPath: /etc/orleans-raft/tokens, readOnly: true }
-        {{- if $v.backup.keySecretName }}
+        {{- end }}
+        {{- if $backupKey }}
         - { name: backup-key, mountPath: /etc/orleans-raft/backup, readOnly: true }
         {{- end }}
         {{- if $v.backup.claimName }}
@@ -101,9 +108,14 @@ spec:
     {{- end }}
   volumes:
     - { name: tmp, emptyDir: {} }
+    - { name: raft-secret, secret: { secretName: {{ include "raft.clusterSecret" .root | quote }}, defaultMode: 288 } }
+    {{- if $has.tls }}
     - { name: tls, secret: { secretName: {{ include "raft.tlsSecret" .root | quote }}, defaultMode: 288 } }
+    {{- end }}
+    {{- if $has.tokens }}
     - { name: tokens, secret: { secretName: {{ include "raft.tokensSecret" .root | quote }}, defaultMode: 288 } }
-    {{- with $v.backup.keySecretName }}
+    {{- end }}
+    {{- with $backupKey }}
     - { name: backup-key, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
     {{- end }}
     {{- with $v.backup.claimName }}

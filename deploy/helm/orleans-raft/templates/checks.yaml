@@ -59,6 +59,10 @@
 {{- if and $v.tls.optionalClientCert (not $v.tokens.data) }}
 {{- fail "tls.optionalClientCert needs tokens.data, or everybody could read and write." }}
 {{- end }}
+{{- if and (not $v.application.enabled) (regexMatch "^v?0\\.7\\.0$" $v.image.tag)
+    (not (include "raft.security" . | fromJson).tls) }}
+{{- fail "A silo of 0.7.0 ignores the cluster's secret, and would be open without certificates. Use a later image." }}
+{{- end }}
 {{- include "raft.checkBackups" . }}
 {{- include "raft.checkPod" . }}
 {{- include "raft.checkChanges" . }}

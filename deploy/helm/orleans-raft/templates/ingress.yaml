@@ -1,6 +1,7 @@
 {{- if (.Values.ingress).enabled }}
 {{- $ingress := .Values.ingress }}
 {{- $service := include "raft.webService" . }}
+{{- $isHttps := and (not .Values.application.enabled) (include "raft.security" . | fromJson).tls }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {{- include "raft.metadata" (dict "root" . "name" $service "annotations" $ingress.annotations) | nindent 2 }}
@@ -22,7 +23,7 @@ spec:
             backend:
               service:
                 name: {{ quote $service }}
-                port: { name: {{ ternary "http" "https" $.Values.application.enabled }} }
+                port: { name: {{ ternary "https" "http" $isHttps }} }
           {{- end }}
     {{- end }}
 {{- end }}

@@ -16,7 +16,7 @@ spec:
         - { port: 11110 }
         - { port: 30000 }
         {{- if .Values.page.enabled }}
-        - { port: 8443 }
+        - { port: {{ include "raft.pagePort" . }} }
         {{- end }}
     - ports:
         - { port: 8080 }

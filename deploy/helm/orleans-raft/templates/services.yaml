@@ -34,7 +34,11 @@ spec:
   publishNotReadyAddresses: true
   selector: {{ include "raft.storing" . }}
   ports:
+    {{- if (include "raft.security" . | fromJson).tls }}
     - { name: https, port: 443, targetPort: page }
+    {{- else }}
+    - { name: http, port: 80, targetPort: page }
+    {{- end }}
 {{- end }}
 {{- if .Values.application.enabled }}
 ---
