@@ -30,6 +30,8 @@ internal sealed partial class ClusterDirectory
 
     public string Of(string silo) => Path.Combine(_path, silo);
 
+    public ClusterCredentials OpenCredentials() => new(_path);
+
     /// <summary>
     /// Refuses to run without a silo of an earlier run. The remaining silos might wait for a majority for ever, and
     /// renamed silos would begin empty.

@@ -46,11 +46,14 @@ internal sealed class LocalCluster(OrleansService orleans) : IProviderConfigurat
             services.GetRequiredService<ILogger<ClusterDirectory>>(), cancellationToken);
         foreach (IResourceWithEndpoints silo in silos) CompleteSilo(silo, directory.Of(silo.Name));
         ReferenceExpression seeds = ListSeeds(silos);
+        ClusterCredentials credentials = directory.OpenCredentials();
         foreach (IResourceWithEnvironment member in members)
         {
             orleans.Builder.CreateResourceBuilder(member).WithEnvironment(context =>
             {
                 context.EnvironmentVariables["OrleansRaft__Seeds"] = seeds;
+                if (silos.Contains<IResource>(member)) credentials.AddToSilo(context.EnvironmentVariables);
+                else credentials.AddToClient(context.EnvironmentVariables);
                 ReplaceGeneratedId(context.EnvironmentVariables, "Orleans__ServiceId", $"{orleans.Name}-service-id");
                 ReplaceGeneratedId(context.EnvironmentVariables, "Orleans__ClusterId", $"{orleans.Name}-cluster-id");
             });

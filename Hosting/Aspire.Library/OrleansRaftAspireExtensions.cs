@@ -38,7 +38,7 @@ public static class OrleansRaftAspireExtensions
     /// </summary>
     /// <remarks>
     /// The data is kept below the AppHost's setting <c>OrleansRaft:DataDirectory</c>, by default its folder
-    /// <c>.orleans-raft</c>.
+    /// <c>.orleans-raft</c>. The silos' secret and the clients' token are made at the first start, and kept there too.
     /// </remarks>
     /// <exception cref="InvalidOperationException">The service has another clustering.</exception>
     /// <exception cref="NotSupportedException">The AppHost is publishing.</exception>

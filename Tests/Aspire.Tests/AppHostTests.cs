@@ -44,6 +44,40 @@ public sealed class AppHostTests : IDisposable
     }
 
     [Fact]
+    public async Task Silos_get_a_secret_and_clients_a_token_from_files_that_are_made_once()
+    {
+        _orleans.AddOrleansRaftSilos<Projects.Counter>("silo");
+        _builder.AddProject<Projects.Notes>("notes").WithReference(_orleans.AsClient());
+        await PrepareStartAsync();
+        Dictionary<string, string> silo = await SettingsOfAsync("silo-1"), client = await SettingsOfAsync("notes");
+        string[] files = [silo["OrleansRaftSecretFile"], client["OrleansRaft__TokenFile"]];
+        Assert.Equal(files[1], silo["OrleansRaft__DataTokenFile"]);
+        Assert.DoesNotContain(files[0], client.Values);
+        string[] texts = [.. files.Select(File.ReadAllText)];
+        Assert.Matches("^[0-9a-f]{64}\nort1_[0-9a-f]{64}\n$", string.Concat(texts));
+        Assert.Equal("*\n", await File.ReadAllTextAsync(Path.GetFullPath("../.gitignore", files[0])));
+        foreach (string file in files)
+        {
+            if (!OperatingSystem.IsWindows())
+                Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+        }
+
+        new ClusterDirectory(CreateBuilder().AddOrleans("shop")).OpenCredentials();
+        Assert.Equal(texts, files.Select(File.ReadAllText));
+    }
+
+    [Fact]
+    public async Task The_developers_own_secret_stays()
+    {
+        _orleans.AddOrleansRaftSilos<Projects.Counter>("silo")[0].WithEnvironment("OrleansRaft__Secret", "mine");
+        _builder.AddProject<Projects.Notes>("notes").WithReference(_orleans.AsClient())
+            .WithEnvironment("OrleansRaftSecretFile", "mine");
+        await PrepareStartAsync();
+        Assert.DoesNotContain("OrleansRaftSecretFile", (await SettingsOfAsync("silo-1")).Keys);
+        Assert.DoesNotContain("OrleansRaft__TokenFile", (await SettingsOfAsync("notes")).Keys);
+    }
+
+    [Fact]
     public async Task The_developers_own_ids_and_providers_stay()
     {
         _orleans.WithServiceId(_builder.AddParameter("shop-service-id", "mine")).WithMemoryGrainStorage("default")
