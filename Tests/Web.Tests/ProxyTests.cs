@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.NetworkInformation;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Testing;
@@ -11,10 +13,11 @@ namespace Orleans.Raft.Web.Tests;
 [Trait(Tier.Name, Tier.All)]
 public sealed class ProxyTests : IDisposable
 {
-    private const string Name = "raft.example";
+    private const string Name = "raft.example", Token = "Authorization: Bearer a-made-up-secret-of-enough-characters";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("orleans-raft-web-").FullName;
     private readonly int _siloPort = Ports.FreePort(), _port = Ports.FreePort();
+    private readonly X509Certificate2 _certificate = CreateCertificate();
     private Process? _nginx;
 
     private string Host => $"Host: {Name}:{_port}";
@@ -24,30 +27,43 @@ public sealed class ProxyTests : IDisposable
         _nginx?.Kill();
         _nginx?.WaitForExit();
         _nginx?.Dispose();
+        _certificate.Dispose();
         Directory.Delete(_directory, recursive: true);
     }
 
     [ProgramFact("nginx")]
     public async Task The_documented_nginx_keeps_keys_and_serves_a_browser()
     {
-        using var silo = SiloProcess.Start("one",
-            SiloCommand("--http", $"{_siloPort}", "--hosts", $"other.example, {Name}"),
-            Path.Combine(_directory, "log"));
+        ProcessStartInfo command = SiloCommand("--http", $"{_siloPort}", "--hosts", $"other.example, {Name}");
+        command.Environment["OrleansRaft__Secret"] = Token.Split(' ')[^1];
+        using var silo = SiloProcess.Start("one", command, Path.Combine(_directory, "log"));
         await silo.Ready.WaitAsync(Wait.Deadline);
-        await StartNginxAsync();
-        using var api = new Api($"http://127.0.0.1:{_port}");
+        using Api api = await StartNginxAsync();
 
+        Assert.Equal(401, (await api.SendAsync("GET /v1/kv/x", null, Host)).Status);
         await WriteKeysAsync(api);
-        string large = new('v', 1 << 20), origin = $"Origin: http://{Name}:{_port}";
+        string large = new('v', 1 << 20), origin = $"Origin: https://{Name}:{_port}";
         string writes = $$"""{"writes":[{"key":"x","value":"{{large}}"},{"key":"y","value":"{{large}}"}]}""";
-        Assert.Equal("200", (await api.SendAsync("POST /v1/txn", writes, Host, origin)).Result);
+        Assert.Equal("200", (await api.SendAsync("POST /v1/txn", writes, Host, Token, origin)).Result);
         Assert.Equal("200", (await api.SendAsync("GET /", null, Host)).Result);
-        Assert.Equal(403, (await api.SendAsync("PUT /v1/kv/x", "1", Host, "Origin: http://evil.example")).Status);
-        Assert.Contains("--hosts", (await api.SendAsync("PUT /v1/kv/x", "1", "Host: evil.example")).Text);
+        Assert.Equal(403, (await api.SendAsync("PUT /v1/kv/x", "1", Host, Token, "Origin: http://evil.example")).Status);
 
-        using HttpResponseMessage watch = await api.OpenAsync("GET /v1/watch?prefix=w", null, Host);
+        using HttpResponseMessage watch = await api.OpenAsync("GET /v1/watch?prefix=w", null, Host, Token);
         using var events = new StreamReader(await watch.Content.ReadAsStreamAsync());
         await Wait.UntilAsync(async () => await events.ReadLineAsync().WaitAsync(Wait.Deadline) == "event: start");
+    }
+
+    /// <summary>Here nginx runs under the silo's own account, which the silo would serve.</summary>
+    [ProgramFact("nginx")]
+    public async Task The_documented_nginx_does_not_open_a_silo_that_has_no_secret()
+    {
+        using var silo = SiloProcess.Start("one", SiloCommand("--http", $"{_siloPort}", "--hosts", Name),
+            Path.Combine(_directory, "log"));
+        await silo.Ready.WaitAsync(Wait.Deadline);
+        using Api api = await StartNginxAsync();
+        Assert.Equal(401, (await api.SendAsync("GET /v1/kv/x", null, Host)).Status);
+        Assert.Equal(401, (await api.SendAsync("PUT /v1/kv/x", "1", Host)).Status);
+        Assert.Contains("--hosts", (await api.SendAsync("GET /", null, "Host: evil.example")).Text);
     }
 
     [Theory]
@@ -71,9 +87,10 @@ public sealed class ProxyTests : IDisposable
             "a/./b", "a/c/../b", string.Concat(Enumerable.Repeat("%C3%A9", 2048)),
         ];
         foreach (string path in paths)
-            Assert.Equal((path, "204"), (path, (await api.SendAsync($"PUT /v1/kv/{path}", path, Host)).Result));
-        foreach (string path in paths) Assert.Equal(path, (await api.SendAsync($"GET /v1/kv/{path}", null, Host)).Text);
-        JsonArray rows = (await api.SendAsync("GET /v1/scan?end=~", null, Host)).Json["rows"]!.AsArray();
+            Assert.Equal((path, "204"), (path, (await api.SendAsync($"PUT /v1/kv/{path}", path, Host, Token)).Result));
+        foreach (string path in paths)
+            Assert.Equal(path, (await api.SendAsync($"GET /v1/kv/{path}", null, Host, Token)).Text);
+        JsonArray rows = (await api.SendAsync("GET /v1/scan?end=~", null, Host, Token)).Json["rows"]!.AsArray();
         Assert.Equal(paths[..^1].Select(Uri.UnescapeDataString).Order(StringComparer.Ordinal),
             rows.Select(row => $"{row!["key"]}"));
     }
@@ -84,10 +101,21 @@ public sealed class ProxyTests : IDisposable
         "--silo-port", $"{Ports.FreePort()}", "--gateway-port", $"{Ports.FreePort()}", .. more,
     ]);
 
-    private async Task StartNginxAsync()
+    private static X509Certificate2 CreateCertificate()
     {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        return new CertificateRequest($"CN={Name}", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+    }
+
+    private async Task<Api> StartNginxAsync()
+    {
+        using ECDsa key = _certificate.GetECDsaPrivateKey()!;
+        File.WriteAllText(Path.Combine(_directory, $"{Name}.crt"), _certificate.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(_directory, $"{Name}.key"), key.ExportPkcs8PrivateKeyPem());
         string server = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "deploy/nginx/orleans-raft.conf"))
-            .Replace("127.0.0.1:8080", $"127.0.0.1:{_siloPort}").Replace("listen 80;", $"listen 127.0.0.1:{_port};");
+            .Replace("127.0.0.1:8080", $"127.0.0.1:{_siloPort}").Replace("listen 443 ", $"listen 127.0.0.1:{_port} ")
+            .Replace("/etc/nginx/", $"{_directory}/");
         string folders = string.Concat(new[] { "client_body", "proxy", "fastcgi", "uwsgi", "scgi" }
             .Select(kind => $"{kind}_temp_path {kind}; "));
         string file = Path.Combine(_directory, "nginx.conf"), log = Path.Combine(_directory, "nginx.log");
@@ -101,5 +129,8 @@ public sealed class ProxyTests : IDisposable
             return Task.FromResult(IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
                 .Contains(new IPEndPoint(IPAddress.Loopback, _port)));
         });
+        var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => _certificate.Equals(shown);
+        return new Api($"https://127.0.0.1:{_port}", handler);
     }
 }

@@ -7,13 +7,15 @@ RUN dotnet publish Silo -c Release -o /published/silo && dotnet publish Client -
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /published /opt/orleans-raft
-RUN mkdir /data && chown $APP_UID /data
+COPY deploy/docker/make-secrets /opt/orleans-raft/
+# A new volume gets the owner of the folder on which it is mounted.
+RUN mkdir /data /secrets && chown $APP_UID /data /secrets
 USER $APP_UID
 WORKDIR /data
-VOLUME /data
 # For seeds, for other silos, for clients, for health checks.
 EXPOSE 11110 11111 30000 8080
-ENV OrleansRaft__Data=/data \
+ENV ORLEANS_RAFT_IMAGE=true \
+    OrleansRaft__Data=/data \
     OrleansRaft__ListenAny=true \
     OrleansRaft__HealthPort=8080
 # On SIGTERM the silo hands over its leadership, finishes running calls, and leaves the cluster.

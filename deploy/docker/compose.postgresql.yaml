@@ -12,7 +12,7 @@ x-silo: &silo
   # Longer than a silo takes to hand over its leadership (--stop-within).
   stop_grace_period: 30s
   restart: unless-stopped
-  volumes: &slots ["./slots.json:/etc/orleans-raft/slots.json:ro"]
+  volumes: &slots ["./slots.json:/etc/orleans-raft/slots.json:ro", "secrets:/secrets:ro"]
   healthcheck:
     # Ready when each of its replicas follows a leader.
     test:
@@ -27,13 +27,18 @@ x-environment: &environment
   OrleansRaft__Nodes: slot-1,slot-2,slot-3
   OrleansRaft__Slots: /etc/orleans-raft/slots.json
   OrleansRaft__Clustering: postgresql
-  OrleansRaft__Database: Host=membership;Username=postgres;Password=change-me;Database=orleans
+  OrleansRaft__Database: Host=membership;Username=postgres;Database=orleans
+  OrleansRaftSecretFile: /secrets/cluster
+  PGPASSFILE: /secrets/pgpass
 
 # Here all three databases share one machine's disk. In production, run each on its own machine.
 x-database: &database
   image: postgres:17
+  depends_on:
+    secrets:
+      condition: service_completed_successfully
   environment:
-    POSTGRES_PASSWORD: change-me
+    POSTGRES_PASSWORD_FILE: /secrets/database
     POSTGRES_DB: raft
   healthcheck: &healthcheck
     # Checks over TCP, because the server accepts TCP connections only after it has created its database.
@@ -42,25 +47,34 @@ x-database: &database
     start_period: 30s
 
 services:
+  # Makes the secrets at the first start, then exits.
+  secrets:
+    build: *build
+    entrypoint: ["bash", "/opt/orleans-raft/make-secrets", "/secrets"]
+    volumes: ["secrets:/secrets"]
+
   membership:
     image: postgres:17
+    depends_on:
+      secrets:
+        condition: service_completed_successfully
     environment:
-      POSTGRES_PASSWORD: change-me
+      POSTGRES_PASSWORD_FILE: /secrets/database
       POSTGRES_DB: orleans
-    volumes: ["membership:/var/lib/postgresql/data"]
+    volumes: ["membership:/var/lib/postgresql/data", "secrets:/secrets:ro"]
     healthcheck: *healthcheck
 
   database-1:
     <<: *database
-    volumes: ["database-1:/var/lib/postgresql/data"]
+    volumes: ["database-1:/var/lib/postgresql/data", "secrets:/secrets:ro"]
 
   database-2:
     <<: *database
-    volumes: ["database-2:/var/lib/postgresql/data"]
+    volumes: ["database-2:/var/lib/postgresql/data", "secrets:/secrets:ro"]
 
   database-3:
     <<: *database
-    volumes: ["database-3:/var/lib/postgresql/data"]
+    volumes: ["database-3:/var/lib/postgresql/data", "secrets:/secrets:ro"]
 
   # Creates or upgrades the schemas, then exits.
   schema:
@@ -99,10 +113,14 @@ services:
   kv:
     build: *build
     profiles: ["tools"]
+    environment:
+      OrleansRaftSecretFile: /secrets/cluster
+    volumes: ["secrets:/secrets:ro"]
     entrypoint: ["dotnet", "/opt/orleans-raft/kv/Orleans.Raft.Client.dll", "--gateways",
       "silo-1:30000,silo-2:30000,silo-3:30000"]
 
 volumes:
+  secrets:
   membership:
   database-1:
   database-2:

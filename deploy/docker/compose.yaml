@@ -24,15 +24,26 @@ x-silo: &silo
 x-environment: &environment
   OrleansRaft__Nodes: silo-1,silo-2,silo-3
   OrleansRaft__Clustering: postgresql
-  OrleansRaft__Database: Host=membership;Username=postgres;Password=change-me;Database=orleans
+  OrleansRaft__Database: Host=membership;Username=postgres;Database=orleans
+  OrleansRaftSecretFile: /secrets/cluster
+  PGPASSFILE: /secrets/pgpass
 
 services:
+  # Makes the secrets at the first start, then exits.
+  secrets:
+    build: *build
+    entrypoint: ["bash", "/opt/orleans-raft/make-secrets", "/secrets"]
+    volumes: ["secrets:/secrets"]
+
   membership:
     image: postgres:17
+    depends_on:
+      secrets:
+        condition: service_completed_successfully
     environment:
-      POSTGRES_PASSWORD: change-me
+      POSTGRES_PASSWORD_FILE: /secrets/database
       POSTGRES_DB: orleans
-    volumes: ["membership:/var/lib/postgresql/data"]
+    volumes: ["membership:/var/lib/postgresql/data", "secrets:/secrets:ro"]
     healthcheck:
       # Checks over TCP, because the server accepts TCP connections only after it has created its database.
       test: ["CMD", "pg_isready", "--host", "127.0.0.1", "--username", "postgres", "--dbname", "orleans"]
@@ -44,6 +55,7 @@ services:
     build: *build
     command: ["init-database"]
     environment: *environment
+    volumes: ["secrets:/secrets:ro"]
     depends_on:
       membership:
         condition: service_healthy
@@ -53,29 +65,33 @@ services:
     hostname: silo-1
     command: ["--name", "silo-1", "--address", "silo-1"]
     environment: *environment
-    volumes: ["silo-1:/data"]
+    volumes: ["silo-1:/data", "secrets:/secrets:ro"]
 
   silo-2:
     <<: *silo
     hostname: silo-2
     command: ["--name", "silo-2", "--address", "silo-2"]
     environment: *environment
-    volumes: ["silo-2:/data"]
+    volumes: ["silo-2:/data", "secrets:/secrets:ro"]
 
   silo-3:
     <<: *silo
     hostname: silo-3
     command: ["--name", "silo-3", "--address", "silo-3"]
     environment: *environment
-    volumes: ["silo-3:/data"]
+    volumes: ["silo-3:/data", "secrets:/secrets:ro"]
 
   kv:
     build: *build
     profiles: ["tools"]
+    environment:
+      OrleansRaftSecretFile: /secrets/cluster
+    volumes: ["secrets:/secrets:ro"]
     entrypoint: ["dotnet", "/opt/orleans-raft/kv/Orleans.Raft.Client.dll", "--gateways",
       "silo-1:30000,silo-2:30000,silo-3:30000"]
 
 volumes:
+  secrets:
   membership:
   silo-1:
   silo-2:

@@ -19,7 +19,7 @@ public sealed partial class DockerTests : IDisposable
     /// <summary>Tests that publish a project run one at a time, because they write to its obj folder.</summary>
     internal const string Publishing = "Publishing";
 
-    private const string SlotsInContainer = "/etc/orleans-raft/slots.json";
+    private const string SlotsInContainer = "/etc/orleans-raft/slots.json", SecretsVolume = "secrets:/secrets:ro";
 
     // The user "nobody" on all systems that run containers.
     private const int OrdinaryUser = 65534;
@@ -31,13 +31,16 @@ public sealed partial class DockerTests : IDisposable
 
     private static string Dockerfile => File.ReadAllText(Path.Combine(Folder, "Dockerfile"));
 
+    private string Secrets => Path.Combine(_directory, "secrets");
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
     [InlineData("compose.yaml", "silo-1,silo-2,silo-3")]
     [InlineData("compose.postgresql.yaml", "slot-1,slot-2,slot-3")]
-    public void The_silos_of_a_compose_file_have_valid_options(string file, string nodes)
+    public async Task The_silos_of_a_compose_file_have_valid_options(string file, string nodes)
     {
+        await MakeSecretsAsync();
         Composition composition = Read(file);
         foreach (int i in Enumerable.Range(1, 3))
         {
@@ -64,17 +67,14 @@ public sealed partial class DockerTests : IDisposable
     }
 
     [Fact]
-    public void The_local_compose_file_needs_no_database_and_publishes_gateways_and_pages_on_loopback()
+    public async Task The_local_compose_file_needs_no_database_and_publishes_gateways_and_pages_on_loopback()
     {
+        await MakeSecretsAsync();
         Dictionary<string, Service> services = Read("compose.local.yaml").Services;
-        Assert.Equal(["silo-1", "silo-2", "silo-3", "kv"], services.Keys);
+        Assert.Equal(["secrets", "silo-1", "silo-2", "silo-3", "kv"], services.Keys);
         foreach (int i in Enumerable.Range(1, 3))
         {
             Service service = services[$"silo-{i}"];
-            // A page that needs no token would not listen on the container's address.
-            Assert.True(service.Environment.Remove("OrleansRaft__DataToken"));
-            Assert.True(service.Environment.Remove("OrleansRaft__AdminToken", out string? token));
-            Assert.Equal(services["kv"].Environment["OrleansRaft__Token"], token);
             SiloSettings settings = Settings(service, out IReadOnlyList<string> problems)
                 ?? throw new InvalidOperationException(string.Join(" ", problems));
             int? gateway = settings.Shared.GatewayPort;
@@ -89,13 +89,53 @@ public sealed partial class DockerTests : IDisposable
     public void Each_slot_of_the_compose_file_has_a_database_and_a_zone_of_its_own()
     {
         Composition composition = Read("compose.postgresql.yaml");
-        Assert.Equal([$"./slots.json:{SlotsInContainer}:ro"], composition.Services["silo-1"].Volumes);
+        Assert.Equal([$"./slots.json:{SlotsInContainer}:ro", SecretsVolume], composition.Services["silo-1"].Volumes);
         IReadOnlyList<Slot> slots = SlotFile.Read(Path.Combine(Folder, "slots.json"), out _)!;
         string[] databases = [.. composition.Services.Keys.Where(
             name => name.StartsWith("database-", StringComparison.Ordinal))];
         Assert.Equal(databases.Order(), slots.Select(slot => Host(slot.Connection)).Order());
         Assert.Equal(databases.Order(), slots.Select(slot => slot.Zone).Order());
         Assert.All(databases, name => Assert.Contains(name, composition.Services["schema"].DependsOn.Keys));
+    }
+
+    [Theory]
+    [InlineData("compose.yaml")]
+    [InlineData("compose.local.yaml")]
+    [InlineData("compose.postgresql.yaml")]
+    public async Task Every_service_has_its_credentials_from_the_generated_files(string file)
+    {
+        await MakeSecretsAsync();
+        Dictionary<string, Service> services = Read(file).Services;
+        Assert.True(services.Remove("secrets"));
+        Assert.All(services, service =>
+        {
+            Dictionary<string, string> variables = service.Value.Environment;
+            Assert.Contains(service.Value.Build is null ? "POSTGRES_PASSWORD_FILE" : "OrleansRaftSecretFile", variables.Keys);
+            Assert.Contains(SecretsVolume, service.Value.Volumes);
+            Assert.All(variables.Where(one => one.Key.EndsWith("file", StringComparison.OrdinalIgnoreCase)),
+                one => Assert.True(File.Exists(OutsideContainer(one.Value)), one.Value));
+            // The tool is run by hand, when the cluster is up.
+            Assert.True(service.Key == "kv" || WaitsForSecrets(service.Value));
+        });
+        Assert.All([file, "slots.json"], name => Assert.DoesNotContain(
+            "Password=", File.ReadAllText(Path.Combine(Folder, name)), StringComparison.OrdinalIgnoreCase));
+
+        bool WaitsForSecrets(Service service) =>
+            service.DependsOn.Keys.Any(name => name == "secrets" || WaitsForSecrets(services[name]));
+    }
+
+    [Fact]
+    public async Task The_secrets_differ_and_are_made_only_once()
+    {
+        await MakeSecretsAsync();
+        Dictionary<string, string> first = ReadSecrets();
+        Assert.Equal(5, first.Values.Distinct().Count());
+        Assert.Equal($"*:*:*:postgres:{first["database"]}", first["pgpass"]);
+        await MakeSecretsAsync();
+        Assert.Equal(first, ReadSecrets());
+
+        Dictionary<string, string> ReadSecrets() =>
+            Directory.GetFiles(Secrets).ToDictionary(file => Path.GetFileName(file), File.ReadAllText);
     }
 
     /// <summary>Runs the programs as the image does: by its entry points, and as a user who owns only the data
@@ -112,13 +152,20 @@ public sealed partial class DockerTests : IDisposable
         }
         Directory.CreateDirectory(data);
         MakeOrdinary(data);
+        await MakeSecretsAsync();
         string[] silo = Installed(published, EntryPoint().Match(Dockerfile).Groups[1].Value);
         string[] kv = Installed(published,
             JsonSerializer.Serialize(Read("compose.yaml").Services["kv"].Entrypoint![..2]));
         int gateway = FreePort(), health = FreePort();
+        Dictionary<string, string> environment = ImageEnvironment();
+        // This folder is no volume.
+        Assert.True(environment.Remove("ORLEANS_RAFT_IMAGE"));
+        foreach (var variable in Read("compose.local.yaml").Services["silo-1"].Environment
+            .Where(one => one.Key.EndsWith("File", StringComparison.Ordinal)))
+            environment[variable.Key] = OutsideContainer(variable.Value);
         using Process running = Start(
             [.. silo, "--name", "silo-1", "--nodes", "silo-1", "--silo-port", $"{FreePort()}", "--gateway-port",
-                $"{gateway}", "--health-port", $"{health}"], data, ImageEnvironment());
+                $"{gateway}", "--health-port", $"{health}"], data, environment);
         try
         {
             Assert.Equal("ready silo-1", await running.StandardOutput.ReadLineAsync());
@@ -127,8 +174,11 @@ public sealed partial class DockerTests : IDisposable
             Assert.Equal("CMD", check[0]);
             await RunAsync(check[1], [.. check[2..].Select(word => word.Replace("8080", $"{health}"))], data);
             string[] gateways = ["--gateways", $"127.0.0.1:{gateway}"];
-            Assert.Equal("OK\n", await RunOrdinaryAsync([.. kv, .. gateways, "put", "greeting", "hello"], data));
-            Assert.Equal("hello\n", await RunOrdinaryAsync([.. kv, .. gateways, "get", "greeting"], data));
+            Assert.Equal("OK\n", await RunOrdinaryAsync(
+                [.. kv, .. gateways, "--token-file", $"{Secrets}/data", "put", "greeting", "hello"], data));
+            Assert.Equal("hello\n", await RunOrdinaryAsync(
+                [.. kv, .. gateways, "--secret-file", $"{Secrets}/cluster", "get", "greeting"], data));
+            Assert.Contains("closed", (await ProgramProcess.RunAsync("Client", [.. gateways, "get", "greeting"])).Errors);
             // Without RocksDB's library, a new store would keep its rows in memory.
             Assert.True(File.Exists(Path.Combine(data, "silo-1", "rows", "CURRENT")));
             Assert.Contains("STOPSIGNAL SIGTERM", Dockerfile, StringComparison.Ordinal);
@@ -149,19 +199,32 @@ public sealed partial class DockerTests : IDisposable
     }
 
     /// <summary>The settings that a silo of the image reads from its service's environment and command.</summary>
-    private static SiloSettings? Settings(Service service, out IReadOnlyList<string> problems)
+    private SiloSettings? Settings(Service service, out IReadOnlyList<string> problems)
     {
         var arguments = new SiloArguments();
         IConfigurationRoot configuration = new ConfigurationBuilder()
             .AddInMemoryCollection(ImageEnvironment().Concat(service.Environment)
-                .Select(variable => KeyValuePair.Create(variable.Key.Replace("__", ":"),
-                    (string?)variable.Value.Replace(SlotsInContainer, Path.Combine(Folder, "slots.json")))))
+                .Select(variable => KeyValuePair.Create(
+                    variable.Key.Replace("__", ":"), (string?)OutsideContainer(variable.Value))))
             .AddInMemoryCollection(arguments.Read(arguments.Root.Parse(service.Command)))
             .Build();
         // A silo would ignore a variable that is not named after an option.
         Assert.All(configuration.GetSection(SiloSettings.Section).GetChildren(),
             setting => Assert.Contains(setting.Key, SiloSettings.All.Select(option => option.Key)));
         return SiloSettings.Read(configuration, out problems);
+    }
+
+    private string OutsideContainer(string value) =>
+        value.Replace("/secrets/", $"{Secrets}/").Replace(SlotsInContainer, Path.Combine(Folder, "slots.json"));
+
+    /// <summary>Does what the service "secrets" does, as the image's user. It prints nothing.</summary>
+    private async Task MakeSecretsAsync()
+    {
+        Directory.CreateDirectory(Secrets);
+        MakeOrdinary(Secrets);
+        File.Copy(Path.Combine(Folder, "make-secrets"), Path.Combine(_directory, "make-secrets"), overwrite: true);
+        string[] command = Installed(_directory, JsonSerializer.Serialize(Read("compose.yaml").Services["secrets"].Entrypoint));
+        Assert.Empty(await RunOrdinaryAsync([.. command[..^1], Secrets], _directory));
     }
 
     private static Dictionary<string, string> ImageEnvironment() =>
@@ -228,7 +291,7 @@ public sealed partial class DockerTests : IDisposable
     [GeneratedRegex(@"^ENTRYPOINT (\[.*\])$", RegexOptions.Multiline)]
     private static partial Regex EntryPoint();
 
-    [GeneratedRegex(@"(OrleansRaft__\w+)=(\S+)")]
+    [GeneratedRegex(@"((?:OrleansRaft__|ORLEANS_RAFT_)\w+)=(\S+)")]
     private static partial Regex Variable();
 
     private sealed class Composition
