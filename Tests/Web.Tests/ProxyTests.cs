@@ -63,7 +63,9 @@ public sealed class ProxyTests : IDisposable
         using Api api = await StartNginxAsync();
         Assert.Equal(401, (await api.SendAsync("GET /v1/kv/x", null, Host)).Status);
         Assert.Equal(401, (await api.SendAsync("PUT /v1/kv/x", "1", Host)).Status);
-        Assert.Contains("--hosts", (await api.SendAsync("GET /", null, "Host: evil.example")).Text);
+        using var direct = new Api($"http://127.0.0.1:{_siloPort}");
+        Assert.Equal("204", (await direct.SendAsync("PUT /v1/kv/x", "1", Host)).Result);
+        Assert.Contains("--hosts", (await direct.SendAsync("PUT /v1/kv/x", "1", "Host: evil.example")).Text);
     }
 
     [Theory]

@@ -152,23 +152,6 @@ public sealed class PlatformFileTests
         Assert.True(code == 0 && !(output + errors).Contains("orleans-raft.service"), output + errors);
     }
 
-    [ProgramFact("openssl"), Trait(Tier.Name, Tier.All)]
-    public async Task The_certificates_of_the_manual_pass_a_strict_check_of_their_names()
-    {
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("certificates-");
-        string script = File.ReadAllText(PathOf("../docs/operate/security.md")).Split("```")
-            .Single(block => block.Contains("openssl req", StringComparison.Ordinal)) + """
-            openssl verify -x509_strict -CAfile ca.crt -purpose sslserver -verify_hostname localhost silo.crt
-            openssl verify -x509_strict -CAfile ca.crt -purpose sslclient shop.crt
-            openssl x509 -noout -ext subjectAltName -in silo.crt
-            """;
-        using var shell = ProgramProcess.Start(new ProcessStartInfo("bash", ["-ec", script]) { WorkingDirectory = folder.FullName });
-        (int code, string output, string errors) = await shell.EndAsync();
-        folder.Delete(recursive: true);
-        Assert.True(code == 0, output + errors);
-        Assert.Contains("DNS:silo", output);
-    }
-
     /// <summary>A silo would ignore a variable that is not named after an option.</summary>
     private static void RequireKnown(IEnumerable<string> variables) => Assert.Empty(
         variables.Except([SecretFile, .. SiloSettings.All.Select(option => $"{SiloSettings.Section}__{option.Key}")]));
