@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Security.Cryptography;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -30,6 +31,7 @@ static async Task ServeAsync(string gateways, int clients, Caller caller)
     const string ClusterId = "orleans-raft";
     HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(
         new HostApplicationBuilderSettings { ContentRootPath = AppContext.BaseDirectory });
+    builder.Configuration.AddEnvironmentVariables();
     builder.Logging.SetMinimumLevel(LogLevel.Warning);
     builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
     builder.UseOrleansClient(client =>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using Orleans.Raft.Chaos;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.PostgreSql;
@@ -7,7 +8,7 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Hosts;
 
-/// <summary>Runs one silo on each of several hosts, and their client on a separate host.</summary>
+/// <summary>Runs a closed cluster with one silo on each of several hosts, and its client on a separate host.</summary>
 /// <remarks>
 /// Hosts are numbered from 1 in this order: the silos, the client that knows all silos, the client that knows only the
 /// minority, and the database, if there is one.
@@ -15,6 +16,7 @@ namespace Orleans.Raft.Hosts;
 internal sealed class HostsChaosHost : IChaosHost
 {
     private const string Table = "cuts";
+    private const string SecretVariable = "OrleansRaft__Secret";
     private const int SiloPort = 11111;
     private const int GatewayPort = 30000;
     private const int LostPercent = 10;
@@ -26,6 +28,7 @@ internal sealed class HostsChaosHost : IChaosHost
     private static readonly TimeSpan SiloDeath = TimeSpan.FromSeconds(8);
 
     private readonly string _directory;
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
     private readonly HostsOptions _options;
     private readonly int _clients;
     private readonly HostNetwork _network;
@@ -77,6 +80,7 @@ internal sealed class HostsChaosHost : IChaosHost
             _options.Hosts.ToString(CultureInfo.InvariantCulture), .. found,
             .. _options.IsVerbose ? (string[])["--verbose"] : [],
         ]);
+        _silos.Variables[SecretVariable] = _secret;
         await RestartAsync(cancellation);
         await _link.StartAsync(() => StartClientAsync(ClientHost, _seats, _clients + 4, "client.log", cancellation));
     }
@@ -234,8 +238,9 @@ internal sealed class HostsChaosHost : IChaosHost
     {
         string[] arguments = ["--gateways", string.Join(',', seats.Select(seat => seat.Gateway)), "--clients",
             clients.ToString(CultureInfo.InvariantCulture)];
-        return StoreProcess.StartAsync(
-            ProgramFiles.Command(ProgramFiles.Find("Chaos.Silos"), arguments, _network.Entrance(host)),
-            Path.Combine(_directory, log), cancellation);
+        ProcessStartInfo start =
+            ProgramFiles.Command(ProgramFiles.Find("Chaos.Silos"), arguments, _network.Entrance(host));
+        start.Environment[SecretVariable] = _secret;
+        return StoreProcess.StartAsync(start, Path.Combine(_directory, log), cancellation);
     }
 }

@@ -9,6 +9,7 @@ const int Interrupted = 130;
 var arguments = new HostsArguments();
 arguments.Root.SetAction((parsed, _) => ExecuteAsync(interrupt => CutAsync(arguments.Read(parsed), interrupt)));
 arguments.Root.Add(GatewaysCommand.Create(ExecuteAsync));
+arguments.Root.Add(ClosingCommand.Create(ExecuteAsync));
 return await StrictCommandLine.RunAsync(arguments.Root, args,
     new InvocationConfiguration { ProcessTerminationTimeout = null });
 

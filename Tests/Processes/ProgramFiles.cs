@@ -43,6 +43,15 @@ public static class ProgramFiles
             + "configuration; run: dotnet build Orleans.Raft.sln -c Release");
     }
 
+    /// <summary>Finds a program's assembly in a checkout of a release.</summary>
+    /// <exception cref="FileNotFoundException">It is not built.</exception>
+    public static string OfRelease(string folder, string project)
+    {
+        string path = Path.GetFullPath($"{folder}/{project}/bin/Release/net10.0/Orleans.Raft.{project}.dll");
+        return File.Exists(path) ? path
+            : throw new FileNotFoundException($"{path} is missing; run: dotnet build {folder}/{project} -c Release");
+    }
+
     /// <summary><c>dotnet ASSEMBLY ARGUMENTS</c>.</summary>
     /// <param name="entrance">A command prefix that runs the program elsewhere; null to run it here.</param>
     public static ProcessStartInfo Command(string assembly, IEnumerable<string> arguments,

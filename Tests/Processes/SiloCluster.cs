@@ -47,6 +47,9 @@ public sealed class SiloCluster : IDisposable
 
     public string Gateways => string.Join(',', _seats.Take(_formed).Select(seat => seat.Gateway));
 
+    /// <summary>Environment variables that every silo gets from its next start on.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
     public bool IsNew => _silos.All(silo => silo is null);
 
     public static string NameOf(int silo) => $"silo-{silo + 1}";
@@ -168,6 +171,7 @@ public sealed class SiloCluster : IDisposable
             "--name", name, "--data", data, "--membership", Path.Combine(_directory, "membership.json"),
             .. _seats[index].Arguments, .. PartOf(index), .. _arguments, .. _ownArguments.GetValueOrDefault(index, []),
         ], entrance);
+        foreach ((string variable, string value) in Variables) start.Environment[variable] = value;
         _silos[index] = SiloProcess.Start(name, start, Path.Combine(_directory, $"{name}.log"));
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Reflection;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.PostgreSql;
+using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Upgrade;
 
@@ -80,12 +81,6 @@ internal sealed record ReleasedPrograms(string Silo, string Kv)
     /// <summary>Whether this build has no newer formats, so that an upgrade has nothing to finish.</summary>
     public bool HasNewestFormats => Version == FeatureLevel.Highest.Program;
 
-    public static ReleasedPrograms In(string folder) => new(Find(folder, "Silo"), Find(folder, "Client"));
-
-    private static string Find(string folder, string project)
-    {
-        string path = Path.GetFullPath($"{folder}/{project}/bin/Release/net10.0/Orleans.Raft.{project}.dll");
-        return File.Exists(path) ? path
-            : throw new FileNotFoundException($"{path} is missing; run: dotnet build {folder}/{project} -c Release");
-    }
+    public static ReleasedPrograms In(string folder) =>
+        new(ProgramFiles.OfRelease(folder, "Silo"), ProgramFiles.OfRelease(folder, "Client"));
 }

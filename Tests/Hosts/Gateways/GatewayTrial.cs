@@ -89,6 +89,8 @@ internal sealed class GatewayTrial(string fault, TimeSpan duration, string direc
             new SiloSeat(HostNetwork.AddressOf(host, isIPv6: false), 11111, 30000, _network.Entrance(host)))];
         _silos = new SiloCluster(Directory.CreateDirectory(directory).FullName, seats, Silos, "--split-at", CutTrial.SplitAt,
             "--seeds", string.Join(',', Enumerable.Range(1, Silos).Select(host => HostNetwork.AddressOf(host, isIPv6: false))));
+        // Two kinds of clients lack the library, and so cannot use a token.
+        _silos.Variables["OrleansRaft__Secret"] = "none";
         _silos.StartMissing();
         await _silos.ReadyAsync(cancellation);
         foreach (Caller caller in Enum.GetValues<Caller>())
