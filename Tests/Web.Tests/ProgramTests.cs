@@ -55,7 +55,8 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public async Task A_silo_without_protection_listens_on_loopback_alone()
     {
-        using SiloProcess silo = await StartSiloAsync("--listen-any", "--admin-token-file", Write("admin", Admin));
+        using SiloProcess silo = await StartSiloAsync(
+            "--listen-any", "--secret-file", Write("secret", "none"), "--admin-token-file", Write("admin", Admin));
         Assert.Equal([IPAddress.Loopback], IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners()
             .Where(listener => listener.Port == _port).Select(listener => listener.Address));
         using var api = new Api($"http://127.0.0.1:{_port}");

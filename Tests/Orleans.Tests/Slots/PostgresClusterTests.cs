@@ -39,7 +39,9 @@ public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture
     {
         string database = await PreparedAsync();
         using ProgramProcess first = Start(1, database, "--address", "localhost");
-        using ProgramProcess second = Start(2, database, "--address", "::1", "--listen-any");
+        string noSecret = Path.Combine(_directory, "secret");
+        await File.WriteAllTextAsync(noSecret, "none");
+        using ProgramProcess second = Start(2, database, "--address", "::1", "--listen-any", "--secret-file", noSecret);
         using ProgramProcess third = Start(3, database);
         foreach (ProgramProcess silo in new[] { first, second, third })
             Assert.StartsWith("ready silo-", await silo.ReadLineAsync(), StringComparison.Ordinal);
