@@ -30,7 +30,8 @@ public static class OrleansRaftJournalingExtensions
     public static ISiloBuilder AddOrleansRaftJournalStorage(this ISiloBuilder builder, string name = DefaultName)
     {
         TestedAlpha.Require(typeof(IJournalStorage).Assembly, typeof(DurableJobsOptions).Assembly);
-        ProviderServices.RequireStore(builder).AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Journals + name));
+        ProviderServices.RequireStore(builder).AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Journals + name))
+            .PostConfigure<JsonJournalOptions>(KeepReflection);
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
@@ -51,8 +52,8 @@ public static class OrleansRaftJournalingExtensions
             // By default Orleans abandons jobs for good once four silos have died while they held them.
             options.MaxAdoptedCount = int.MaxValue;
             configure?.Invoke(options);
-        }).ConfigureServices(services => services.PostConfigure<JsonJournalOptions>(KeepReflection)
-            .AddOptions<DurableJobsOptions>().PostConfigure<IServiceProvider>(KeepRefusedJobs));
+        }).ConfigureServices(services =>
+            services.AddOptions<DurableJobsOptions>().PostConfigure<IServiceProvider>(KeepRefusedJobs));
 
     /// <summary>During a demotion the store still takes writes, so a job whose grain is refused could be dropped for good.</summary>
     private static void KeepRefusedJobs(DurableJobsOptions options, IServiceProvider services)
@@ -64,8 +65,8 @@ public static class OrleansRaftJournalingExtensions
     }
 
     /// <summary>
-    /// Orleans gives the JSON of all journals a resolver for its jobs. As the only one, it would turn reflection off,
-    /// and no durable grain could store a class of the application.
+    /// Orleans gives the JSON of journals no resolver, or only one for its jobs. Without reflection, no durable grain
+    /// could store a value of the application.
     /// </summary>
     private static void KeepReflection(JsonJournalOptions options)
     {
