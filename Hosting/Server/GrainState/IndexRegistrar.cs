@@ -72,6 +72,13 @@ internal sealed partial class IndexRegistrar(
             LogProblems(logger, index.Shape.Name, index.ProblemCount, string.Join(' ', index.Problems));
     }
 
+    /// <summary>Logs that an index gets a successor, because this build has another function for it.</summary>
+    public void ReportChange(StoredIndex index) => LogChanged(logger, index.Shape.Name);
+
+    [LoggerMessage(514, LogLevel.Information, "This build's function gives other values than the index '{Index}' has, "
+        + "so the index is rebuilt. The old one answers meanwhile.")]
+    private static partial void LogChanged(ILogger logger, string index);
+
     [LoggerMessage(432, LogLevel.Information, "Built the index '{Index}' over {Count} states.")]
     private static partial void LogBuilt(ILogger logger, string index, long count);
 
@@ -102,6 +109,11 @@ internal sealed partial class IndexRegistrar(
         StateRules rules = states.RulesOf(stateClass)!;
         await states.Rollout.AdmitAsync(rules, default);
         IndexCatalog catalog = await Rows.Catalog.ReadAsync(default);
+        foreach (IndexShape shape in rules.Shapes)
+        {
+            if (catalog.Find(shape with { Class = name }) is { } index && states.ChangeOf(rules, index) is { } change
+                && await change.CheckSampleAsync(default)) ReportChange(index);
+        }
         ILookup<bool, IndexShape> waits = rules.Shapes.Select(shape => shape with { Class = name })
             .ToLookup(shape => states.Rollout.MustWait(catalog, stateClass, shape));
         foreach (IndexShape shape in waits[true]) _waiting[shape] = stateClass;

@@ -21,6 +21,7 @@ internal sealed class SiloStates(
         new StateRows(services.GetStore(), _service, Keys.MayMoveAsync, services.GetRequiredService<RecordStore>())
         {
             Layout = { TryAlone = Keys.TryAloneAsync },
+            Roles = { BuildOf = async (shape, token) => (await FindRulesAsync(shape.Class, token))?.BuildOf(shape) },
             HaveArrived = HaveArrivedAsync,
             Written = services.GetRequiredService<WrittenRows>(),
             Brake = { CountSilos = () => services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count },
@@ -138,14 +139,17 @@ internal sealed class SiloStates(
         return null;
     }
 
-    /// <summary>Null if this silo does not have the index.</summary>
+    /// <summary>Null if this silo does not have the index, or has another function for it.</summary>
     public async ValueTask<IndexKeeper?> FindKeeperAsync(StoredIndex index, CancellationToken token) =>
-        await FindRulesAsync(index.Shape.Class, token) is { } rules
-        && rules.Shapes.Contains(index.Shape, IndexShape.OfAnyClass)
-        && index.Kinds.All(kind => OptionsOf(StateKind.Parse(kind)) is not null)
-            ? new IndexKeeper(Rows, index,
-                (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape])
+        await FindRulesAsync(index.Shape.Class, token) is { } rules && FunctionOf(rules, index) is { } valuesOf
+        && await Rows.Roles.RoleOfAsync(Rows.Catalog.Known, index, token) != IndexRole.Foreign
+            ? new IndexKeeper(Rows, index, valuesOf)
             : null;
+
+    /// <summary>Null if this silo does not have the index.</summary>
+    public IndexChange? ChangeOf(StateRules rules, StoredIndex index) => FunctionOf(rules, index) is { } valuesOf
+        ? new IndexChange(Rows, index.Shape, rules.BuildOf(index.Shape)!, valuesOf)
+        : null;
 
     /// <summary>Whether all states have their new keys, and none is still to come from another provider.</summary>
     public async ValueTask<bool> HasAllAsync(CancellationToken token) =>
@@ -158,6 +162,12 @@ internal sealed class SiloStates(
             if (!await source.HaveArrivedAsync(token)) return false;
         return true;
     }
+
+    private Func<StateAddress, ReadOnlyMemory<byte>, byte[][]>? FunctionOf(StateRules rules, StoredIndex index) =>
+        rules.Shapes.Contains(index.Shape, IndexShape.OfAnyClass)
+        && index.Kinds.All(kind => OptionsOf(StateKind.Parse(kind)) is not null)
+            ? (state, value) => rules.FactsOf(value, OptionsOf(state.Kind)!).Values[index.Shape]
+            : null;
 }
 
 /// <summary>A grain storage in the store. Its key among the services is its name as a part of a key.</summary>

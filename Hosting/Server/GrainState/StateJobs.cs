@@ -46,8 +46,8 @@ internal sealed partial class KeyMoveJob(SiloStates states, ILogger<KeyMoveJob> 
     private static partial void LogStrays(ILogger logger, string prefix);
 }
 
-/// <summary>Registers this silo's indexes, and builds them.</summary>
-internal sealed class IndexJob(SiloStates states) : StateJob("indexes", states)
+/// <summary>Registers this silo's indexes, builds them, and replaces those whose functions have changed.</summary>
+internal sealed class IndexJob(SiloStates states, IndexBuilds builds) : StateJob("indexes", states)
 {
     public override async Task RunAsync(CancellationToken token)
     {
@@ -59,8 +59,28 @@ internal sealed class IndexJob(SiloStates states) : StateJob("indexes", states)
         foreach (StoredIndex due in catalog.Indexes.Where(index => index.Stage == IndexStage.Building))
             if (await States.FindKeeperAsync(due, token) is not null && await States.HasAllAsync(token))
                 await TryAloneAsync($"index {due.Id}", holding => BuildAsync(due, holding), token);
+        foreach (StoredIndex index in catalog.Indexes.Where(index => catalog.Find(index.Shape)!.Id == index.Id))
+            await FollowFunctionAsync(catalog, index, token);
         States.Rollout.RequireWritable(catalog);
         if (waiting.FirstOrDefault() is { } shape) throw new JobWaitsException(IndexRegistrar.ExplainWait(shape));
+    }
+
+    private async Task FollowFunctionAsync(IndexCatalog catalog, StoredIndex index, CancellationToken token)
+    {
+        if (await States.FindRulesAsync(index.Shape.Class, token) is not { } rules
+            || States.ChangeOf(rules, index) is not { } change) return;
+        await change.CatchUpAsync(catalog, token);
+        if (!await change.IsDueAsync(catalog, await builds.ListAsync(rules.Class, index.Shape, false, token), token)
+            || !await States.HasAllAsync(token)) return;
+        await TryAloneAsync($"index {index.Id}", async holding =>
+        {
+            // A silo that has just added a successor must not be overlooked.
+            bool hasSuccessor = catalog.FindOldest(index.Shape)!.Id != index.Id;
+            string[]? running = await builds.ListAsync(rules.Class, index.Shape, isCurrent: hasSuccessor, holding);
+            StoredIndex? changed = await change.AdvanceAsync(running, holding);
+            if (changed?.Stage == IndexStage.Building) States.Indexes.ReportChange(changed);
+            else States.Indexes.Report(changed);
+        }, token);
     }
 
     private async Task BuildAsync(StoredIndex due, CancellationToken token)

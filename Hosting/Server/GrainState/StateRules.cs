@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
@@ -33,6 +34,9 @@ internal abstract class StateRules
         ? new(_ => Limit(life), ReadsState: false)
         : new(stored => TimeToLiveOf(stored, options), ReadsState: true);
 
+    /// <summary>Names this build of an index's function; null if the class lacks the index.</summary>
+    public abstract string? BuildOf(IndexShape index);
+
     /// <summary>Reads a stored state with its class.</summary>
     public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
 
@@ -52,6 +56,8 @@ internal sealed record FeedRule(string Provider, string Namespace, bool SendsExi
 
 internal sealed class StateRules<T> : StateRules
 {
+    private readonly ConcurrentDictionary<string, string> _builds = [];
+
     public List<(IndexShape Shape, Func<T, object?> Value)> Indexes { get; } = [];
 
     public Func<T, TimeSpan?>? TimeToLive { get; set; }
@@ -59,6 +65,11 @@ internal sealed class StateRules<T> : StateRules
     public override Type Class => typeof(T);
 
     public override IEnumerable<IndexShape> Shapes => Indexes.Select(index => index.Shape);
+
+    public override string? BuildOf(IndexShape index) =>
+        Indexes.Find(own => IndexShape.OfAnyClass.Equals(own.Shape, index)).Value is { } function
+            ? _builds.GetOrAdd(index.Name, _ => IndexBuilds.NameOf(function, typeof(T)))
+            : null;
 
     public StateFacts FactsOf(T? state) => new(Indexes.ToDictionary(index => index.Shape,
         index => state is null ? [] : IndexValues.EncodeAll(index.Value(state)), IndexShape.OfAnyClass))

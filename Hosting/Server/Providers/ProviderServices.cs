@@ -61,6 +61,7 @@ internal static class ProviderServices
         services.TryAddKeyedSingleton(ProviderKeys.Part(name), new GrainStorageName(name));
         services.TryAddKeyedSingleton(name, (provider, _) => new StateStore(provider.GetRequiredService<SiloStates>(),
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
+        services.TryAddSingleton<IndexBuilds>();
         services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
         services.AddJob<EmptyRowJob>();
         if (services.Has<ReminderNotices>()) return;

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Makes a client's call on this silo. If this one lacks the class or the index, it asks the others.</summary>
 /// <remarks>A grain whose key is a silo's address runs on that silo, and asks nobody else.</remarks>
-[Reentrant, GrainType(ExpiryRulesAttribute.GrainTypeName), ExpiryRules, UniqueIndexes]
+[Reentrant, GrainType(ExpiryRulesAttribute.GrainTypeName), ExpiryRules, UniqueIndexes, IndexBuilds]
 internal sealed class StatesGrain(IClusterMembershipService membership) : Grain, IStatesGrain
 {
     /// <summary>A silo that has died, and is not declared dead yet, must not hold up the others' lists.</summary>

@@ -11,9 +11,10 @@ namespace Orleans.Raft.Extensions;
 internal sealed class IndexKeeper(
     StateRows rows, StoredIndex index, Func<StateAddress, ReadOnlyMemory<byte>, byte[][]> valuesOf)
 {
+    public const int MostProblems = 20;
+
     private const int PageStates = 500;
     private const int AtOnce = 128;
-    private const int MostProblems = 20;
 
     private IKeyValueStore Store => rows.Store;
 
@@ -22,7 +23,8 @@ internal sealed class IndexKeeper(
     public async Task<StoredIndex?> BuildPageAsync(CancellationToken token)
     {
         StateAddress[] page = await NextStatesAsync(index.After == "" ? null : ProviderKeys.Encode(index.After), token);
-        string[] problems = await ForEachAsync(page, state => UpdateAsync(state, token), token);
+        bool isDisputed = await IsDisputedAsync(token);
+        string[] problems = await UpdateAsync(page, token);
         long count = index.ProblemCount + problems.Length;
         StoredIndex next = index with
         {
@@ -35,7 +37,7 @@ internal sealed class IndexKeeper(
         return (await rows.Catalog.ChangeAsync(catalog =>
             catalog.Find(index.Id) is { Stage: IndexStage.Building } now && now.After == index.After
             && now.Kinds.SequenceEqual(index.Kinds)
-                ? catalog.Update(next)
+                ? catalog.Update(next, keepsOlder: isDisputed)
                 : catalog, token)).Find(index.Id);
     }
 
@@ -43,17 +45,43 @@ internal sealed class IndexKeeper(
     /// <exception cref="InvalidDataException">Such a state cannot be indexed.</exception>
     public async Task ResolveMarksAsync(CancellationToken token)
     {
-        if (index.Shape.IsUnique) return;
-        string marks = index.Marks(rows.Service);
+        if (index.Shape.IsUnique && !await IsDisputedAsync(token)) return;
+        // A duplicate that another build has admitted is reported when that build has ended.
+        if (await UpdateMarkedAsync(token) is [var problem, ..] && !index.Shape.IsUnique)
+            throw new InvalidDataException($"The index '{index.Shape.Name}' cannot answer. {problem}");
+    }
+
+    /// <returns>Why some of the marked states cannot be indexed. They keep their marks.</returns>
+    public async Task<string[]> UpdateMarkedAsync(CancellationToken token)
+    {
+        (string marks, List<string> problems) = (index.Marks(rows.Service), []);
         await foreach (KeyValueEntry[] page in
             Store.ScanAsync(KeyRange.Prefix(marks), default, token).Chunk(PageStates))
         {
-            StateAddress[] states = Array.ConvertAll(page, mark => StateAddress.Parse(
+            problems.AddRange(await UpdateAsync(Array.ConvertAll(page, mark => StateAddress.Parse(
                 [.. ProviderKeys.Encode(StateKind.Root), .. mark.Key.Span[marks.Length..]])
-                ?? throw RowFormat.Unreadable(mark.Key));
-            if (await ForEachAsync(states, state => UpdateAsync(state, token), token) is [var problem, ..])
-                throw new InvalidDataException($"The index '{index.Shape.Name}' cannot answer. {problem}");
+                ?? throw RowFormat.Unreadable(mark.Key)), token));
         }
+        return [.. problems];
+    }
+
+    /// <returns>Why some of the states cannot be indexed.</returns>
+    public async Task<string[]> UpdateAsync(StateAddress[] states, CancellationToken token)
+    {
+        bool isDisputed = await IsDisputedAsync(token);
+        return await ForEachAsync(states, state => UpdateAsync(state, isDisputed, token), token);
+    }
+
+    /// <summary>Finds those of the next states to which this function gives other entries than they have.</summary>
+    /// <returns>Also where the next part begins; null after the last.</returns>
+    public async Task<(StateAddress[] Different, byte[]? Next)> CompareAsync(
+        byte[]? after, int limit, CancellationToken token)
+    {
+        StateAddress[] states = await NextStatesAsync(after, token, limit);
+        HashSet<string> paths =
+            [.. await ForEachAsync(states, async state => await DiffersAsync(state, token) ? state.Path : null, token)];
+        return (Array.FindAll(states, state => paths.Contains(state.Path)),
+            states.Length == limit ? states[^1].RowKey : null);
     }
 
     /// <summary>Compares a part: first the states with their entries, and then the entries with their states.</summary>
@@ -85,21 +113,45 @@ internal sealed class IndexKeeper(
         return [.. problems.Order(StringComparer.Ordinal)];
     }
 
-    private async Task<StateAddress[]> NextStatesAsync(byte[]? after, CancellationToken token) =>
+    private async Task<StateAddress[]> NextStatesAsync(
+        byte[]? after, CancellationToken token, int limit = PageStates) =>
         await index.Kinds.ToAsyncEnumerable()
             .SelectMany(kind => new StateBrowser(Store).ScanAsync(kind, keysOnly: true, after, token))
-            .Select(found => found.Address).Take(PageStates).ToArrayAsync(token);
+            .Select(found => found.Address).Take(limit).ToArrayAsync(token);
+
+    private async ValueTask<bool> IsDisputedAsync(CancellationToken token) =>
+        await rows.Roles.RoleOfAsync(rows.Catalog.Known, index, token) != IndexRole.Undisputed;
+
+    /// <summary>False also for a state that is marked, cannot be read, or is written meanwhile.</summary>
+    private async Task<bool> DiffersAsync(StateAddress state, CancellationToken token) =>
+        await PlanAsync(state, token) is (long version, { ChangesEntries: true } ties, null)
+        && (await Store.Transaction().RequireVersion(state.RowKey, version).RequireAbsent(index.MarkKey(state))
+            .RequireVersion(state.TiesKey, ties.Version ?? 0).CommitAsync(token)).Committed;
+
+    /// <summary>Frees the values that a state has given up under another build, which has only marked it.</summary>
+    /// <returns>False if the state's entries are all its own.</returns>
+    private async Task<bool> TryReleaseAsync(StateAddress state, CancellationToken token)
+    {
+        if (await PlanAsync(state, token, onlyRemoves: true) is not (long version, { ChangesEntries: true } ties, null))
+            return false;
+        await ties.AddTo(new WritePlan().RequireVersion(state.RowKey, version, Reason.Record))
+            .CommitAsync(Store, token);
+        return true;
+    }
 
     /// <summary>Plans the entries that a state should have at the version that is returned.</summary>
     private async Task<(long Version, TiesChange Ties, string? Problem)> PlanAsync(
-        StateAddress state, CancellationToken token)
+        StateAddress state, CancellationToken token, bool onlyRemoves = false)
     {
         TiesChange ties = await TiesChange.BeginAsync(Store, state, token);
         try
         {
             StoredRecord? record = await rows.ReadAsync(state, token);
-            ties.SetEntries(index,
-                (record?.Value is { } value ? valuesOf(state, value) : []).Select(one => index.EntryOf(one, state)));
+            IEnumerable<byte[]> entries =
+                (record?.Value is { } value ? valuesOf(state, value) : []).Select(one => index.EntryOf(one, state));
+            ties.SetEntries(index, onlyRemoves
+                ? entries.IntersectBy(ties.EntriesIn(index).Select(Convert.ToHexString), Convert.ToHexString)
+                : entries);
             return (record?.Version.Number ?? 0, ties, null);
         }
         catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
@@ -109,7 +161,7 @@ internal sealed class IndexKeeper(
     }
 
     /// <returns>Why the state cannot be indexed; null if it is.</returns>
-    private async Task<string?> UpdateAsync(StateAddress state, CancellationToken token)
+    private async Task<string?> UpdateAsync(StateAddress state, bool isDisputed, CancellationToken token)
     {
         for (IndexCatalog catalog = rows.Catalog.Known; catalog.Find(index.Id) is not null;)
         {
@@ -120,7 +172,7 @@ internal sealed class IndexKeeper(
                 .RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!, Reason.Guard);
             if (!rows.Runtime.Faults.Has(FaultPoint.BuildIgnoresVersion))
                 update.RequireVersion(state.RowKey, version, Reason.Record);
-            if (!index.Shape.IsUnique) update.Delete(index.MarkKey(state), Reason.IndexEntry);
+            if (!index.Shape.IsUnique || isDisputed) update.Delete(index.MarkKey(state), Reason.IndexEntry);
             if (await ties.AddTo(update).CommitAsync(Store, token) is not { } conflict) break;
             if (conflict.Reason == Reason.Guard)
             {
@@ -131,7 +183,12 @@ internal sealed class IndexKeeper(
             else if (conflict.Reason == Reason.UniqueValue
                 && await Store.GetAsync(conflict.Key, default, token) is { } owner)
             {
-                return $"The state {state} has the same value as {StateAddress.Parse(owner.Span)}.";
+                StateAddress? other = StateAddress.Parse(owner.Span);
+                // The owner may have given the value up, or another silo may have indexed either state meanwhile.
+                if (isDisputed && other is not null && (other.Path == state.Path || await TryReleaseAsync(other, token)
+                    || !(await Store.Transaction().RequireValue(conflict.Key, owner).CommitAsync(token)).Committed))
+                    continue;
+                return $"The state {state} has the same value as {other}.";
             }
         }
         return null;

@@ -27,6 +27,7 @@ internal sealed class StateRows
         (Store, Service, Records) = (store, service, records ?? new RecordStore(store));
         Layout = new StateLayout(store, service, mayMove, Runtime);
         Catalog = new IndexCatalogRow(store, service, Runtime);
+        Roles = new IndexRoles(store, service);
         Brake = new OutboxBrake(Records);
         _planner = new StatePlanner(store, Records);
     }
@@ -40,6 +41,8 @@ internal sealed class StateRows
     public StateLayout Layout { get; }
 
     public IndexCatalogRow Catalog { get; }
+
+    public IndexRoles Roles { get; }
 
     public OutboxBrake Brake { get; }
 
@@ -110,13 +113,11 @@ internal sealed class StateRows
         long stamp = change.Stamp ?? Runtime.NextRandom();
         RecentWrite? recent = _recent.Take(address, expected.Number);
         TiesChange? ties = guard is not null || change.Facts.MayExpire
-            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, recent?.GuessTies(address), token)
+            ? await _planner.PlanTiesAsync(address, change, stamp, indexes, shared, recent?.GuessTies(address),
+                await FindForeignAsync(catalog, indexes, token), token)
             : null;
-        foreach ((StoredIndex index, byte[] entry) in ties?.Claims ?? [])
-        {
-            if (index.Stage == IndexStage.Building)
-                await new UniqueValues(this, address, change).WaitUntilCheckableAsync(index, entry, token);
-        }
+        if (ties is { Claims.Count: > 0 })
+            await new UniqueValues(this, address, change).PrepareAsync(catalog, ties.Claims, token);
         WritePlan? events = change.Events is null ? null : await change.Events.PlanAsync(rowKey, expected.Number, hasAllEvents, token);
         var recorded = RecordedChange.Of(Records, Store as KvClient, catalog, write);
         foreach (FeedStream feed in recorded?.Feeds ?? [])
@@ -133,6 +134,15 @@ internal sealed class StateRows
         WrittenRow? written = ReplaceWritten(rowKey, write.MustBeWhole ? default : expected, change, stamp, out byte[]? patch);
         if (patch is not null) record.Plan.PatchRecord(patch);
         return new StatePlan(record, ties, IsRecorded: recorded is not null, written);
+    }
+
+    private async ValueTask<List<StoredIndex>?> FindForeignAsync(
+        IndexCatalog catalog, StoredIndex[] indexes, CancellationToken token)
+    {
+        List<StoredIndex>? foreign = null;
+        foreach (StoredIndex index in indexes)
+            if (await Roles.RoleOfAsync(catalog, index, token) == IndexRole.Foreign) (foreign ??= []).Add(index);
+        return foreign;
     }
 
     /// <remarks>Rows move only from the old keys to the new ones, so the new key is read last.</remarks>

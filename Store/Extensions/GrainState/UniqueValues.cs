@@ -11,19 +11,36 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
 
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Does what must come before a missing entry proves that a value is free.</summary>
+    /// <exception cref="UnavailableException">The build of an index takes too long.</exception>
+    public async ValueTask PrepareAsync(
+        IndexCatalog catalog, IReadOnlyList<(StoredIndex Index, byte[] Key)> claims, CancellationToken token)
+    {
+        foreach ((StoredIndex index, byte[] entry) in claims)
+        {
+            IndexRole role = await rows.Roles.RoleOfAsync(catalog, index, token);
+            if (index.Stage == IndexStage.Building) await WaitUntilCheckableAsync(index, role, entry, token);
+            // Another build may have given the value to a state, and has then only marked that state.
+            if (role != IndexRole.Own) continue;
+            await new IndexKeeper(rows, index, (_, stored) => change.FactsOf!(stored).Values[index.Shape])
+                .UpdateMarkedAsync(token);
+        }
+    }
+
     /// <summary>
     /// Waits until a missing entry proves that a value is free. During a build, a state that the build has not visited
     /// may have it.
     /// </summary>
     /// <exception cref="UnavailableException">The build takes too long.</exception>
-    public async Task WaitUntilCheckableAsync(StoredIndex claimed, byte[] entry, CancellationToken token)
+    private async Task WaitUntilCheckableAsync(
+        StoredIndex claimed, IndexRole role, byte[] entry, CancellationToken token)
     {
-        if (change.IsImport || rows.Catalog.Known.IsComplete(claimed.Id)
+        if (change.IsImport || IsComplete(rows.Catalog.Known)
             || rows.Runtime.Faults.Has(FaultPoint.ClaimDuringBuild) || await HasHadAsync(claimed, entry, token)) return;
         // A move may take days, and the other provider has never kept values unique. The build after it reports them.
         if (rows.HaveArrived is { } haveArrived && !await haveArrived(token)) return;
         DateTimeOffset until = rows.Runtime.Now + LongestWait;
-        while (!(await rows.Catalog.ReadAsync(token)).IsComplete(claimed.Id))
+        while (!IsComplete(await rows.Catalog.ReadAsync(token)))
         {
             if (rows.Runtime.Now > until)
             {
@@ -32,6 +49,11 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
             }
             await rows.Runtime.DelayAsync(CheckPeriod, token);
         }
+
+        // A predecessor with another function cannot tell whether a value is free.
+        bool IsComplete(IndexCatalog catalog) => role == IndexRole.Undisputed
+            ? catalog.IsComplete(claimed.Id)
+            : catalog.Find(claimed.Id)?.Stage != IndexStage.Building;
     }
 
     /// <summary>Decides about a value that another state has claimed.</summary>
@@ -40,9 +62,14 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
     /// <exception cref="TakenValueException">The state may not have the value.</exception>
     public async Task<bool> IsSharedAsync(StoredIndex claimed, ReadOnlyMemory<byte> entry, CancellationToken token)
     {
-        if ((await rows.Catalog.ReadAsync(token)).Find(claimed.Id) is not { } index
+        IndexCatalog catalog = await rows.Catalog.ReadAsync(token);
+        if (catalog.Find(claimed.Id) is not { } index
             || await rows.Store.GetAsync(entry, default, token) is not { } owner) return false;
-        if (index.Stage != IndexStage.Ready && (change.IsImport || await HasHadAsync(index, entry, token))) return true;
+        IndexRole role = await rows.Roles.RoleOfAsync(catalog, index, token);
+        // Only this build's own index decides.
+        if (role == IndexRole.Foreign) return true;
+        if ((index.Stage != IndexStage.Ready || role == IndexRole.Own)
+            && (change.IsImport || await HasHadAsync(index, entry, token))) return true;
         // A build has given this state its entry since its ties were read.
         if (owner.Span.SequenceEqual(address.RowKey)) return false;
         throw new TakenValueException(

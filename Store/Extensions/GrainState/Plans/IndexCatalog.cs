@@ -96,6 +96,8 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
     /// <summary>The newest index of a shape. During a rebuild, its predecessor is still kept up.</summary>
     public StoredIndex? Find(IndexShape shape) => Array.FindLast(Indexes, index => index.Shape == shape);
 
+    public StoredIndex? FindOldest(IndexShape shape) => Array.Find(Indexes, index => index.Shape == shape);
+
     public StoredIndex? Find(long id) => Array.Find(Indexes, index => index.Id == id);
 
     public StoredIndex[] IndexesOf(StateKind kind)
@@ -156,8 +158,10 @@ internal sealed record IndexCatalog(long Epoch, GuardedKind[] Kinds, StoredIndex
     }
 
     /// <summary>Stores the progress of a build, and drops the predecessors of an index that is ready.</summary>
-    public IndexCatalog Update(StoredIndex next) => Indexes
-        .Where(index => next.Stage == IndexStage.Ready && index.Shape == next.Shape && index.Id < next.Id)
+    /// <param name="keepsOlder">Whether other builds still use the predecessor.</param>
+    public IndexCatalog Update(StoredIndex next, bool keepsOlder = false) => Indexes
+        .Where(index => next.Stage == IndexStage.Ready && !keepsOlder
+            && index.Shape == next.Shape && index.Id < next.Id)
         .Aggregate(this with { Indexes = Array.ConvertAll(Indexes, index => index.Id == next.Id ? next : index) },
             (all, old) => all.Drop(old));
 

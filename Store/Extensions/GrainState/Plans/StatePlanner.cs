@@ -5,6 +5,9 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Decides which rows a change of a state requires and writes. It commits nothing.</summary>
 internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
 {
+    /// <summary>As many values as a state can have in one index.</summary>
+    private const int MaxKept = 256;
+
     /// <summary>Plans the state's own row.</summary>
     public async ValueTask<RecordPlan> PlanRowAsync(
         byte[] key, StateAddress address, RecordVersion expected, StateChange change, long stamp, CancellationToken token)
@@ -28,18 +31,30 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
     /// <summary>Plans the state's index entries and its deadline.</summary>
     /// <param name="shared">The keys of entries to leave out, in hexadecimal.</param>
     /// <param name="guess">Null to read the present ties.</param>
+    /// <param name="foreign">The indexes whose entries come from another build's function; null if there are none.
+    /// </param>
     public async Task<TiesChange> PlanTiesAsync(StateAddress address, StateChange change, long stamp,
-        StoredIndex[] indexes, List<string>? shared, TiesChange? guess, CancellationToken token)
+        StoredIndex[] indexes, List<string>? shared, TiesChange? guess, List<StoredIndex>? foreign,
+        CancellationToken token)
     {
         TiesChange ties = guess ?? await TiesChange.BeginAsync(store, address, token);
         ties.KeepOnly(indexes);
         foreach (StoredIndex index in indexes)
         {
-            byte[] start = index.Entries(address.Kind.Service);
             if (change.Value is null) ties.Leave(index);
             else if (!change.Facts.Values.TryGetValue(index.Shape, out byte[][]? values)) ties.Mark(index);
-            else ties.SetEntries(index, values.Select(value => index.EntryOf(value, address))
-                .Where(entry => shared?.Contains(Convert.ToHexString([.. start, .. entry])) != true));
+            else if (foreign?.Contains(index) != true) ties.SetEntries(index, EntriesOf(index, values));
+            else
+            {
+                ties.Mark(index);
+                // The older index also answers this build's queries, until the successor is ready. A unique value
+                // stays taken until the other build has looked at the state.
+                if (Array.Exists(indexes, other => other.Shape == index.Shape && other.Id > index.Id))
+                {
+                    IEnumerable<byte[]> kept = ties.EntriesIn(index).Take(index.Shape.IsUnique ? MaxKept : 0);
+                    ties.SetEntries(index, [.. kept, .. EntriesOf(index, values)]);
+                }
+            }
         }
         StateDeadline? deadline = null;
         if (change is { Value: not null, Facts.TimeToLive: { } left })
@@ -50,5 +65,12 @@ internal sealed class StatePlanner(IKeyValueStore store, RecordStore records)
         }
         ties.SetDeadline(deadline);
         return ties;
+
+        IEnumerable<byte[]> EntriesOf(StoredIndex index, byte[][] values)
+        {
+            byte[] start = index.Entries(address.Kind.Service);
+            return values.Select(value => index.EntryOf(value, address))
+                .Where(entry => shared?.Contains(Convert.ToHexString([.. start, .. entry])) != true);
+        }
     }
 }

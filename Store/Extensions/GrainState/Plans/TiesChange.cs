@@ -19,6 +19,15 @@ internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row
     /// <summary>The entries of unique indexes that the state does not have yet.</summary>
     public IReadOnlyList<(StoredIndex Index, byte[] Key)> Claims => _claims;
 
+    /// <summary>Whether <see cref="SetEntries"/> has added or removed an entry.</summary>
+    public bool ChangesEntries { get; private set; }
+
+    /// <summary>The version of the row that was read.</summary>
+    public long? Version => version;
+
+    public IEnumerable<byte[]> EntriesIn(StoredIndex index) =>
+        Ties.Entries.Where(entry => entry.Index == index.Id).Select(entry => entry.Key);
+
     public static async Task<TiesChange> BeginAsync(
         IKeyValueStore store, StateAddress address, CancellationToken token) =>
         await store.ReadAsync(address.TiesKey, default, token) is { } read
@@ -37,6 +46,7 @@ internal sealed class TiesChange(StateAddress address, ReadOnlyMemory<byte>? row
             if (id != index.Id || wanted.Remove(Convert.ToHexString(key))) kept.Add((id, key));
             else _writes.Delete((byte[])[.. start, .. key], Reason.IndexEntry);
         }
+        ChangesEntries |= wanted.Count > 0 || kept.Count < Ties.Entries.Length;
         foreach (byte[] key in wanted.Values)
         {
             kept.Add((index.Id, key));

@@ -34,13 +34,18 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
         if ((values.IsReversed || step.Counts) && values.First.AsSpan().SequenceCompareTo(values.Before) > 0)
             throw new ArgumentException("The range's first value is above its end. Give the lower bound first, also in reverse order.");
         // Another silo may have found the rows in a kind that has joined the index since this one looked.
-        for (StoredIndex? index = step.Rows is null ? rows.Catalog.Known.Find(shape) : null; ;)
+        (StoredIndex? index, IndexRole role) =
+            step.Rows is null ? await rows.Roles.FindAnsweringAsync(rows.Catalog.Known, shape, token) : default;
+        while (true)
         {
-            if (index is not { Stage: IndexStage.Ready })
-                index = RequireReady((await rows.Catalog.ReadAsync(token)).Find(shape));
-            if (await states.FindKeeperAsync(index, token) is not { } keeper) return null;
-            await keeper.ResolveMarksAsync(token);
-            StoredIndex used = index;
+            if (index is not { Stage: IndexStage.Ready }) (index, role) = await ReadAnsweringAsync(token);
+            index = RequireReady(index);
+            if (role != IndexRole.Foreign)
+            {
+                if (await states.FindKeeperAsync(index, token) is not { } keeper) return null;
+                await keeper.ResolveMarksAsync(token);
+            }
+            (StoredIndex used, IndexRole usedRole) = (index, role);
             QueryPage<FoundState<T>> page = await (step.Rows is { } keys ? ReadRowsAsync(index, keys, step.After, token)
                 : step.Cursor is { } cursor ? FindMissedAsync(index, QueryCursor.Decode(cursor), token)
                 : step.Counts ? CountAsync(index, token)
@@ -49,11 +54,17 @@ internal sealed class IndexReader<T>(StateRows rows, IndexShape shape, IIndexedC
             if (values.FindsOne && page.Hits.Length > 0) return new(page.Hits[..1], Next: null);
 
             // What is missing counts only if the index was complete all the while.
-            index = (await rows.Catalog.ReadAsync(token)).Find(shape);
-            if (index is { Stage: IndexStage.Ready } && index.Id == used.Id && index.Kinds.SequenceEqual(used.Kinds))
-                return page;
+            (index, role) = await ReadAnsweringAsync(token);
+            if (index is not { Stage: IndexStage.Ready } || (index.Id, role) != (used.Id, usedRole)
+                || !index.Kinds.SequenceEqual(used.Kinds)) continue;
+            return !values.FindsOne || role != IndexRole.Foreign ? page
+                : throw new UnavailableException($"The index '{shape.Name}' is being rebuilt for its changed function, "
+                    + "so it cannot tell yet that no state has the value. Try again.");
         }
     }
+
+    private async Task<(StoredIndex? Index, IndexRole Role)> ReadAnsweringAsync(CancellationToken token) =>
+        await rows.Roles.FindAnsweringAsync(await rows.Catalog.ReadAsync(token), shape, token);
 
     private StoredIndex RequireReady(StoredIndex? index) => index switch
     {
