@@ -181,12 +181,27 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         if (_count == snapshot.Count)
         {
             if (!fits) snapshots.Log.Ignores(Services.GrainId, snapshot);
+            if (!fits && options.KeepEvents is not null) await AdoptUnknownAsync(snapshot);
             return false;
         }
         if (!await TryLoadAsync(snapshot)) return false;
         if (!fits) snapshots.Log.LoadsUnfit(Services.GrainId, snapshot, unreadable);
         _isDoubtful = !fits && unreadable is not null;
         return true;
+    }
+
+    /// <summary>The next snapshot may delete the events from which another build has made the members that this one
+    /// lacks. So that snapshot takes them over.</summary>
+    private async Task AdoptUnknownAsync(Snapshot snapshot)
+    {
+        try
+        {
+            await options.AdoptUnknownAsync<TState>(snapshot.State, _state, CancellationToken.None);
+        }
+        catch (Exception failure) when (IsOfSerializer(failure))
+        {
+            Services.Log(LogLevel.Information, "The snapshot of another build cannot be read: {0}", failure.Message);
+        }
     }
 
     /// <summary>Applies events up to an index, or to the first that is gone or does not deserialize.</summary>

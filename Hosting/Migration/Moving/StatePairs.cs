@@ -167,7 +167,8 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
 
     /// <summary>The providers may have different serializers, so both states are read, and written with one.</summary>
     private bool AreEqual<T>(StateRecord state, StoredRecord? own, GrainState<T> theirs) => own?.Value is { } bytes
-        ? theirs.RecordExists && state.Serialize(state.Deserialize<T>(bytes, states.Options), states.Options).Span
-            .SequenceEqual(state.Serialize(theirs.State, states.Options).Span)
+        ? theirs.RecordExists
+            && state.Serialize(state.Deserialize<T>(bytes, states.Options), states.Options, UnknownMembers.LeftOut).Span
+                .SequenceEqual(state.Serialize(theirs.State, states.Options).Span)
         : !theirs.RecordExists;
 }

@@ -27,6 +27,9 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     /// <summary>Whether the activation may have a state in the store, whose write would take the reminders.</summary>
     private bool _mayHaveState;
 
+    /// <summary>The states whose stored form this activation has seen since its migration; null without one.</summary>
+    private HashSet<object>? _seen;
+
     /// <exception cref="InvalidOperationException">No write would ever store them.</exception>
     public StagedReminders Reminders => _reminders ??= _mayHaveState
         ? new StagedReminders(grain, [])
@@ -56,7 +59,13 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     {
         _mayHaveState = true;
         _reminders?.Discard(holder);
+        NoteCompared(holder);
     }
+
+    /// <summary>Whether the state has come from another silo, and this one has not seen its stored form.</summary>
+    public bool HasMigratedWith(object holder) => _seen?.Contains(holder) == false;
+
+    public void NoteCompared(object holder) => _seen?.Add(holder);
 
     /// <summary>Lets the silo forget the state's row when the activation ends.</summary>
     public void RecordLargeWrite(StateStore store, StateRecord state)
@@ -86,6 +95,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
+        _seen = new(ReferenceEqualityComparer.Instance);
         _mayHaveState = !rehydrationContext.TryGetValue(LacksStateKey, out bool _);
         if (rehydrationContext.TryGetValue(RemindersKey, out StagedReminder[]? moved)) _reminders = new StagedReminders(grain, [.. moved!]);
     }

@@ -1,8 +1,5 @@
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
-using Newtonsoft.Json.Serialization;
 using Orleans.Configuration;
-using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Storage;
@@ -13,10 +10,10 @@ namespace Orleans.Raft.Server;
 /// next deployment then survives a rename too.</summary>
 internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-names", TimeSpan.FromSeconds(1))
 {
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
     private static readonly string[] Kinds = ["grains", "state", "transactional", "events"];
 
-    private readonly HashSet<Type> _seen = [];
-    private bool _hasSearched;
+    private bool _hasRecorded;
 
     private StateCodecs Codecs => ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
         OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
@@ -25,11 +22,12 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
     {
         if (await MayWriteAsync(token))
         {
-            if (!_hasSearched) AddDeclared();
-            _hasSearched = true;
+            if (!_hasRecorded) await services.GetRequiredService<ITypeCheck>().RecordAsync(token);
+            _hasRecorded = true;
             await Codecs.Names.SaveAllAsync(token);
         }
-        Pause = TimeSpan.FromMinutes(1);
+        // A new store soon gets its first state, and its first build should be known even if it serves only briefly.
+        Pause = _hasRecorded || Pause >= LongestPause / 2 ? LongestPause : 2 * Pause;
     }
 
     /// <summary>A restore needs an empty store, and must not meet rows that are newer than its own.</summary>
@@ -45,40 +43,5 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
                     ClusterRestore.MarkerKey, new ReadOptions(Consistency: Consistency.Stale), token) is null;
         }
         return false;
-    }
-
-    private static bool IsOwn(Assembly assembly) => !assembly.IsDefined(typeof(FrameworkPartAttribute));
-
-    private void AddDeclared()
-    {
-        Type[] grains = [.. services.GetOptions<GrainTypeOptions>().Classes.Where(grain => IsOwn(grain.Assembly))];
-        // The serializers that Orleans has generated show the classes that a member of a base type may hold.
-        Type[] marked = [.. services.GetOptions<Serialization.Configuration.TypeManifestOptions>().Serializers
-            .SelectMany(codec => codec.GetInterfaces()).SelectMany(kind => kind.GenericTypeArguments)
-            .Where(type => !type.ContainsGenericParameters && IsOwn(type.Assembly)
-                && MemberIds.IsMarked(type)).Distinct()];
-        IEnumerable<Type> journaled = grains.SelectMany(MemberIds.Levels)
-            .Where(level => level.Namespace == "Orleans.EventSourcing").SelectMany(level => level.GenericTypeArguments);
-        foreach (Type state in DeclaredState.FindAll(services).Select(state => state.StateClass).Concat(journaled))
-            Add(state, marked, depth: 0);
-    }
-
-    /// <param name="depth">A generic class may name ever longer types.</param>
-    private void Add(Type type, Type[] marked, int depth)
-    {
-        if (depth > 32 || type.ContainsGenericParameters || !_seen.Add(type)) return;
-        IEnumerable<Type> parts = type.IsArray ? [type.GetElementType()!] : type.GenericTypeArguments;
-        if (MemberIds.IsOwn(type)) parts = parts.Concat(marked.Where(type.IsAssignableFrom));
-        if (MemberIds.IsMarked(type)
-            && Codecs.Json.Settings.ContractResolver.ResolveContract(type) is JsonObjectContract contract)
-        {
-            Array.ForEach(ClassRow.Of(contract), Codecs.Names.Add);
-            Codecs.Names.Types.Add(contract);
-            parts = parts.Concat(contract.Properties.Where(member => !member.Ignored)
-                .Select(member => member.PropertyType!));
-        }
-        Codecs.Names.Types.AddEnum(type);
-        if (type.GenericTypeArguments is [{ IsEnum: true } key, _]) Codecs.Classes.NamesOfKeys(key);
-        foreach (Type part in parts) Add(part, marked, depth + 1);
     }
 }

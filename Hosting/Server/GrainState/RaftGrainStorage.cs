@@ -84,8 +84,8 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             record = await states.ReadAsync(state, token);
         StateTelemetry.NoteSize(StateTelemetry.Read, state, record?.Value);
         T value = record?.Value is { } bytes
-            ? await state.DeserializeAsync<T>(bytes, states.Options, token) ?? Create<T>()
-            : Create<T>();
+            ? await state.DeserializeAsync<T>(bytes, states.Options, token, grainState) ?? Create<T>()
+            : CreateFor(grainState);
         Replace(state, grainState, value);
         // EmptyRowJob may delete an empty row while the grain is active.
         grainState.ETag = record is { Value: null } && owned is null && states.Options.DeleteStateOnClear
@@ -96,9 +96,21 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     }
 
     private Task WriteAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
-        Kind<T>.LastSequenceId is null
-            ? ChangeAsync(state, grainState, clears: false, token)
-            : WriteTransactionalAsync(state, grainState, token);
+        Kind<T>.LastSequenceId is not null ? WriteTransactionalAsync(state, grainState, token)
+        : ActivationOf(state.Grain) is { } activation && activation.HasMigratedWith(grainState)
+            ? WriteMigratedAsync(state, grainState, activation, token)
+            : ChangeAsync(state, grainState, clears: false, token);
+
+    /// <summary>An activation takes its state along in Orleans' binary format, which drops the unknown members.
+    /// </summary>
+    private async Task WriteMigratedAsync<T>(
+        StateRecord state, IGrainState<T> grainState, ActivationWrites activation, CancellationToken token)
+    {
+        if (grainState.RecordExists && await states.ReadAsync(state, token) is { Value: { } stored })
+            await states.Options.AdoptUnknownAsync<T>(stored, grainState, token);
+        activation.NoteCompared(grainState);
+        await ChangeAsync(state, grainState, clears: false, token);
+    }
 
     private Task ClearAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
         ChangeAsync(state, grainState, clears: true, token);
@@ -106,7 +118,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private async Task WriteTransactionalAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
         string? expected = grainState.ETag;
-        ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, states.Options);
+        ReadOnlyMemory<byte> bytes = state.Serialize(grainState.State, states.Options, grainState);
         StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
         if (bytes.Length >= WrittenRows.LeastBytes) ActivationOf(state.Grain)?.RecordLargeWrite(states, state);
         (OwnedState owned, long last) = (Own(grainState, state), Kind<T>.LastSequenceId!(grainState.State!));
@@ -173,7 +185,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         new(states.AddressOf(state), default, ChangeOf(state, grainState, clears) with { Events = events });
 
     private StateChange ChangeOf<T>(StateRecord state, IGrainState<T> grainState, bool clears) =>
-        clears ? states.Clear<T>() : states.Write(state, grainState.State);
+        clears ? states.Clear<T>() : states.Write(state, grainState.State, grainState);
 
     private static void RequireSameChange<T>(
         StateRecord state, IGrainState<T> grainState, IStagedEvents? events, CommitContent commit)
@@ -217,7 +229,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         grainState.ETag = state.ETagAfter(write, expected);
         change.Events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
-        if (clears) Replace(state, grainState, Create<T>());
+        if (clears) Replace(state, grainState, CreateFor(grainState));
     }
 
     /// <summary>Drops a state's unsaved changes, and in the same turn their events and reminders.</summary>
@@ -233,6 +245,13 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         contexts.GrainContext is { } context && context.GrainId == grain ? ActivationWrites.Of(context) : null;
 
     private T Create<T>() => activators.GetActivator<T>().Create();
+
+    /// <summary>Makes the state of a holder that has none in the store.</summary>
+    private T CreateFor<T>(IGrainState<T> grainState)
+    {
+        states.Options.ForgetUnknown(grainState);
+        return Create<T>();
+    }
 
     private OwnedState Own(object grainState, StateRecord state) => _owners.GetValue(grainState,
         _ => new(new StateOwner(states.RowOf(state), death, state, contexts.GrainContext)));

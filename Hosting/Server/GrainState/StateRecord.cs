@@ -8,9 +8,10 @@ namespace Orleans.Raft.Server;
 /// <summary>One named state of one grain, with the checks that both kinds of state storage make.</summary>
 internal readonly record struct StateRecord(GrainId Grain, string Name)
 {
-    public ReadOnlyMemory<byte> Serialize<T>(T state, OrleansRaftStateOptions options)
+    /// <param name="holder">See <see cref="UnknownMembers"/>.</param>
+    public ReadOnlyMemory<byte> Serialize<T>(T state, OrleansRaftStateOptions options, object? holder = null)
     {
-        ReadOnlyMemory<byte> bytes = options.GrainStorageSerializer.Serialize(state).ToMemory();
+        ReadOnlyMemory<byte> bytes = options.Serialize(state, holder).ToMemory();
         return bytes.Length <= options.MaxStateBytes
             ? bytes
             : throw new ArgumentException($"The state '{Name}' of {Grain} has {bytes.Length} bytes; "
@@ -32,11 +33,11 @@ internal readonly record struct StateRecord(GrainId Grain, string Name)
 
     /// <inheritdoc cref="Deserialize"/>
     public async ValueTask<T?> DeserializeAsync<T>(
-        ReadOnlyMemory<byte> bytes, OrleansRaftStateOptions options, CancellationToken token)
+        ReadOnlyMemory<byte> bytes, OrleansRaftStateOptions options, CancellationToken token, object? holder = null)
     {
         try
         {
-            return await options.DeserializeAsync<T>(bytes, token);
+            return await options.DeserializeAsync<T>(bytes, token, holder);
         }
         catch (JsonException failure) when (failure.GetBaseException() is MissingClassException missing)
         {

@@ -38,7 +38,8 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     }
 
     /// <summary>Serializes a state and finds its values, before the grain can change it again.</summary>
-    public StateChange Write<T>(StateRecord state, T? value) => ChangeOf(state.Serialize(value, options), value);
+    public StateChange Write<T>(StateRecord state, T? value, object? holder = null) =>
+        ChangeOf(state.Serialize(value, options, holder), value);
 
     public StateChange Clear<T>() => ChangeOf<T>(bytes: null, default);
 

@@ -10,6 +10,7 @@ using Orleans.Raft.KeyValue;
 using Orleans.Raft.Seeds;
 using Orleans.Serialization;
 using Orleans.Storage;
+using Orleans.Transactions.Abstractions;
 
 namespace Orleans.Raft.Server;
 
@@ -76,12 +77,19 @@ internal static class ProviderServices
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.AddCheckedOptions(name, configure, options => options.Validate());
         services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
+        services.TryAddSingleton<TypeCheck>();
+        services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
         services.AddJob<MemberNamesJob>();
+        // A copier of the application stays. Orleans adds its own only if there is none.
+        if (services.LastOrDefault(service => service.ServiceType == typeof(ITransactionDataCopier<>)) is not { } copier
+            || copier.ImplementationType?.Assembly == typeof(ITransactionDataCopier<>).Assembly)
+            services.AddSingleton(typeof(ITransactionDataCopier<>), typeof(TransactionalCopier<>));
         services.AddOptions<T>(name).PostConfigure<IServiceProvider>((options, provider) =>
         {
             options.GrainStorageSerializer ??= provider.GetKeyedService<IGrainStorageSerializer>(name)
                 ?? provider.GetRequiredKeyedService<IGrainStorageSerializer>(
                     UsesOrleansJson(services) ? OrleansRaftStateOptions.JsonSerializerKey : null);
+            options.TypeCheck = provider.GetRequiredService<ITypeCheck>();
             options.FormerSerializerOf ??=
                 options.DefaultFormerSerializerOf = FormerSerializers.Of(options.GrainStorageSerializer, provider);
         });

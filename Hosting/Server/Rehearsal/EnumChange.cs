@@ -26,6 +26,9 @@ internal sealed class EnumChange(Type type, TypeRow stored)
         return known;
     }
 
+    /// <summary>Judges each number that an earlier build had, whether a state has it or not.</summary>
+    public IEnumerable<Finding> JudgeAll() => _before.SelectMany(member => Judge(member.Number).Found).Distinct();
+
     /// <summary>Whether a name of this build had another number, and so is no new name of a renamed member.</summary>
     public bool HadOtherNumber(string name) => _before.Any(old => old.Name == name && HasMoved(old));
 

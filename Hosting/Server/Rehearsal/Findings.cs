@@ -62,6 +62,9 @@ internal sealed class Findings(RehearsalSettings settings)
     private readonly SortedDictionary<(string Remark, string Unit), long> _counts = [];
     private readonly Dictionary<string, long> _checked = new() { ["state"] = 0, ["event"] = 0, ["snapshot"] = 0 };
 
+    /// <summary>What would make a silo refuse to start, whether states are affected or not.</summary>
+    public TypeChange[] Changes { get; set; } = [];
+
     public static string Number(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
 
     /// <summary>Counts one object, and each of its findings once.</summary>
@@ -93,9 +96,10 @@ internal sealed class Findings(RehearsalSettings settings)
 
     public void CountUnknownKey() => Count("row", "with an unknown form of key, not checked");
 
+    /// <param name="acceptedChanges">The setting that lets a silo start with <see cref="Changes"/>.</param>
     /// <returns>Whether the build has passed.</returns>
     /// <exception cref="InvalidOperationException">Nothing was checked, and nothing was found.</exception>
-    public bool Print(TextWriter report)
+    public bool Print(TextWriter report, string[] acceptedChanges)
     {
         report.WriteLine($"Checked {string.Join(", ", _checked.Select(one => Amount(one.Value, one.Key)))}.");
         foreach (((string remark, string unit), long count) in _counts)
@@ -103,7 +107,7 @@ internal sealed class Findings(RehearsalSettings settings)
         report.WriteLine(
             "Not checked: histories, the events of streams, journals, and states that a migration has not copied yet.");
         report.WriteLine("Not checked: what your code or converters make of an unchanged value, such as its unit.");
-        int open = 0;
+        int open = PrintChanges(report, acceptedChanges);
         foreach (((FindingKind kind, string name, string? detail, string unit), Line line) in
             _lines.OrderBy(one => one.Key.Name, StringComparer.Ordinal).ThenBy(one => one.Key.Kind))
         {
@@ -134,6 +138,24 @@ internal sealed class Findings(RehearsalSettings settings)
             + (settings.ShowsValues ? "."
                 : $", and see values with --OrleansRaft:{RehearsalSettings.ValuesKey}=true."));
         return open == 0;
+    }
+
+    /// <returns>How many are not accepted.</returns>
+    private int PrintChanges(TextWriter report, string[] accepted)
+    {
+        TypeChange[] open = Array.FindAll(Changes, change => !accepted.Contains(change.Shape.Acceptance));
+        foreach (TypeChange change in Changes)
+        {
+            report.WriteLine(open.Contains(change)
+                ? $"FINDING  {change.Name}: stops a silo's start ({change.Reason})"
+                : $"accepted {change.Name}: gets another meaning ({change.Reason})");
+        }
+        if (open is not [])
+        {
+            report.WriteLine($"Note: only --{TypeComparison.Setting}={TypeComparison.AcceptanceOf(Changes)} accepts "
+                + "the findings that stop a start.");
+        }
+        return open.Length;
     }
 
     private static string Amount(long count, string unit) => $"{Number(count)} {unit}{(count == 1 ? "" : "s")}";

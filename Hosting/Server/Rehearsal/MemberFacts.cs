@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
@@ -22,27 +21,10 @@ internal sealed class MemberFacts(StateCodecs codecs, SharedRows shared)
         if (_classes.TryGetValue(type, out ClassFacts? known)) return known;
         JsonContract? contract = type == typeof(object) ? null : codecs.Classes.ContractOf(type);
         HashSet<string> shown = contract is JsonObjectContract owner
-            ? [.. owner.Properties.Where(member => IsOnlyShown(member, owner)).Select(member => member.PropertyName!)]
+            ? [.. owner.Properties.Where(member => UnstoredMembers.IsOnlyShown(member, owner))
+                .Select(member => member.PropertyName!)]
             : [];
         return _classes[type] = new(type, Finding.NameOf($"{type}"), contract, shared.NamesWithIds(type), shown);
-    }
-
-    /// <summary>Whether a property has no value of its own. It may then show another one at each write, as with a
-    /// clock.</summary>
-    private static bool IsOnlyShown(JsonProperty member, JsonObjectContract owner)
-    {
-        PropertyInfo? property =
-            Array.Find(member.DeclaringType?.GetProperties(StateContracts.Declared | BindingFlags.Static) ?? [],
-            one => one.Name == member.UnderlyingName);
-        if (property is null || MemberIds.Of(property.DeclaringType!).Any(one => one.Name == property.Name)
-            || StateContracts.ParameterOf(owner, member) >= 0) return false;
-        // A getter may be all that stores the object in a private field of another name.
-        if (member.ValueProvider is StateMember { MayKeep: true } getter && getter.Maker.PrivateFields.Any(field =>
-            !owner.Properties.Any(other => MemberIds.IsBehind(field, other.UnderlyingName)))) return false;
-        FieldInfo[] fields = Array.FindAll(MemberIds.FieldsOf(owner.CreatedType), field => !MemberIds.IsIgnored(field));
-        // A setter may keep its value in a field of another name.
-        return !fields.Any(field => MemberIds.IsBehind(field, property.Name)) && (property.SetMethod is null
-            || fields.All(field => owner.Properties.Any(other => MemberIds.IsBehind(field, other.UnderlyingName))));
     }
 }
 

@@ -47,7 +47,9 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
             Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));
         await trials.FinishAsync();
-        return findings.Print(report);
+        findings.Changes =
+            new TypeComparison(json.Codecs, DeclaredTypes.Of(json.Codecs, services), shared).FindChanges();
+        return findings.Print(report, TypeComparison.ReadAccepted(services));
     }
 
     /// <summary>Visits the rows of the providers.</summary>

@@ -3,13 +3,15 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The rows of a backup that are needed to read one service's states. The chunks of large values wait on disk.
-/// </summary>
+/// <summary>The rows of a backup or a store that are needed to read one service's states. The chunks of large values
+/// wait on disk.</summary>
 internal sealed class SharedRows(string serviceId) : IDisposable
 {
     private readonly string _classes = ProviderKeys.Prefix("classes", serviceId);
     private readonly string _types = TypeRow.PrefixOf(serviceId);
+    private readonly string _builds = TypeHistory.PrefixOf(serviceId);
     private readonly Dictionary<string, TypeRow> _typeRows = [];
+    private readonly Dictionary<string, TypeHistory> _histories = [];
     private readonly Dictionary<string, string> _notes = [];
     private readonly SortedSet<string> _services = new(StringComparer.Ordinal);
     private ChunkFile? _chunks;
@@ -23,12 +25,21 @@ internal sealed class SharedRows(string serviceId) : IDisposable
     /// <summary>Whether rows with the keys of 0.2.0 are strays.</summary>
     public bool HasMovedKeys { get; private set; }
 
+    /// <summary>The aliases or full names of the types that rows describe.</summary>
+    public IEnumerable<string> DescribedTypes => Classes.Keys.Concat(_typeRows.Keys).Concat(_histories.Keys)
+        .Select(key => ProviderKeys.TextOf(key[(key.LastIndexOf('/') + 1)..])).OfType<string>()
+        .Select(name => name.EndsWith(ClassRow.Parameters, StringComparison.Ordinal)
+            ? name[..^ClassRow.Parameters.Length]
+            : name).Distinct();
+
     public void Take(string key, ReadOnlyMemory<byte> value)
     {
         if (key.StartsWith(ChunkSet.ChunkPrefix, StringComparison.Ordinal)) (_chunks ??= new()).Add(key, value.Span);
         else if (key.StartsWith(_classes, StringComparison.Ordinal)) Classes[key] = value.ToArray();
         else if (key.StartsWith(_types, StringComparison.Ordinal))
             _typeRows[key] = TypeRow.Decode(key[_types.Length..], ProviderKeys.Encode(key), value);
+        else if (key.StartsWith(_builds, StringComparison.Ordinal))
+            _histories[key] = TypeHistory.Decode(ProviderKeys.Encode(key), value);
         else if (key == StateLayout.Root + Service) HasMovedKeys = value.Span is [(byte)LayoutStage.Moved];
         else if (key.Split('/', 4) is [_, "grains" or "state" or "transactional" or "events", var service, var rest])
         {
@@ -74,6 +85,9 @@ internal sealed class SharedRows(string serviceId) : IDisposable
 
     /// <returns>Null if the backup has none, as those of 0.6.0 and earlier do not.</returns>
     public TypeRow? TypeRowOf(string type) => _typeRows.GetValueOrDefault(_types + ProviderKeys.Part(type));
+
+    /// <returns>Null if no build has stored one, as those on 0.7.0 and earlier do not.</returns>
+    public TypeHistory? HistoryOf(string type) => _histories.GetValueOrDefault(_builds + ProviderKeys.Part(type));
 
     /// <returns>Null for a record that is cleared.</returns>
     /// <exception cref="InvalidDataException">The row has an unknown format, or a chunk is missing.</exception>

@@ -14,6 +14,7 @@ internal static class ReservedKeyTable
         ("grains/", Owner.Application),
         ("classes/", Owner.Application),
         ("types/", Owner.Application),
+        ("builds/", Owner.Application),
         ("state/", Owner.Application),
         ("layouts/", Owner.Application),
         ("indexes/", Owner.Application), // With the aliases of classes.

@@ -95,3 +95,6 @@ public sealed class TruncatedTally() : TallyGrain<Tally>((state, amount) => stat
 
 [LogConsistencyProvider(ProviderName = SnapshotCluster.Truncating)]
 public sealed class UnserializedTally() : TallyGrain<HiddenTally>((state, amount) => state.Count(amount));
+
+[SnapshotVersion(1), LogConsistencyProvider(ProviderName = SnapshotCluster.Truncating)]
+public sealed class OtherTruncatedTally() : TallyGrain<Tally>((state, amount) => state.Sum += amount);

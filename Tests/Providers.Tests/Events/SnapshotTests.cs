@@ -153,6 +153,26 @@ public sealed class SnapshotTests : IClassFixture<SnapshotCluster>
         Assert.Equal(1, await Store.CountAsync(KeyRange.Prefix(PrefixOf<FirstTally>())));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_snapshot_that_deletes_events_keeps_the_members_of_another_builds_snapshot(bool hasAllEvents)
+    {
+        await (hasAllEvents ? Grain<FirstTally>() : Grain<TruncatedTally>()).Add(15);
+        await (hasAllEvents
+            ? DeployAsync<FirstTally, OtherTruncatedTally>()
+            : DeployAsync<TruncatedTally, OtherTruncatedTally>());
+        byte[] key = ProviderKeys.Encode($"{PrefixOf<OtherTruncatedTally>()}snapshot/00000000");
+        var records = new RecordStore(Store);
+        await records.WriteAsync(key, new Snapshot(10, """{"Sum":10,"Ticks":7}"""u8.ToArray(), []).Encode(),
+            (await records.ReadAsync(key, default))!.Version, default);
+
+        await Grain<OtherTruncatedTally>().Add(15);
+
+        Assert.Equal(30, (await Grain<OtherTruncatedTally>().Describe()).Total);
+        Snapshot next = Snapshot.Decode(key, (await records.ReadAsync(key, default))!.Value!.Value);
+        Assert.EndsWith($"\"Sum\":{next.Count},\"Ticks\":7}}", new BinaryData(next.State).ToString());
+        Assert.InRange(next.Count, 20, 30);
+    }
+
     private ITallyGrain Grain<T>() => _fixture.Cluster.Client.GetGrain<ITallyGrain>(_key, typeof(T).FullName);
 
     private string PrefixOf<T>() => ProviderKeys.Describe(new GrainKeys("events", Silo.GetCluster().ServiceId,

@@ -71,11 +71,15 @@ public sealed class RowFuzzTests
         ["recorders"] = (RecordedFormatTests.Catalog.Encode(), row => IndexCatalog.Decode(Key, row).Encode()),
     };
 
-    /// <summary>Like <see cref="Formats"/>, for rehearsals.</summary>
+    /// <summary>Like <see cref="Formats"/>, for the comparisons of builds.</summary>
     private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> RehearsalFormats = new()
     {
         ["type"] = (new Server.TypeRow("t", IsEnum: true, [("a", "0"), ("b", "-1")], [("b", "1")]).Encode(),
             row => Server.TypeRow.Decode("t", Key, row).Encode()),
+        ["builds"] = (new Server.TypeHistory(["a"], ["b"], [new(new("1", "n"), Server.MemberFate.Dropped)]).Encode(),
+            row => Server.TypeHistory.Decode(Key, row).Encode()),
+        ["compared"] = (new ComparisonRow(7, "ab", Repairs: true) { After = [1, 2] }.Encode(),
+            row => ComparisonRow.Decode(Key, row).Encode()),
     };
 
     public static TheoryData<string> Names =>

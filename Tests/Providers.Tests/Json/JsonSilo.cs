@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -37,6 +39,8 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
 
     public ConcurrentQueue<string> Warnings { get; } = [];
 
+    public IConfiguration Settings { get; } = new ConfigurationBuilder().AddInMemoryCollection().Build();
+
     /// <summary>Null for the silo's own.</summary>
     public KeyValue.IKeyValueStore? Store { get; init; }
 
@@ -56,6 +60,8 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         : serviceType == typeof(IOptions<OrleansJsonSerializerOptions>) ? Options.Create(_options)
         : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
         : serviceType == typeof(KeyValue.IKeyValueStore) && Store is not null ? Store
+        : serviceType == typeof(ITypeCheck) ? new TypeCheck(this, NullLogger<TypeCheck>.Instance)
+        : serviceType == typeof(IConfiguration) ? Settings
         : _silo.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) =>

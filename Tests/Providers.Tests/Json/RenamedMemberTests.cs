@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Text;
-using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -56,8 +55,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await SaveParametersAsync(typeof(Numbered), (1, "Limit"), (2, "Amount"));
         // This is the row of 0.5.0.
         await SaveOtherAsync(typeof(Numbered), (-1, "Limit"), (-2, "Amount"));
-        Assert.Equal(100, (await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""")).Balance);
-        Assert.Contains("'Limit'", Assert.Single(_silo.Warnings));
+        Numbered read = await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""");
+        Assert.EndsWith("\"Balance\":100,\"Limit\":5000}", _silo.Write(read));
     }
 
     [Fact]
@@ -88,8 +87,9 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public async Task A_position_does_not_count_if_a_parameter_is_removed_together_with_the_upgrade()
     {
         await SaveOtherAsync(typeof(Numbered), (-1, "Limit"), (-2, "Amount"));
-        Assert.Equal(0, (await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""")).Balance);
-        Assert.Equal(2, _silo.Warnings.Count);
+        Numbered read = await ReadAsync<Numbered>("""{"Limit":5000,"Amount":100}""");
+        Assert.Equal(0, read.Balance);
+        Assert.Contains("\"Limit\":5000,\"Amount\":100", _silo.Write(read));
     }
 
     /// <summary>The class's generated method writes at most its first member in a form that is known.</summary>
@@ -131,8 +131,9 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public async Task A_parameter_that_has_moved_keeps_the_value_with_its_name()
     {
         await SaveParametersAsync(typeof(Cell), (0, "Gone"), (1, "X"), (2, "Y"));
-        Assert.Equal(new Cell(1, 2), await ReadAsync<Cell>("""{"Gone":9,"X":1,"Y":2}"""));
-        Assert.Contains("'Gone'", Assert.Single(_silo.Warnings));
+        Cell read = await ReadAsync<Cell>("""{"Gone":9,"X":1,"Y":2}""", holder: this);
+        Assert.Equal(new Cell(1, 2), read);
+        Assert.Contains("\"Gone\":9", _silo.Json.SerializeFor(this, read).ToString());
     }
 
     [Fact]
@@ -230,12 +231,11 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task A_member_that_is_gone_or_has_another_type_is_logged_once()
+    public async Task A_member_whose_id_has_got_another_type_is_logged_once()
     {
         await SaveOtherAsync(typeof(Box<>), (1, "Label"), (2, "Gone"));
         for (int i = 0; i < 2; i++) Assert.Equal(7, (await ReadAsync<Box<int>>("""{"Label":"x","Gone":1}""")).Number);
-        Assert.Collection(_silo.Warnings,
-            first => Assert.Contains("'Gone'", first), next => Assert.Contains("'Label'", next));
+        Assert.Contains("'Label'", Assert.Single(_silo.Warnings));
     }
 
     [Theory]
@@ -321,7 +321,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task With_an_own_resolver_a_renamed_member_keeps_its_value_and_a_removed_one_is_logged()
+    public async Task With_an_own_resolver_a_renamed_member_keeps_its_value_and_one_that_is_dropped_is_logged()
     {
         var silo = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = new OwnResolver(), _silo.Service);
         await SaveOtherAsync(typeof(Box<>), (0, "Content"), (1, "Count"));
@@ -332,7 +332,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
             var read = silo.Read<Box<Dictionary<string, Cell[]>>>(Json);
             Assert.Equal((new Cell(1, 2), 4), (read.Value!["a"][0], read.Number));
         }
-        Assert.Equal(["'Count'", "'Z'"], silo.Warnings.Select(warning => Regex.Match(warning, "'.*?'").Value).Order());
+        Assert.Contains("'Count'", Assert.Single(silo.Warnings));
     }
 
     [Fact]
@@ -342,7 +342,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await SaveOtherAsync(typeof(Box<>), (0, "Content"));
         Demanding read = await ReadAsync<Demanding>("""{"Before":"a","Part":{"Content":3,"Gone":1},"$defaults":"Total"}""");
         Assert.Equal(("a", 3, 0), (read.Name, read.Part!.Value, read.Sum));
-        Assert.Contains("'Gone'", Assert.Single(_silo.Warnings));
+        Assert.Contains("\"Gone\":1", _silo.Write(read));
     }
 
     [Fact]
@@ -373,8 +373,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Assert.Equal(2, await cluster.Store.CountAsync(KeyRange.Prefix(ProviderKeys.Prefix("classes", silo.Service))));
     }
 
-    private async Task<T> ReadAsync<T>(string json) =>
-        (await _silo.Json.DeserializeAsync<T>(new BinaryData(json), default))!;
+    private async Task<T> ReadAsync<T>(string json, object? holder = null) =>
+        (await _silo.Json.DeserializeAsync<T>(new BinaryData(json), default, holder))!;
 
     private Task SaveOwnAsync<T>() where T : new()
     {

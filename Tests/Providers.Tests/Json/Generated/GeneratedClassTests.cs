@@ -43,7 +43,7 @@ public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper
     private static IFormats FormatsOf(ClassPair pair, Release release) => (IFormats)Activator.CreateInstance(
         typeof(Formats<>).MakeGenericType(TypeOf(pair, release)), release)!;
 
-    private static Type TypeOf(ClassPair pair, Release release) =>
+    internal static Type TypeOf(ClassPair pair, Release release) =>
         release.ResolveType($"{pair.Namespace}.State") is var state && pair.Root is null ? state
         : pair.Root!.MakeGenericType(pair.Root == typeof(List<>) ? [state] : [typeof(string), state]);
 

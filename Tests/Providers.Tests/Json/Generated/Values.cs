@@ -51,7 +51,7 @@ internal sealed class Values(Random random, bool shares)
         return _drawn[type] = value;
     }
 
-    private static string NameOf(FieldInfo field) => field.Name.TrimStart('<', '_').Split('>')[0].ToUpperInvariant();
+    public static string NameOf(FieldInfo field) => field.Name.TrimStart('<', '_').Split('>')[0].ToUpperInvariant();
 
     private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? []
         : type.GetFields(Server.StateContracts.Declared).OrderBy(field => field.MetadataToken).Concat(FieldsOf(type.BaseType));

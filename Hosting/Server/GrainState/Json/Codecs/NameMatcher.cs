@@ -13,14 +13,19 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
 
     public FormerNames? Needed { get; private set; }
 
+    /// <summary>Whether the state has a member that this build lacks, and that its next write must keep.</summary>
+    public bool MetUnknown { get; private set; }
+
     public async Task LoadAsync(CancellationToken token)
     {
         await Needed!.LoadAsync(token);
         (_loaded, Needed) = ([.. _loaded, Needed], null);
     }
 
-    /// <summary>Finds what a stored object has for each member, and logs the values that no member takes.</summary>
-    public Dictionary<JsonProperty, StoredMember> Match(StoredValue stored, JsonObjectContract owner)
+    /// <summary>Finds what a stored object has for each member, and logs the values that are dropped.</summary>
+    /// <param name="unknown">Gets the stored members that a write must keep.</param>
+    public Dictionary<JsonProperty, StoredMember> Match(
+        StoredValue stored, JsonObjectContract owner, List<StoredMember>? unknown = null)
     {
         FormerNames names = codecs.Classes.NamesOf(owner);
         Dictionary<JsonProperty, StoredMember> matches = [];
@@ -31,9 +36,15 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         foreach (StoredMember one in all)
         {
             JsonProperty? named = owner.Properties.GetClosestMatchProperty(one.Name);
-            if ((named ?? Renamed(one)) is { Ignored: false } member && matches.TryAdd(member, one)) continue;
-            if ((named ?? owner.CreatorParameters.GetClosestMatchProperty(one.Name)) is null && one.Value is not null
-                && owner.ExtensionDataSetter is null) codecs.Log.Drops(owner.CreatedType, one.Name);
+            JsonProperty? member = named ?? Renamed(one);
+            if ((member is { Ignored: false } && matches.TryAdd(member, one)) || owner.ExtensionDataSetter is not null
+                || (named ?? owner.CreatorParameters.GetClosestMatchProperty(one.Name)) is not null) continue;
+            // A parameter that was inserted into a record has the former id of the one behind it.
+            if (member is null || HasChangedId(member.PropertyName!))
+            {
+                if (NoteUnknown(owner.CreatedType, names, one.Name)) unknown?.Add(one);
+            }
+            else if (one.Value is not null) codecs.Log.Drops(owner.CreatedType, one.Name);
         }
         if (names.Present.All(name => matches.Keys.Any(member => member.PropertyName == name))) return matches;
         // A member that is renamed, or becomes a private field, often leaves a property with its name behind.
@@ -45,6 +56,16 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
 
         JsonProperty? Renamed(StoredMember one) =>
             PresentNameOf(names, one.Name) is { } present ? owner.Properties.GetClosestMatchProperty(present) : null;
+    }
+
+    /// <summary>Gets a stored name that no member of the class takes.</summary>
+    /// <returns>Whether a write must keep its value.</returns>
+    public bool NoteUnknown(Type owner, FormerNames names, string name)
+    {
+        bool isKept = name != "" && MemberIds.IsOwn(owner) && !names.IsDerived(name)
+            && !UnstoredMembers.IsRemoved(owner, name);
+        MetUnknown |= isKept;
+        return isKept;
     }
 
     /// <summary>A member of an enum may be renamed, because Orleans stores its number.</summary>

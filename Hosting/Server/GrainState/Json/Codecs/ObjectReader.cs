@@ -90,7 +90,6 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     private void TakeRenamed(string name, int offset)
     {
         if (FindRenamed(name) is { } member && MayTake(member, name)) _found[member.Index] = new(name, offset);
-        else if (!_isMatched) reader.Codecs.Log.Drops(codec.Type, name);
     }
 
     /// <summary>Finds the member for a name that the class has lost. Any other name needs the slower match.</summary>
@@ -98,9 +97,11 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     {
         if (name.StartsWith('$') || codec.Contract.Properties.GetClosestMatchProperty(name) is not null
             || codec.Contract.CreatorParameters.GetClosestMatchProperty(name) is not null) Match();
-        return !_isMatched && reader.Names.PresentNameOf(_members.Former, name) is { } present
-            ? Array.Find(_members.All, member => member.Name == present)
-            : null;
+        if (_isMatched) return null;
+        if (reader.Names.PresentNameOf(_members.Former, name) is { } present)
+            return Array.Find(_members.All, member => member.Name == present);
+        reader.Names.NoteUnknown(codec.Type, _members.Former, name);
+        return null;
     }
 
     /// <summary>False if the match decides, as it does once the object has a second name for the member.</summary>

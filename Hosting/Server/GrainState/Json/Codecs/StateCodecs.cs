@@ -26,6 +26,7 @@ internal sealed class StateCodecs
         Binary = new(services.GetRequiredService<Serializer>());
         Names = new(services, Log);
         Classes = new(Json.Settings, Names);
+        Unknown = new(this);
     }
 
     /// <summary>False if the application's settings leave all states to Json.NET.</summary>
@@ -40,6 +41,8 @@ internal sealed class StateCodecs
     public MemberNames Names { get; }
 
     public StoredClasses Classes { get; }
+
+    public UnknownMembers Unknown { get; }
 
     public Codec Of(Type type) => _byType.GetOrAdd(type, static (type, codecs) => codecs.Create(type), this);
 

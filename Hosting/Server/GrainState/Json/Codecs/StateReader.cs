@@ -34,6 +34,18 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <summary>If set, gets the offset of each binary copy that lies beside a <c>$json</c>.</summary>
     public HashSet<int>? Copies { get; init; }
 
+    /// <summary>The entries of <c>$exact</c> that apply.</summary>
+    public IEnumerable<ExactValue> Exact => _exact?.Values ?? Enumerable.Empty<ExactValue>();
+
+    /// <summary>After the read. The JSON of a value that has come from a binary copy was not looked at.</summary>
+    public bool MayHaveUnknown => names.MetUnknown
+        || _exact?.Values.Any(entry => entry.Kind == ExactKind.Value && stored.Span[entry.Offset] == '{') == true;
+
+    /// <summary>The object that was read from the value with this <c>$id</c> or offset; null if that is not known.
+    /// </summary>
+    public object? ObjectOf(int id, int offset) =>
+        _objects.GetValueOrDefault(id) ?? _shared?.GetValueOrDefault(offset)?[0];
+
     public static Utf8JsonReader Open(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json,
@@ -68,7 +80,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
         catch (JsonException)
         {
-            // Json.NET accepts more, such as names without quotes.
+            // Json.NET accepts more, such as names without quotes. It makes all objects anew.
+            _objects.Clear();
+            _shared = null;
             return ReadRewritten(stored, declared);
         }
     }

@@ -52,7 +52,8 @@ internal sealed class StateWriter : IReferenceResolver
 
     private string Place => Member is null ? $"{_root}" : $"{Member}";
 
-    public static WrittenState Write(StateCodecs codecs, object? state, Type declared)
+    /// <param name="holder">See <see cref="UnknownMembers"/>.</param>
+    public static WrittenState Write(StateCodecs codecs, object? state, Type declared, object? holder)
     {
         // A getter may write another state meanwhile. A writer that has failed is not used again.
         StateWriter writer = s_idle ?? new();
@@ -66,6 +67,7 @@ internal sealed class StateWriter : IReferenceResolver
         while (writer._mustRepeat);
         ExactValue[] exact = writer._exact.Count + writer.Output.Replaced.Count > 0 ? writer.CollectExact() : [];
         var written = new WrittenState(state, declared, writer.Output.Written.ToArray(), exact, writer.IsInDoubt);
+        if (codecs.Unknown.IsUsed) written = codecs.Unknown.AddTo(written, holder, writer._ids, writer.Lists);
         if (writer.Output.Capacity > MostKeptBytes) return written;
         writer.Clear();
         writer._inComputed.Clear();

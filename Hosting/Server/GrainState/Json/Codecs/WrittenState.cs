@@ -10,6 +10,9 @@ namespace Orleans.Raft.Server;
 internal readonly record struct WrittenState(
     object? State, Type Declared, byte[] Json, ExactValue[] Exact, bool IsInDoubt)
 {
+    /// <summary>Whether the JSON also has members that this build's classes lack.</summary>
+    public bool HasUnknown { get; init; }
+
     /// <exception cref="ArgumentException">The state cannot be kept exactly.</exception>
     public byte[] Finish(StateCodecs codecs)
     {
@@ -35,6 +38,7 @@ internal readonly record struct WrittenState(
         if (lost is null) return stored;
         if (HasRoom(codecs, state) && !comparison.MetCallback && codecs.ExactCopyOf(state) is { } whole)
         {
+            if (HasUnknown) throw NodeMerger.RefuseBinary(state.GetType());
             var all = new ExactValue(ExactKind.Value, whole, Offset: 0) { Shape = BinaryShape.Of(codecs, whole) };
             return Join(codecs, [.. Exact.Where(one => one.Offset > 0), all]);
         }

@@ -65,8 +65,8 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
     [LoggerMessage(520, LogLevel.Warning, "The exact form of '{Member}' cannot be read, so its JSON counts: {Loss}.")]
     private static partial void LogLoses(ILogger logger, string member, string loss);
 
-    [LoggerMessage(521, LogLevel.Warning, "A stored {Class} has the member '{Member}', which the class cannot take. "
-        + "The next write of such a state drops its value. A renamed member keeps its value if it keeps its [Id].")]
+    [LoggerMessage(521, LogLevel.Warning, "A stored {Class} has the member '{Member}', but the member that now has its "
+        + "[Id] cannot take the value. The next write of such a state drops that value.")]
     private static partial void LogDrops(ILogger logger, Type @class, string member);
 
     [LoggerMessage(522, LogLevel.Warning, "The names of a class's members are not stored, so a member that is renamed "
@@ -93,7 +93,7 @@ internal sealed partial class StateJsonLog(ILogger<StateJsonLog> logger)
         + "the stored state. Remove the attribute to store it, or its [Id] to end this warning.")]
     private static partial void LogIgnoresId(ILogger logger, string member);
 
-    [LoggerMessage(530, LogLevel.Warning, "A stored {Class} is not standard JSON, so its renamed or removed members are "
-        + "not found. {Reason}")]
+    [LoggerMessage(530, LogLevel.Warning, "A stored {Class} is not standard JSON, so its renamed or unknown "
+        + "members are not kept. {Reason}")]
     private static partial void LogCannotRename(ILogger logger, Type @class, string reason);
 }

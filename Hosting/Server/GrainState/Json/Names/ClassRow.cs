@@ -17,6 +17,10 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// </summary>
     public const string Zero = "$zero";
 
+    /// <summary>Begins the name of a property that has no value of its own, so that a build without it drops it. The
+    /// name has the id <see cref="OwnName"/>, which 0.7.0 takes for no member's.</summary>
+    public const string Derived = "$derived:";
+
     /// <summary>Ends the class's name in the row of its constructor's parameters.</summary>
     public const string Parameters = "()";
 
@@ -70,7 +74,11 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
             .Select(one => one with { Id = -1 - one.Id });
         IEnumerable<MemberId> all = primary.Where(one => byIsParameter[true].Any(member => member.Name == one.Name))
             .Select(one => new MemberId(-1 - one.Position, one.Name!));
-        ClassRow own = Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract)) with
+        IEnumerable<(int, string)> derived = contract.Properties
+            .Where(one => one.DeclaringType == level && byIsParameter.Count > 0)
+            .Where(one => UnstoredMembers.IsDerived(one, contract))
+            .Select(one => (OwnName, Derived + one.PropertyName));
+        ClassRow own = Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract).Concat(derived)) with
         {
             Positions = [.. NamesOf(all, level, contract)
                 .Where(one => one.Name is not (Zero or DefaultsMember.Nulls))],

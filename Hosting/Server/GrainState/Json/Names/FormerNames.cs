@@ -71,6 +71,10 @@ internal sealed class FormerNames
     /// <summary>How many ids the name has had in one class. Needs the loaded rows.</summary>
     public int CountIds(string name) => _stored.Select(row => IdsOf(name, row).Count()).DefaultIfEmpty().Max();
 
+    /// <summary>Whether other builds have only computed the name's value. Needs the loaded rows.</summary>
+    public bool IsDerived(string name) =>
+        CountIds(name) == 0 && _stored.Any(row => row.Names.Contains((ClassRow.OwnName, ClassRow.Derived + name)));
+
     /// <summary>Whether only its position leads from the stored name to its member.</summary>
     public bool IsGuessed(string name) => _guessed.ContainsKey(name);
 

@@ -16,7 +16,7 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     /// <summary>True only as a deliberate bug: a record's parameter gets the value that had its position.</summary>
     public bool TakesPositionsForIds { get; set; }
 
-    /// <summary>The rows for rehearsals, which are saved together with the names.</summary>
+    /// <summary>The rows of enums and times, which are saved together with the names.</summary>
     public TypeRows Types { get; } = new(services, log);
 
     private IKeyValueStore Store => services.GetStore();
@@ -66,7 +66,7 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
                let alias = ProviderKeys.TextOf(ProviderKeys.Describe(row.Key[root.Length..]))
                where alias is not null
                from member in ClassRow.Decode(alias, row.Key, row.Value).Names
-               where member.Id == ClassRow.OwnName
+               where member is { Id: ClassRow.OwnName, Name: not ['$', ..] }
                select (member.Name, alias);
     }
 

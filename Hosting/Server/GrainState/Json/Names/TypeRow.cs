@@ -7,7 +7,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// What a state's stored values mean, where the values themselves do not show it. An enum's row has the number of each
-/// name. A class's row has the types inside each member that holds enums or times. Only a rehearsal reads these rows.
+/// name. A class's row has the types inside each member that holds enums or times. A start and a rehearsal read them.
 /// </summary>
 /// <param name="Type">The type's alias, or else its full name. It is in the row's key.</param>
 /// <param name="Present">What the latest build says, and what earlier builds say without contradicting it.</param>
@@ -90,7 +90,7 @@ internal sealed record TypeRow(string Type, bool IsEnum, (string Name, string Va
         return this with { Present = present, Former = [.. Former.Union(Present).Except(present)] };
     }
 
-    private static bool NeedsRow(Type leaf) =>
+    public static bool NeedsRow(Type leaf) =>
         IsOwnEnum(leaf) || leaf == typeof(DateTime) || leaf == typeof(DateTimeOffset);
 
     private static (string, string)[] ReadPairs(BinaryReader reader) =>

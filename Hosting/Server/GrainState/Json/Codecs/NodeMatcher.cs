@@ -1,0 +1,95 @@
+namespace Orleans.Raft.Server;
+
+/// <summary>Finds the stored object that each object of a state continues, while the state is written.</summary>
+/// <remarks>
+/// An object continues the one that it was read from. A struct, a record or an immutable object is changed by copying
+/// it, so it also continues the object whose place it has taken. Any other new object continues none.
+/// </remarks>
+/// <param name="written">The nodes of the state that is written, by their objects.</param>
+/// <param name="rememberedOf">Returns the node that an object was last read from or written as.</param>
+/// <param name="isDetached">Whether the state's objects are copies of the stored ones, so that only places count.
+/// </param>
+internal sealed class NodeMatcher(
+    IReadOnlyDictionary<object, StateNode> written, Func<object, StateNode?> rememberedOf, bool isDetached)
+{
+    private readonly HashSet<StateNode> _visited = [];
+
+    /// <summary>Each written node that continues a stored one.</summary>
+    public List<(StateNode Written, StateNode Stored)> Matches { get; } = [];
+
+    /// <summary>Also sets <see cref="StateNode.HoldsUnknown"/> of the written nodes.</summary>
+    /// <param name="placed">The stored node that it continues by its place; null if there is none.</param>
+    public void Match(StateNode node, StateNode? placed)
+    {
+        LargeStack.EnsureRoom();
+        if (node.Token is not null || !_visited.Add(node)) return;
+        StateNode? stored = (node.Live is null ? null : rememberedOf(node.Live)) ?? placed;
+        if (stored is not null) Matches.Add((node, stored));
+
+        foreach ((string place, StateNode inner) in node.Places)
+            Match(inner, stored?.Places.GetValueOrDefault(place) is { } old && Continues(inner, old) ? old : null);
+        StateNode?[] items = PairItems(node.Items, stored?.Items ?? []);
+        for (int i = 0; i < items.Length; i++) Match(node.Items[i], items[i]);
+        node.HoldsUnknown = stored?.HasOwnUnknown == true || node.HasUnknownBelow;
+    }
+
+    private static bool IsChangedByCopy(Type type) =>
+        type.GetMethod("<Clone>$") is not null || Array.TrueForAll(MemberIds.FieldsOf(type), field => field.IsInitOnly);
+
+    private static string FirstValueOf(StateNode node) =>
+        StateNode.ContentOf(node.FirstMember is null ? null : node.Places.GetValueOrDefault(node.FirstMember));
+
+    /// <summary>A copy with a change keeps some value. An object that differs in all members is another one.</summary>
+    private static bool LooksCopied(StateNode node, StateNode old) =>
+        node.Places.Keys.Union(old.Places.Keys).Count() < 2 || node.Places.Any(place =>
+            StateNode.ContentOf(old.Places.GetValueOrDefault(place.Key)) == StateNode.ContentOf(place.Value));
+
+    /// <summary>Whether only its place and its values can tell what has become of the object.</summary>
+    private bool LacksIdentity(StateNode old) => old.Live is null || isDetached;
+
+    private bool Continues(StateNode node, StateNode old)
+    {
+        if (old.Token is not null || node.Class != old.Class) return false;
+        if (node.Live is not null && node.Live == old.Live) return true;
+        if (old.Live is not null && written.ContainsKey(old.Live)) return false;
+        return old.Class is null || LacksIdentity(old) || (IsChangedByCopy(old.Class) && LooksCopied(node, old));
+    }
+
+    /// <summary>Pairs the items that are the same object, then the equal ones, and then those whose first members are
+    /// equal. Of the rest, a struct or a list continues the one at its position.</summary>
+    private StateNode?[] PairItems(List<StateNode> items, List<StateNode> stored)
+    {
+        var paired = new StateNode?[items.Count];
+        HashSet<StateNode> free = [.. stored.Where(old => old.Token is null)];
+        PairBy(node => node.Live);
+        PairBy(node => StateNode.ContentOf(node));
+        PairBy(node => node.Class is null ? null : FirstValueOf(node));
+        if (items.Count != stored.Count) return paired;
+
+        for (int i = 0; i < items.Count; i++)
+        {
+            if (IsOpen(i) && stored[i].Class?.IsValueType != false && Continues(items[i], stored[i])
+                && free.Remove(stored[i])) paired[i] = stored[i];
+        }
+        return paired;
+
+        bool IsOpen(int i) => paired[i] is null && items[i].Token is null;
+
+        void PairBy(Func<StateNode, object?> keyOf)
+        {
+            if (free.Count == 0) return;
+            // The key of an object is its identity, whatever its class takes for equal.
+            var keys = EqualityComparer<object?>.Create(
+                (one, other) => one is string ? one.Equals(other) : one == other,
+                key => key is string ? key.GetHashCode() : ReferenceEqualityComparer.Instance.GetHashCode(key));
+            var candidates = stored.Where(free.Contains).GroupBy(keyOf, keys).Where(same => same.Key is not null)
+                .ToDictionary(same => same.Key!, same => new Queue<StateNode>(same), keys);
+            for (int i = 0; i < items.Count; i++)
+            {
+                if (IsOpen(i) && keyOf(items[i]) is { } key && candidates.TryGetValue(key, out Queue<StateNode>? same)
+                    && same.TryPeek(out StateNode? old) && Continues(items[i], old))
+                    free.Remove(paired[i] = same.Dequeue());
+            }
+        }
+    }
+}

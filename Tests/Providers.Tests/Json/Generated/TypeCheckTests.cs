@@ -1,0 +1,181 @@
+using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Providers.Tests.Generated;
+
+/// <summary>Builds of one application start one after the other.</summary>
+[Collection(nameof(SharedCluster))]
+[Trait(Tier.Name, Tier.All)]
+public sealed class TypeCheckTests(SharedCluster cluster)
+{
+    private const string Limit = "[Id(1)] public int Limit { get; set; }";
+    private const string Bonus = "[Id(1)] public int Bonus { get; set; }";
+
+    private readonly string _service = $"Types{Guid.NewGuid():N}";
+    private readonly Dictionary<string, Release> _releases = [];
+
+    [Fact]
+    public async Task An_enum_may_grow_shrink_and_be_renamed_and_every_such_build_may_come_back()
+    {
+        string[] builds = [Enum("Open, Paid"), Enum("Open, Paid, Held"), Enum("Open, Settled")];
+        foreach (string build in builds) Assert.Null(await StartAsync(build));
+        // No stored number depends on the name that was given up.
+        Assert.Null(await StartAsync(Enum("Open, Settled, Paid = 7")));
+
+        foreach (string build in builds) Assert.Null(await StartAsync(build));
+    }
+
+    [Fact]
+    public async Task An_inserted_member_is_refused_until_it_is_accepted_and_then_the_old_build_is()
+    {
+        (string old, string inserted) = (Enum("Open, Paid"), Enum("Draft, Open, Paid"));
+        await StartAsync(old);
+        string? refusal = await StartAsync(inserted);
+        Assert.Contains("Status.Paid: it reads as Open.", refusal);
+        Assert.Null(await StartAsync(old));
+
+        string accepted = Regex.Match(refusal!, @"OrleansRaft:AcceptChanges=(\S+)\. ").Groups[1].Value;
+        Assert.Null(await StartAsync(inserted, accepted));
+
+        Assert.Null(await StartAsync(inserted));
+        Assert.Contains("Status.Draft", await StartAsync(Enum("None, Draft, Open, Paid"), accepted));
+        // A silo of the old build that still runs stores its own numbers again.
+        await SiloOf(old, null).Json.Codecs.Names.SaveAllAsync(default);
+        Assert.Contains("Status.Open", await StartAsync(old, accepted));
+    }
+
+    [Fact]
+    public async Task An_id_passes_to_a_new_name_only_if_no_build_has_dropped_it()
+    {
+        // The member is added, rolled back, deployed again, renamed and removed.
+        foreach (string members in (string[])["", Limit, "", Limit, Bonus, ""])
+            Assert.Null(await StartAsync(Class(members)));
+
+        string reused = Class("[Id(1)] public int Score { get; set; }");
+        string? refusal = await StartAsync(reused);
+
+        Assert.Matches("State.Score: it would get the values of the removed member (Limit|Bonus)", refusal);
+        Assert.Null(await StartAsync(Class(Limit)));
+        Assert.Null(await StartAsync(Class("")));
+        Assert.Null(await StartAsync(reused, Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+        Assert.Contains("State.Limit: an accepted change", await StartAsync(Class(Limit)));
+        Assert.Null(await StartAsync(Class("")));
+    }
+
+    [Theory]
+    [InlineData(Limit, "[Id(2)] public int Limit { get; set; }", "State.Limit: it had the id 1, and now has 2")]
+    [InlineData(Limit, "[Id(1)] public string Note { get; set; }", "State.Note: it has the id of Limit")]
+    [InlineData(Limit, "[Id(1)] public long? Limit { get; set; }", null)]
+    [InlineData("public string Zip { get; set; }", "public int Zip { get; set; }", "State.Zip: it was a string")]
+    [InlineData("public DateTimeOffset At;", "public DateTime At;", "State.At: it was a DateTimeOffset")]
+    [InlineData("public enum A { X, Y } public A It;", "public enum B { Y, X } public B It;", "State.It: it was a")]
+    [InlineData("public enum A { X, Y } public A It;", "public enum B { X, Y } public B It;", null)]
+    [InlineData("public enum A { X, Y } public Dictionary<A, int> It;",
+        "public enum A { Y, X } public Dictionary<A, int> It;", null)]
+    public async Task A_change_of_a_member_is_refused_if_values_would_get_another_meaning(
+        string before, string after, string? expected)
+    {
+        await StartAsync(Class(before));
+
+        string? refusal = await StartAsync(Class(after));
+
+        if (expected is null) Assert.Null(refusal);
+        else Assert.Contains(expected, refusal);
+    }
+
+    [Fact]
+    public async Task A_parameter_may_be_inserted_and_keeps_its_value_when_the_old_build_writes()
+    {
+        (string old, string inserted) = (Record("int A, int B"), Record("int A, int New, int B"));
+        await StartAsync(old);
+        Assert.Null(await StartAsync(inserted));
+        (JsonSilo before, JsonSilo after) = (SiloOf(old, null), SiloOf(inserted, null));
+        object state = Activator.CreateInstance(_releases[inserted].ResolveType("State"), 1, 2, 3)!;
+
+        Assert.Equal(state, after.Read<object>(before.Write(before.Read<object>(after.Write(state)))));
+
+        Assert.Null(await StartAsync(Record("int A")));
+        Assert.Contains("State.C: it would get the values", await StartAsync(Record("int A, int C")));
+    }
+
+    [Fact]
+    public async Task A_build_drops_the_getters_of_another_because_their_values_would_grow_stale()
+    {
+        string next = Class(Limit + " public int Twice => 2 * Limit; public int Plain { get; set; } = 5;");
+        await StartAsync(next);
+        JsonSilo old = SiloOf(Class(Limit), null);
+
+        string written = old.Write(old.Read<object>(
+            $$"""{"$type":"State, {{_service}}","Limit":1,"Plain":5,"Twice":2}"""));
+
+        Assert.EndsWith("\"Limit\":1,\"Plain\":5,\"$defaults\":\"Key,$null\"}", written);
+    }
+
+    [Fact]
+    public async Task A_row_of_a_later_release_refuses_no_build()
+    {
+        foreach (string kind in (string[])["classes", "types", "builds"])
+            await cluster.Store.PutAsync(ProviderKeys.Prefix(kind, _service) + "State", "newer");
+
+        Assert.Null(await StartAsync(Class(Limit)));
+    }
+
+    /// <summary>These rows are in users' stores and backups.</summary>
+    [Fact]
+    public async Task A_frozen_row_opens()
+    {
+        await StartAsync(Class(Limit));
+        await StartAsync(Class("[Id(2)] public string Note { get; set; }"));
+        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(_service) + "State");
+
+        Assert.Equal(
+            "010208346366306637303908613031663931666300030139034B657902000132044E6F746501000131054C696D69740201",
+            Convert.ToHexString((await cluster.Store.GetAsync(key))!.Value.Span));
+    }
+
+    private static string Class(string members) =>
+        $"[Immutable, GenerateSerializer] public class State {{ [Id(9)] public int Key; {members} }}";
+
+    private static string Record(string parameters) =>
+        $"[Immutable, GenerateSerializer] public record State({parameters});";
+
+    private static string Enum(string members) =>
+        $"public enum Status {{ {members} }} {Class("[Id(0)] public List<Status?> Stages { get; set; }")}";
+
+    private JsonSilo SiloOf(string source, string? accepted)
+    {
+        if (!_releases.TryGetValue(source, out Release? release))
+            _releases[source] = release = new Release(_service, [source], cluster.Silo);
+        JsonSilo silo = release.NewSilo();
+        silo.Settings[TypeComparison.Setting] = accepted;
+        silo.Json.Codecs.Classes.Add(release.ResolveType("State"));
+        return silo;
+    }
+
+    /// <returns>Why the build is refused; null if it serves.</returns>
+    private async Task<string?> StartAsync(string source, string? accepted = null)
+    {
+        var check = new TypeCheck(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance)
+        {
+            FindTypes = (codecs, _) =>
+            {
+                var types = new DeclaredTypes(codecs, marked: []);
+                types.Add(_releases[source].ResolveType("State"));
+                return types;
+            },
+        };
+        try
+        {
+            await check.CheckStartAsync(default);
+        }
+        catch (OrleansConfigurationException refusal)
+        {
+            return refusal.Message;
+        }
+        await check.RecordAsync(default);
+        return null;
+    }
+}

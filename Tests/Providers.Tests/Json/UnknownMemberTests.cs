@@ -1,0 +1,261 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Newtonsoft.Json;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>An older build writes the states of a newer one. The builds differ in the name of the outer class, which
+/// the tests replace in the JSON.</summary>
+[Collection(nameof(SharedCluster))]
+public sealed class UnknownMemberTests(SharedCluster cluster)
+{
+    private JsonSilo _silo = new(cluster.Silo);
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Values_and_defaults_stay_at_every_level(bool isLeftToJsonNet)
+    {
+        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        var stored = new Newer.Cart
+        {
+            Debt = 500,
+            IsActive = false,
+            Plan = null,
+            First = new() { Sku = "a", Discount = 1 },
+            Lines = [new() { Sku = "b", Discount = 2 }, new() { Sku = "c", Discount = 3 }],
+            ByName = new() { ["d"] = new() { Sku = "d", Discount = 4 } },
+        };
+
+        Newer.Cart read = await ChangeAsync(stored, cart => (cart.Visits, cart.Lines[1].Count) = (7, 9));
+
+        Assert.Equal((7, 500, false, null), (read.Visits, read.Debt, read.IsActive, read.Plan));
+        Assert.Equal([1, 2, 3, 4],
+            read.Lines.Prepend(read.First!).Append(read.ByName["d"]).Select(one => one.Discount));
+        Assert.Empty(_silo.Warnings);
+    }
+
+    [Fact]
+    public async Task They_follow_their_object_and_a_new_object_has_none()
+    {
+        var stored = new Newer.Cart
+        {
+            First = new() { Sku = "a", Discount = 1 },
+            Lines = [new() { Sku = "b", Discount = 2 }, new() { Sku = "c", Discount = 3 }],
+        };
+
+        Newer.Cart read = await ChangeAsync(stored,
+            cart => (cart.Lines, cart.First) = ([cart.Lines[1], new() { Sku = "b" }, cart.First!], new() { Sku = "a" }),
+            cart => cart.Lines[0].Sku = "renamed");
+
+        Assert.Equal([0, 3, 0, 1], read.Lines.Prepend(read.First!).Select(line => line.Discount));
+    }
+
+    [Fact]
+    public async Task A_copy_of_a_record_or_struct_keeps_them_and_another_one_gets_none()
+    {
+        var stored = new Newer.Cart
+        {
+            Home = new("Main St", "Oslo", 4),
+            Places = [new("A", "Rome", 1), new("B", "Rome", 2), new("C", "Rome", 3)],
+            Points = [new(1, 1, 5), new(2, 2, 6)],
+        };
+
+        Newer.Cart read = await ChangeAsync(stored,
+            cart => cart.Home = cart.Home! with { Street = "Side St" },
+            cart => cart.Home = cart.Home! with { City = "Bern" },
+            cart => cart.Places = [cart.Places[2] with { City = "Pisa" }, new("D", "Rome"), cart.Places[0]],
+            cart => cart.Points = [new(9, 9), cart.Points[1] with { Y = 7 }, cart.Points[0]]);
+
+        Assert.Equal(new("Side St", "Bern", 4), read.Home);
+        Assert.Equal([3, 0, 1], read.Places.Select(place => place.Floor));
+        Assert.Equal([0, 6, 5], read.Points.Select(point => point.Z));
+        Assert.Equal(0, (await ChangeAsync(stored, cart => cart.Home = new("Other St", "Lima"))).Home!.Floor);
+        read = await ChangeAsync(stored, cart => cart.Home = null, cart => cart.Home = new("Main St", "Oslo"));
+        Assert.Equal(0, read.Home!.Floor);
+    }
+
+    [Fact]
+    public async Task A_shared_record_takes_nothing_into_another_state()
+    {
+        var shared = new Older.Address("Main St", "Bern");
+        await ChangeAsync(new Newer.Cart { Home = new("Main St", "Oslo", 4) }, cart => cart.Home = shared);
+
+        Assert.DoesNotContain("Floor", _silo.Write(new Older.Cart { Home = shared }));
+    }
+
+    [Fact]
+    public async Task Objects_and_lists_stay_shared_between_known_and_unknown_members()
+    {
+        Newer.Line kept = new() { Sku = "a" }, removed = new() { Sku = "b", Discount = 2 }, later = new() { Sku = "c" };
+        var stored = new Newer.Cart { First = new() { Twin = later }, Lines = [kept, removed, later], Best = kept };
+        (stored.Worst, stored.SameLines, kept.Twin) = (removed, stored.Lines, kept);
+
+        Newer.Cart read = await ChangeAsync(stored,
+            cart => (cart.Lines[0].Count, cart.Lines[1].Count, cart.Lines[2].Count) = (5, 6, 7),
+            cart => cart.Lines.RemoveAt(1), cart => cart.Lines.Insert(0, new()));
+
+        Assert.Equal([0, 5, 7], read.Lines.Select(line => line.Count));
+        Assert.Same(read.Lines, read.SameLines);
+        Assert.Same(read.Lines[1], read.Best);
+        Assert.Same(read.Best, read.Best!.Twin);
+        Assert.Same(read.Lines[2], read.First!.Twin);
+        Assert.Equal(("b", 6, 2), (read.Worst!.Sku, read.Worst.Count, read.Worst.Discount));
+    }
+
+    [Fact]
+    public async Task What_JSON_loses_of_an_unknown_value_stays_too()
+    {
+        var stored = new Newer.Cart
+        {
+            Fee = 0.00m,
+            Any = (short)3,
+            Tags = new(StringComparer.OrdinalIgnoreCase) { "Red" },
+            ByPoint = new() { [(1, 2)] = new() { Discount = 8 } },
+        };
+
+        Newer.Cart read = await ChangeAsync(stored, cart => cart.Lines.Add(new()));
+
+        Assert.Equal((2, (object?)(short)3, true), ((int)read.Fee.Scale, read.Any, read.Tags!.Contains("RED")));
+        Assert.Equal(8, read.ByPoint[(1, 2)].Discount);
+    }
+
+    [Fact]
+    public async Task A_member_that_is_declared_as_removed_is_dropped()
+    {
+        Newer.Cart read = await ChangeAsync(new Newer.Cart { Secret = "pin", Debt = 1 }, _ => { });
+
+        Assert.Equal((null, 1), (read.Secret, read.Debt));
+    }
+
+    [Fact]
+    public async Task A_value_that_needs_a_binary_copy_keeps_them_or_is_not_written()
+    {
+        var stored = new Newer.Cart { Part = new((short)1) { Tag = (short)3, Extra = 4 } };
+
+        Assert.Equal(4, (await ChangeAsync(stored, cart => cart.Visits++)).Part!.Extra);
+        var refusal =
+            await Assert.ThrowsAsync<ArgumentException>(() => ChangeAsync(stored, cart => cart.Part!.Tag = (short)5));
+        Assert.Contains("[RemovedMembers]", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_state_without_unknown_members_leaves_nothing_to_look_up()
+    {
+        await _silo.Json.DeserializeAsync<Older.Cart>(_silo.Json.Serialize(new Older.Cart()), default, holder: this);
+
+        Assert.False(_silo.Json.Codecs.Unknown.IsUsed);
+    }
+
+    /// <summary>The older build reads the state, and writes it after each change.</summary>
+    private async Task<Newer.Cart> ChangeAsync(Newer.Cart stored, params Action<Older.Cart>[] changes)
+    {
+        var holder = new object();
+        string json = Convert(_silo.Write(stored), "Newer", "Older");
+        Older.Cart cart = (await _silo.Json.DeserializeAsync<Older.Cart>(new BinaryData(json), default, holder))!;
+        foreach (Action<Older.Cart> change in changes)
+        {
+            change(cart);
+            json = _silo.Json.SerializeFor(holder, cart).ToString();
+            // This refuses an object that has a name twice.
+            Assert.NotNull(JsonNode.Parse(json, documentOptions: new() { AllowDuplicateProperties = false }));
+        }
+        return _silo.Read<Newer.Cart>(Convert(json, "Older", "Newer"));
+    }
+
+    /// <summary>Also converts the binary copies, and renews the checksums of <c>$exact</c>.</summary>
+    private static string Convert(string json, string from, string to)
+    {
+        byte[] before = Encoding.UTF8.GetBytes(json);
+        byte[] after = Encoding.UTF8.GetBytes(json.Replace($"+{from}+", $"+{to}+"));
+        return new BinaryData(ExactValues.Find(before) is not { } exact ? after : ExactValues.Append(
+            [.. after.AsSpan(..json.LastIndexOf(",\"$exact\":", StringComparison.Ordinal)), (byte)'}'],
+            exact.Values.Select(entry => entry with
+            {
+                Data = Encoding.Latin1.GetBytes(
+                    Encoding.Latin1.GetString(entry.Data).Replace($"+{from}+", $"+{to}+")),
+                Shape = null,
+            }))).ToString();
+    }
+
+    public static class Older
+    {
+        [RemovedMembers("Secret")]
+        public sealed class Cart
+        {
+            public int Visits { get; set; }
+            public Line? First { get; set; }
+            public List<Line> Lines { get; set; } = [];
+            public Dictionary<string, Line> ByName { get; set; } = [];
+            public Dictionary<(int, int), Line> ByPoint { get; set; } = [];
+            public Address? Home { get; set; }
+            public List<Address> Places { get; set; } = [];
+            public List<Point> Points { get; set; } = [];
+            public Part? Part { get; set; }
+        }
+
+        public sealed class Line
+        {
+            public string? Sku { get; set; }
+            public int Count { get; set; }
+        }
+
+        public sealed record Address(string Street, string City);
+
+        public record struct Point(int X, int Y);
+
+        /// <summary>Its constructor leaves the class to Json.NET, which loses the type of the tag.</summary>
+        [GenerateSerializer]
+        public sealed class Part(short count)
+        {
+            [Id(0)] public int Count { get; set; } = count;
+            [Id(1)] public object? Tag { get; set; }
+        }
+    }
+
+    public static class Newer
+    {
+        public sealed class Cart
+        {
+            public int Visits { get; set; }
+            public Line? First { get; set; }
+            public List<Line> Lines { get; set; } = [];
+            public Dictionary<string, Line> ByName { get; set; } = [];
+            public Dictionary<(int, int), Line> ByPoint { get; set; } = [];
+            public Address? Home { get; set; }
+            public List<Address> Places { get; set; } = [];
+            public List<Point> Points { get; set; } = [];
+            public Part? Part { get; set; }
+            public int Debt { get; set; }
+            public bool IsActive { get; set; } = true;
+            public string? Plan { get; set; } = "trial";
+            public Line? Best { get; set; }
+            public Line? Worst { get; set; }
+            public List<Line>? SameLines { get; set; }
+            public decimal Fee { get; set; }
+            public object? Any { get; set; }
+            public HashSet<string>? Tags { get; set; }
+            public string? Secret { get; set; }
+        }
+
+        public sealed class Line
+        {
+            public string? Sku { get; set; }
+            public int Count { get; set; }
+            public int Discount { get; set; }
+            public Line? Twin { get; set; }
+        }
+
+        public sealed record Address(string Street, string City, int Floor);
+
+        public record struct Point(int X, int Y, int Z);
+
+        [GenerateSerializer]
+        public sealed class Part(short count)
+        {
+            [Id(0)] public int Count { get; set; } = count;
+            [Id(1)] public object? Tag { get; set; }
+            [Id(2)] public int Extra { get; set; }
+        }
+    }
+}
