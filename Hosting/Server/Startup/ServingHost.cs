@@ -230,6 +230,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         // Side by side, an outage of the store delays the start only once.
         await Task.WhenAll(services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
             services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
+            services.GetService<TypeCheck>()?.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
     }
 

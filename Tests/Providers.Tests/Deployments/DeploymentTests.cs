@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
@@ -16,11 +17,29 @@ public sealed class DeploymentTests : IAsyncLifetime
 {
     private readonly MovingCluster _cluster = new();
 
+    /// <summary>No grain declares it, so only its row leads to it.</summary>
+    public enum Stage { Draft, Open, Paid }
+
     private SiloStates States => _cluster.Silo.GetRequiredService<SiloStates>();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task A_silo_whose_enum_has_other_numbers_starts_only_with_the_setting_that_its_refusal_names()
+    {
+        await _cluster.DeployAsync(_ => { });
+        var older = new TypeRow("", IsEnum: true, [("Open", "0"), ("Paid", "1")], []);
+        await States.Rows.Store.PutAsync(ProviderKeys.Encode(
+            TypeRow.PrefixOf(_cluster.Silo.GetCluster().ServiceId) + typeof(Stage).FullName), older.Encode());
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.AddSiloAsync(_ => { }));
+
+        Assert.Contains("DeploymentTests.Stage.Paid: it reads as Open", refusal.Message);
+        string accepted = Regex.Match(refusal.Message, @"AcceptChanges=(\S+)\. ").Groups[1].Value;
+        await _cluster.AddSiloAsync(silo => silo.Configuration["OrleansRaft:AcceptChanges"] = accepted);
+    }
 
     [Fact]
     public async Task A_changed_unique_index_holds_beside_the_old_build_and_is_alone_after_the_deployment()
