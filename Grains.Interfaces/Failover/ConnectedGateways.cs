@@ -50,7 +50,7 @@ internal sealed class ConnectedGateways(IGatewayListProvider listed, IGatewayCon
     /// <returns>False if this version of Orleans manages its gateways in another way.</returns>
     public static bool TryAddTo(IServiceCollection services)
     {
-        if (Type.GetType("Orleans.Messaging.GatewayManager, Orleans.Core") is not { } manager
+        if (OrleansConnections.GatewayManager is not { } manager
             || !OrleansConnections.AreKnown || !manager.GetConstructors().SelectMany(one => one.GetParameters())
                 .Any(parameter => parameter.ParameterType == typeof(IGatewayListProvider))) return false;
         // The application may add its list and its own period before or after this call.
@@ -89,14 +89,18 @@ internal sealed class ConnectedGateways(IGatewayListProvider listed, IGatewayCon
         // Without any connection, as at the start, Orleans tries all gateways itself, and tells callers why that fails.
         if (closed.Length < addresses.Length && BeginAttempts(closed) is { Count: > 0 } attempts)
             await Task.WhenAny(Task.WhenAll(attempts), Task.Delay(ConnectWait, time));
-        List<Uri> open = [];
+        List<Uri> open = [], known = [];
         bool hasNewConnection = false;
         foreach (Uri uri in all)
         {
             if (uri.ToGatewayAddress() is not { } gateway || connections.Find(gateway) is not { } connection) continue;
             open.Add(uri);
-            hasNewConnection |= _seen.TryAdd(connection, gateway);
+            if (_seen.TryAdd(connection, gateway)) hasNewConnection = true;
+            else known.Add(uri);
         }
+        // Orleans forgets only what it holds against listed gateways, and it keeps its connection to one that stops.
+        if (hasNewConnection)
+            open.RemoveAll(uri => known.Contains(uri) && connections.IsAvoided(uri.ToGatewayAddress()!));
         _hasNewConnection = hasNewConnection;
         return open.Count > 0 ? open : all;
     }

@@ -63,6 +63,20 @@ public sealed class ConnectedGatewayTests
     }
 
     [Fact]
+    public async Task A_silo_that_stops_is_not_listed_while_Orleans_forgets_what_it_held_against_another()
+    {
+        foreach (int port in (int[])[1, 2, 3]) _gateways.Open[port] = new();
+        await RefreshAsync();
+        _gateways.Avoided.UnionWith([2, 3]);
+
+        _gateways.Open[2] = new();
+        Assert.Equal("1 2", await RefreshAsync());
+        Assert.Equal(TimeSpan.Zero, _list.MaxStaleness);
+        Assert.Equal("1 2 3", await RefreshAsync());
+        Assert.NotEqual(TimeSpan.Zero, _list.MaxStaleness);
+    }
+
+    [Fact]
     public async Task A_gateway_that_stays_down_is_tried_less_often()
     {
         (_gateways.Open[1], _gateways.Open[2], _gateways.Refuses) = (new(), new(), true);
@@ -114,6 +128,8 @@ public sealed class ConnectedGatewayTests
 
         public List<TaskCompletionSource> Attempts { get; } = [];
 
+        public HashSet<int> Avoided { get; } = [];
+
         public bool Refuses { get; set; }
 
         public bool IsListDown { get; set; }
@@ -130,6 +146,8 @@ public sealed class ConnectedGatewayTests
                 [.. Enumerable.Range(1, 3).Select(port => new IPEndPoint(IPAddress.Loopback, port).ToGatewayUri())]);
 
         public object? Find(SiloAddress gateway) => Open.GetValueOrDefault(gateway.Endpoint.Port);
+
+        public bool IsAvoided(SiloAddress gateway) => Avoided.Contains(gateway.Endpoint.Port);
 
         public Task OpenAsync(SiloAddress gateway)
         {
