@@ -165,8 +165,10 @@ internal sealed class SendQueue : IAsyncDisposable
         && (kind == RequestKind.Write ? Count : Volatile.Read(ref _reads)) >= Rounds.BusyCalls
         && (kind != RequestKind.Write || Volatile.Read(ref _inLine) < Count / 4);
 
+    /// <summary>An abort is left out: it could overtake its own prepare, which would then lock keys.</summary>
     private bool MovesLine(PendingOperation call) => call.IsCalled
-        || (Volatile.Read(ref _inLine) > 0 && Operation.KindOf(call.Encoded) == OperationKind.Finish);
+        || (Volatile.Read(ref _inLine) > 0 && Operation.KindOf(call.Encoded) == OperationKind.Finish
+            && TransactionStep.Of(call.Encoded).IsCommitted);
 
     private GroupLane LaneOf(GroupId group, RequestKind kind, bool isUrgent)
     {
