@@ -42,8 +42,9 @@ public sealed partial class KvClient : IKeyValueStore, IAsyncDisposable
         (Connection, Scheduler, Known, Queue) = (shared.Connection, shared.Scheduler, shared.Known, shared.Queue);
         (_time, _startTimestamp, _ownNumber) = (shared._time, shared._startTimestamp, shared._ownNumber);
         (_finisher, TransactionIds, Options) = (shared._finisher, shared.TransactionIds, options);
+        (_attemptTime, IsForApplications) = (shared._attemptTime, shared.IsForApplications);
         lock (shared._lock) _random = new SplitMix64(shared._random.Next());
-        Coordinator = new TransactionCoordinator(this, _finisher);
+        Coordinator = new TransactionCoordinator(this, _finisher) { DecisionTime = shared.Coordinator.DecisionTime };
     }
 
     public KvClientOptions Options { get; }

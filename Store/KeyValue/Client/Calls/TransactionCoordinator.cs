@@ -21,7 +21,7 @@ internal sealed class TransactionCoordinator(KvClient client, TransactionFinishe
     private long _abortCounter;
 
     /// <summary>How long this client's decisions take.</summary>
-    public StepTime DecisionTime { get; } = new();
+    public StepTime DecisionTime { get; init; } = new();
 
     /// <summary>Applies all of a transaction or nothing, at one moment.</summary>
     /// <param name="deadline">On the client's clock.</param>
