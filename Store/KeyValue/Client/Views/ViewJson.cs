@@ -20,10 +20,10 @@ internal static class ViewJson
     /// <exception cref="JsonException">The value does not fit the type, or has a misspelt member.</exception>
     public static T Parse<T>(KeyValueEntry row, JsonSerializerOptions? json)
     {
-        T value = row.AsJson<T>(json)!;
-        if (json is not null) return value;
+        if (json is not null) return row.AsJson<T>(json)!;
+        T value = JsonValues.ReadWithoutOptions<T>(row.Value.Span, out JsonSerializerOptions used)!;
         using var document = JsonDocument.Parse(row.Value);
-        Check(document.RootElement, typeof(T), JsonContracts.ForReading(typeof(T)));
+        Check(document.RootElement, typeof(T), used);
         return value;
     }
 

@@ -22,8 +22,11 @@ internal static class JsonContracts
     public static readonly JsonSerializerOptions ExactCase = Create(Complete);
 
     /// <summary>Reads only the members with a public setter or a constructor's parameter, as 0.6.0 did.</summary>
-    public static readonly JsonSerializerOptions PublicSetters =
-        Create(modify: null, options => options.PropertyNameCaseInsensitive = true);
+    public static readonly JsonSerializerOptions PublicSetters = Create(modify: null, options =>
+    {
+        options.PropertyNameCaseInsensitive = true;
+        options.Converters.Add(new EnumNames());
+    });
 
     private static readonly JsonSerializerOptions s_exactCase =
         Create(Complete, options => options.Converters.Add(new EnumNames()));

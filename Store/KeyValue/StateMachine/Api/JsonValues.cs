@@ -29,18 +29,25 @@ internal static class JsonValues
     }
 
     [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
-    public static T? Read<T>(ReadOnlySpan<byte> value, JsonSerializerOptions? json)
+    public static T? Read<T>(ReadOnlySpan<byte> value, JsonSerializerOptions? json) =>
+        json is null ? ReadWithoutOptions<T>(value, out _) : JsonSerializer.Deserialize<T>(value, json);
+
+    /// <param name="value">The JSON.</param>
+    /// <param name="used">The options that have read the value.</param>
+    [RequiresUnreferencedCode(NeedsReflection), RequiresDynamicCode(NeedsReflection)]
+    public static T? ReadWithoutOptions<T>(ReadOnlySpan<byte> value, out JsonSerializerOptions used)
     {
-        if (json is not null) return JsonSerializer.Deserialize<T>(value, json);
         RequireReflection();
         try
         {
-            return JsonSerializer.Deserialize<T>(value, JsonContracts.ForReading(typeof(T)));
+            used = JsonContracts.ForReading(typeof(T));
+            return JsonSerializer.Deserialize<T>(value, used);
         }
         catch (Exception failure) when (failure is NotSupportedException or InvalidOperationException)
         {
             // 0.6.0 skipped a member without a public setter, so its type may be one that cannot be created.
-            return JsonSerializer.Deserialize<T>(value, JsonContracts.PublicSetters);
+            used = JsonContracts.PublicSetters;
+            return JsonSerializer.Deserialize<T>(value, used);
         }
     }
 
