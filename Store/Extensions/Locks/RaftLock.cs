@@ -20,6 +20,10 @@ public sealed class RaftLock : IDistributedLock
     public string Name { get; }
 
     /// <summary>Acquires the lock; returns null if others hold it until the timeout.</summary>
+    /// <remarks>
+    /// A caller that has found the lock held waits without further attempts until it sees a release. If an outage
+    /// begins meanwhile, the result may therefore be null too.
+    /// </remarks>
     /// <param name="timeout">How long to wait. The default, zero, tries once.</param>
     /// <exception cref="KeyValueException">The store did not answer the last attempt to take it.</exception>
     public ValueTask<RaftLockHandle?> TryAcquireAsync(
@@ -28,7 +32,9 @@ public sealed class RaftLock : IDistributedLock
 
     /// <summary>Waits for the lock and acquires it. Dispose the handle to release it.</summary>
     /// <param name="timeout">How long to wait. The default, null, waits for ever, even through outages.</param>
-    /// <exception cref="TimeoutException">Others held the lock until the timeout.</exception>
+    /// <exception cref="TimeoutException">
+    /// Others held the lock until the timeout, or an outage began after the caller had found it held.
+    /// </exception>
     /// <exception cref="KeyValueException">The store did not answer the last attempt to take it.</exception>
     public ValueTask<RaftLockHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>

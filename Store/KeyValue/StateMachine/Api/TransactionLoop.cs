@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 /// Runs a callback until its transaction commits, for <c>IKeyValueStore</c> and for <c>IKvGrain</c>. Callbacks that
 /// write one key commit one at a time, so if they all raced, their work would grow with the square of their number.
 /// A callback that has lost therefore waits for its turn in the <see cref="TurnLine"/> of the contended key. A client
-/// has one loop. Thread-safe.
+/// has a loop for each interface, and callbacks take turns only within their loop. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Safety never depends on turns, because every commit checks its conditions. <c>Grains.Interfaces</c> compiles this

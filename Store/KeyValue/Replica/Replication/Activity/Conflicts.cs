@@ -39,6 +39,7 @@ internal static class Conflicts
         return count;
     }
 
+    /// <summary>A counter at its bound, such as a rate limit, is not contended, so that refusal is left out.</summary>
     private static bool IsRefusal(AnswerStatus status) =>
         status is AnswerStatus.Conflict or AnswerStatus.Mismatch or LockedAnswer.Status;
 
