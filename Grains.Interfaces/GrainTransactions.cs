@@ -21,7 +21,7 @@ internal static class GrainTransactions
         ArgumentNullException.ThrowIfNull(grain);
         ArgumentNullException.ThrowIfNull(keys);
         byte[][] own = Array.ConvertAll(keys, key => key.AsSpan().ToArray());
-        TransactionLoop loop = s_loops.GetValue(KvGrainProxy.ServicesOf(grain) ?? (object)grain, CreateLoop);
+        TransactionLoop loop = s_loops.GetValue((grain as HostedReference)?.Services ?? (object)grain, CreateLoop);
         return await loop.RunAsync(call => TryAsync(grain, own, work, call, token), token);
     }
 

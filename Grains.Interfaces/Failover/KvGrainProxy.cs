@@ -21,9 +21,6 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
     public static GrainReference Create(GrainReferenceShared shared, IdSpan key, Func<IKvGrain?> findBatched) =>
         new Reference(shared, key) { FindBatched = findBatched };
 
-    /// <summary>The services of the client or silo that has made a reference; null for any other object.</summary>
-    public static IServiceProvider? ServicesOf(IKvGrain grain) => (grain as Reference)?.Services;
-
     /// <summary>Of two proxies for an interface, Orleans uses the one that was added later.</summary>
     protected override void ConfigureInner(TypeManifestOptions options)
     {
@@ -54,12 +51,9 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
     /// Gives a call to the client library if that can batch it, and otherwise to Orleans' generated proxy.
     /// </summary>
     /// <remarks>It is private, because Orleans' generator would otherwise take it for a grain class.</remarks>
-    private sealed class Reference(GrainReferenceShared shared, IdSpan key) : GrainReference(shared, key), IKvGrain
+    private sealed class Reference(GrainReferenceShared shared, IdSpan key) : HostedReference(shared, key), IKvGrain
     {
-        private readonly IServiceProvider _services = shared.ServiceProvider;
         private bool? _leavesContext;
-
-        public IServiceProvider Services => _services;
 
         public IKvGrain Generated { get; } = new GeneratedProxy(shared, key);
 
@@ -115,8 +109,8 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
         {
             IKvGrain target = FindBatched?.Invoke() ?? Generated;
             return CallerContext.Exists && (_leavesContext ??=
-                _services.GetService<ILocalSiloDetails>() is null
-                    && !_services.GetServices<IOutgoingGrainCallFilter>().Any())
+                Services.GetService<ILocalSiloDetails>() is null
+                    && !Services.GetServices<IOutgoingGrainCallFilter>().Any())
                 ? CallerContext.Leave((call, target, arguments),
                     static start => start.call(start.target, start.arguments))
                 : call(target, arguments);
