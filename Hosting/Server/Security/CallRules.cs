@@ -88,11 +88,14 @@ internal static class CallRules
         _ => null,
     };
 
-    public static Need OfBatch(GroupId group, RequestKind kind, ReadOnlySpan<byte> batch)
+    public static Need OfBatch(GroupId group, RequestKind kind, ReadOnlyMemory<byte> batch)
     {
+        // A node's load, events and use of space.
+        if (kind == RequestKind.Maintain && ActivityQuestion.FindNode(new GroupRequest(kind, batch)) is not null)
+            return s_read;
         if (kind == RequestKind.Administer)
         {
-            if (!AdministrationCodec.TryDecodeRequest(batch, out AdministrationRequest request))
+            if (!AdministrationCodec.TryDecodeRequest(batch.Span, out AdministrationRequest request))
                 return Privileged("an administration request");
             return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest or UpgradeStatusRequest
                 ? s_read
@@ -102,7 +105,7 @@ internal static class CallRules
         return kind switch
         {
             RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => s_read,
-            RequestKind.Write or RequestKind.WriteFromReserve => OfCommands(batch),
+            RequestKind.Write or RequestKind.WriteFromReserve => OfCommands(batch.Span),
             _ => Privileged($"a request of kind {kind}"),
         };
     }

@@ -70,7 +70,7 @@ public sealed class CallRulesTests
     {
         Assert.Equal([1, 2, 3, 4, 5, 6, 14, 16, 17, 18, 19, 20, 24, 26], Allowed(kind =>
             CallRules.OfBatch(Group, RequestKind.Write, Batch(OperationKind.Put, (OperationKind)kind))));
-        Assert.Equal(Access.Administration, CallRules.OfBatch(Group, RequestKind.Write, [0xFF]).Access);
+        Assert.Equal(Access.Administration, CallRules.OfBatch(Group, RequestKind.Write, new byte[] { 0xFF }).Access);
     }
 
     private static IEnumerable<int> Allowed(Func<int, Need> need, Access access = Access.Data) =>

@@ -83,6 +83,7 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         await RequireDeniedAsync(echo.AsReference<IRouterGrain>().GetRoutes());
         Assert.Equal("before", (await store.ReadAsync("read-only"))?.Text);
         Assert.Equal(2, (await reader.Get<IClusterAdministration>().GetStatusAsync()).Nodes.Count);
+        Assert.NotNull(await new ActivityQuestion(0, 0, 1).AskAsync(reader.Get<KvClient>(), new("silo-0"), new(1)));
         Assert.Null(await cluster.Silos[0].Get<IGrainFactory>().GetGrain<IManagementGrain>(0).GetActivationAddress(echo));
 
         static async Task RequireDeniedAsync(Task call) =>

@@ -17,7 +17,7 @@ internal sealed class TopCommand : ShellCommand
         To a pipe, or with --json, it prints one view, or --count views.
         --limit is the number of groups: by default as many as fit on the terminal, and otherwise {DefaultLimit}.
         OPS/S counts reads and writes, as the leaders last reported them. A node's are those of the groups it leads.
-        The keys come from a sample of the last {HotKeys.Seconds} s, and only an administrator sees them.
+        The keys come from a sample of the last {HotKeys.Seconds} s.
         A conflict is an attempt to write that a failed condition or a locked key has refused.
         A transaction counts as a write of its first key.
         """;
