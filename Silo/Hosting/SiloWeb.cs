@@ -88,8 +88,11 @@ internal sealed class SiloWeb(SiloSecurity security, IEnumerable<string> hosts) 
     private GatewayCaller CallerOf(HttpContext context)
     {
         TlsHandshake? tls = context.Features.Get<TlsHandshake>();
-        bool isTrusted = (tls is not null || (security.Tls.AllowsPlain && IsOnLoopback(context)))
-            && security.Trusts(tls, isStranger: () => !IsOwnAccount(context));
+        // Whatever protects the other ports of a silo without a secret does not cover a proxy on its machine.
+        bool isTrusted = tls is not null ? security.Trusts(tls, isStranger: () => true)
+            : security.Tls.AllowsPlain && (security.Secret.Current is null || security.Tls.ChecksAccounts
+                ? IsOwnAccount(context)
+                : IsOnLoopback(context));
         return new GatewayCaller(security.Rules, address: null, tls, TokenOf(context), isTrusted);
     }
 

@@ -35,9 +35,7 @@ internal sealed class ClientSecurity : IDisposable
                 + "certificates, so that the token is sent to nobody else");
         ClusterSecret secret = _token.Value.Keys is null ? given.ReadSecret() : ClusterSecret.Missing;
         SharedKey[] secrets = [.. secret.Accepted.Select(text => SharedKey.Of(text, isSecret: true))];
-        // Only its own settings let a client send plain traffic, whatever a silo says.
-        var closing = new ClosingState(Closing.Closed, staysOpen: secret.ListsNone);
-        Tls = new ClusterTls(authority, () => _token.Value.Keys ?? secrets, closing);
+        Tls = new ClusterTls(authority, () => _token.Value.Keys ?? secrets, ClosingState.OfClient(secret.ListsNone));
         IsPlain = !Tls.HasCredentials && !token.IsSet;
         if (authority is null && given.TokenFile is null) return;
         _timer = new ReloadTimer(() =>

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Seeds;
@@ -86,7 +87,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
             using SeedStream stream = await SeedStream.OverAsync(socket, tls, isServer: true, idle.Token);
             await using CancellationTokenRegistration closing = idle.Token.Register(stream.Dispose);
             using IDisposable? tracked = links.Tls?.Callers.Add("seed", caller, tls, stream.Dispose);
-            bool isSilo = tls?.IsSilo ?? links.Tls?.IsStranger(socket.LocalEndPoint, caller) != true;
+            bool isSilo = tls is not { IsSilo: false };
             if (!isSilo) stream.MaxBodyBytes = MaxClientBodyBytes;
             bool isOurs = false;
             while (true)
@@ -94,8 +95,7 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
                 idle.CancelAfter(IdleLimit);
                 SeedMessage message = await stream.ReadAsync(idle.Token);
                 if (!isSilo && !IsForClients(message))
-                    throw new AuthenticationException(
-                        $"it acts as a silo with {tls?.Caller ?? "another account of this machine"}, but may only read");
+                    throw new AuthenticationException($"it acts as a silo with {tls!.Caller}, but may only read");
                 if (message is { Kind: SeedMessageKind.Link, Body.Length: TicketBytes } && ServeLink is { } serve)
                 {
                     idle.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -131,13 +131,16 @@ internal sealed class SeedListener(IPEndPoint endpoint, SeedNode node, SeedLinks
         if (await socket.ReceiveAsync(first, SocketFlags.Peek, cancellationToken) == 0)
             throw new EndOfStreamException();
         if (TlsHandshake.Begins(first)) return tls.Begin(tls.Clients);
-        if (tls.AllowsPlain) return null;
-        _refusals.RefusedConnection(socket.RemoteEndPoint, "seed", tls.PlainProblem);
+        if (tls.AllowsPlain && !tls.IsStranger(socket.LocalEndPoint, socket.RemoteEndPoint)) return null;
+        (string problem, string refusal) = tls.AllowsPlain
+            ? (LocalAccounts.Stranger, $"it refuses a client without a token {LocalAccounts.Advice}")
+            : (tls.PlainProblem, tls.PlainRefusal);
+        _refusals.RefusedConnection(socket.RemoteEndPoint, "seed", problem);
         await socket.SendAsync(SeedStream.Encode(
-            new SeedMessage(SeedMessageKind.Refusal, 0, Encoding.UTF8.GetBytes(tls.PlainRefusal))), cancellationToken);
+            new SeedMessage(SeedMessageKind.Refusal, 0, Encoding.UTF8.GetBytes(refusal))), cancellationToken);
         // Closing a socket with unread bytes resets the connection, which could discard the refusal.
         await socket.ReceiveAsync(new byte[MaxClientBodyBytes], cancellationToken);
-        throw new IOException(tls.PlainProblem);
+        throw new IOException(problem);
     }
 
     private static bool IsForClients(SeedMessage message) => message.Kind == SeedMessageKind.Hello

@@ -23,6 +23,15 @@ internal sealed class ClosingState(Closing first, bool staysOpen = false)
 
     public Closing Value => _value;
 
+    /// <summary>What this process tells a silo in a handshake. A client's own state says nothing about the cluster.
+    /// </summary>
+    public Closing Announced => IsOfClient ? Closing.Undecided : _value;
+
+    private bool IsOfClient { get; init; }
+
+    /// <summary>Only its own settings let a client send plain traffic, whatever a silo says.</summary>
+    public static ClosingState OfClient(bool listsNone) => new(Closing.Closed, listsNone) { IsOfClient = true };
+
     /// <summary>Follows a silo that has proven that it has the secret, or this silo's own decision.</summary>
     public void Follow(Closing other)
     {

@@ -31,7 +31,7 @@ internal sealed partial class TlsHandshake
 
     private string HostName => _keys.Count == 0 ? "" : string.Join('.', _keys.Select(key => key.Id)) + Domain;
 
-    private byte[] ProofMessage => [(byte)tls.Closing.Value, .. Key!.Proof.Span];
+    private byte[] ProofMessage => [(byte)tls.Closing.Announced, .. Key!.Proof.Span];
 
     private async ValueTask<SslServerAuthenticationOptions> ChooseAsync(string host, CancellationToken token)
     {
@@ -46,7 +46,7 @@ internal sealed partial class TlsHandshake
             _isTemporary = true;
         }
         if (Key is not null) return Presenting(Key.Certificate);
-        if (_certificates is not null) return AsServer(new());
+        if (_certificates is not null && !_isTemporary) return AsServer(new());
         _refusal = _isTemporary ? "this silo cannot read the cluster's tokens yet"
             : ids is [] ? "it uses TLS with certificates, and this silo has no TlsCert"
             : _keys.Count == 0 ? "it has a secret or an unknown token, and this silo has no secret"

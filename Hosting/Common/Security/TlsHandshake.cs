@@ -124,7 +124,8 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     {
         Key = shown is X509Certificate2 silo ? _keys.FirstOrDefault(key => key.IsOf(silo)) : null;
         if (Key is not null) return true;
-        if (_certificates is not null) return Accepts(sender, shown, chain, errors);
+        if (_certificates is not null && (_keys.Count == 0 || shown?.Subject != $"CN={NotReady}"))
+            return Accepts(sender, shown, chain, errors);
         _refusal = WhyNoKey(shown as X509Certificate2);
         return false;
     }

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Server;
 /// while a promotion would end the logins.
 /// </summary>
 internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, ISecretRollout rollout,
-    BackupSettings backups, StoreClosure closure, IServiceProvider services, ProviderRuntime runtime)
+    IServiceProvider services, ProviderRuntime runtime, BackupSettings? backups = null, StoreClosure? closure = null)
     : Job("login-keys", TimeSpan.FromSeconds(2))
 {
     /// <summary>How often the job reads the rows while nothing has changed that it can see without them.</summary>
@@ -18,7 +18,8 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
 
     private (Conditions Conditions, long Time)? _lastSuccess;
 
-    public override bool IsNeeded => secrets.Current is not null || backups.Follow is not null;
+    public override bool IsNeeded => (secrets.Current is not null || backups?.Follow is not null)
+        && services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(SiloStore));
 
     public override bool ServesApplication => false;
 
@@ -26,7 +27,7 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
     {
         services.AddSingleton(provider => new KeyRingKeeper(
             provider.GetRequiredService<ClusterSecret>(), provider.GetRequiredService<ISecretRollout>(),
-            () => provider.GetRequiredService<StoreClosure>().Reason is null
+            () => provider.GetService<StoreClosure>()?.Reason is null
                 ? provider.GetStore()
                 : provider.GetRequiredService<ServingDriver>().Client,
             token => provider.GetRequiredService<SiloStore>().Client.GetLevelAsync(token),
@@ -38,9 +39,9 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
 
     public override async Task RunAsync(CancellationToken token)
     {
-        if (closure.Reason is not null)
+        if (closure?.Reason is not null)
         {
-            if (backups.Follow is not null && await keeper.FindUnreadableAsync(token) is [_, ..] keys)
+            if (backups?.Follow is not null && await keeper.FindUnreadableAsync(token) is [_, ..] keys)
                 throw new InvalidOperationException($"A promotion would end the logins: {string.Join(". ", keys)}.");
             return;
         }

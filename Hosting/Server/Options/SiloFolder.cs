@@ -86,7 +86,8 @@ internal sealed class SiloFolder : IExposureMemory
 
     public Task RememberAsync(Exposure exposure, DateTimeOffset? closableSince)
     {
-        _exposure = exposure;
+        // A closed silo does not open while it runs, so a later call with another value has only been slow.
+        lock (_lock) _exposure = exposure = _exposure == Exposure.Closed ? Exposure.Closed : exposure;
         return _memory is { } known && (known.Exposure, known.ClosableSince) != (exposure, closableSince)
             ? RememberAsync(known.Name, memory => memory with { ClosableSince = closableSince })
             : Task.CompletedTask;

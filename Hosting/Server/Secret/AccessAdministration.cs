@@ -12,11 +12,10 @@ internal sealed class AccessAdministration(
     private const int MaxTokens = 1000;
     private const int MaxNameLength = 64;
 
-    private string Current => security.Secret.Current?.Id ?? throw new AdministrationRefusedException(
-        $"The silo has no secret. Set OrleansRaft:Secret on all silos; '{SecretSetting.Recipe}' makes one.");
+    private static AdministrationRefusedException NoSecret =>
+        new($"The silo has no secret. Set OrleansRaft:Secret on all silos; '{SecretSetting.Recipe}' makes one.");
 
-    private TokenKeeper Tokens => keeper.Tokens ?? throw new AdministrationRefusedException(
-        $"The silo with the secret {Current} has no store for tokens.");
+    private TokenKeeper Tokens => keeper.Tokens ?? throw NoSecret;
 
     public async Task AddTokenAsync(string token, string name, Access access)
     {
@@ -64,8 +63,8 @@ internal sealed class AccessAdministration(
             .. ClosingRules.FindSilosBehind(reports, current), .. await keeper.FindAbsentAsync(reports),
             .. ClosingRules.FindOldSecrets(reports, current), .. isOpen ? DescribeWait(reports) : [],
         ];
-        if (keeper.Tokens is { } tokens && await tokens.SyncAsync() is not null && tokens.SealedFor is [_, ..] ids
-            && !ids.Contains(current))
+        await Tokens.SyncAsync();
+        if (Tokens.SealedFor is [_, ..] ids && !ids.Contains(current))
             obstacles.Add($"the tokens are encrypted with the secret {ids[0]}, which this silo lacks");
         foreach (ISecretUser user in services.GetServices<ISecretUser>())
             obstacles.AddRange(await user.FindObstaclesAsync(CancellationToken.None));
@@ -74,7 +73,7 @@ internal sealed class AccessAdministration(
 
     public async Task CloseAsync()
     {
-        string current = Current;
+        string current = security.Secret.Current?.Id ?? throw NoSecret;
         if (ClosingRules.FindSilosBehind(await keeper.SurveyAsync(), current).ToArray() is [_, ..] behind)
             throw new AdministrationRefusedException($"The cluster stays open, because {string.Join(", and ", behind)}.");
         await keeper.CloseAsync();
@@ -86,6 +85,6 @@ internal sealed class AccessAdministration(
         string until = keeper.ClosesAt is { } time ? $", which is allowed until {time.UtcDateTime:s}Z" : "";
         foreach (SecretReport report in reports)
             foreach (string caller in report.PlainCallers)
-                yield return $"{caller} of {report.Silo} has neither the secret nor a token{until}";
+                yield return $"{caller} of {report.Silo} has neither the secret nor a token of 'kv token'{until}";
     }
 }

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Server;
 /// The job of a silo with a secret. It keeps the tokens up to date, learns which secrets the other silos have, and
 /// closes an open cluster when <see cref="ClosingRules"/> say so.
 /// </summary>
-internal sealed class SecretKeeper : Job, ISecretRollout
+internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan QuickPause = TimeSpan.FromSeconds(1);
 
@@ -31,21 +31,28 @@ internal sealed class SecretKeeper : Job, ISecretRollout
         (_services, _security, _time) = (services, security, time);
         _readyAt = Memory?.ClosableSince;
         _wasOpen = security.Tls.AllowsPlain;
-        if (security.Secret.Current is null || !services.GetRequiredService<IServiceProviderIsService>()
-            .IsService(typeof(SiloStore))) return;
-        Tokens = new TokenKeeper(security, () => services.GetRequiredService<SiloStore>().Client, time);
+        security.Tls.Closing.Changed += () =>
+        {
+            if (security.Tls.AllowsPlain) _wasOpen = true;
+        };
+        if (security.Secret.Current is null) return;
+        bool hasStore = services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(SiloStore));
+        Tokens = new TokenKeeper(security, hasStore ? () => services.GetRequiredService<SiloStore>().Client : null,
+            () => Peers.CollectTokensAsync(), time);
     }
 
-    /// <summary>Null without a secret, or without a store.</summary>
+    /// <summary>Null without a secret.</summary>
     public TokenKeeper? Tokens { get; }
 
     public override bool IsNeeded => _security.Secret.Current is not null;
 
     public override bool ServesApplication => false;
 
-    public bool IsEverywhere => _survey is { } survey && survey.Version == Peers.Version && !Peers.IsChanging
+    public bool IsEverywhere => _survey is { IsComplete: true } survey && survey.Version == Peers.Version && !Peers.IsChanging
         && survey.Reports.Length > 0
         && survey.Reports.All(report => report is { IsOpen: false, Secrets: [var first, ..] } && first == Current);
+
+    public bool IsOpen => _survey is not { } survey || survey.Reports.Any(report => report.IsOpen || report.Secrets is []);
 
     /// <summary>Whether the cluster still uses the formats of 0.7.0, or has not said which it uses.</summary>
     public bool MayRollBack =>
@@ -62,16 +69,23 @@ internal sealed class SecretKeeper : Job, ISecretRollout
 
     private IExposureMemory? Memory => _services.GetService<IExposureMemory>();
 
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe("OrleansRaft.Tokens", ServiceLifecycleStage.BecomeActive, _ =>
+        {
+            Tokens?.MayRead = true;
+            return Task.CompletedTask;
+        });
+
     public override async Task RunAsync(CancellationToken token)
     {
         Pause = QuickPause;
         if (_security.Tls.Closing.Value != Closing.Closed || !IsEverywhere) await DecideAsync(await SurveyAsync());
         await RememberAsync();
-        if (Tokens is null || _services.GetRequiredService<SiloNodes>().Host.Gate.WhyHeldBack is not null
-            || _services.GetRequiredService<Router>().Routes is null
+        if (_services.GetService<SiloNodes>() is { Host.Gate.WhyHeldBack: not null }
+            || _services.GetService<Router>() is { Routes: null }
             || (_readSince is { } since && _time.GetElapsedTime(since) < TokenPeriod)) return;
         bool isAlike = IsEverywhere && _survey!.Reports.All(report => report.Secrets!.SequenceEqual(Own));
-        await Tokens.SyncAsync(dropsOthers: isAlike, cancellationToken: token);
+        await Tokens!.SyncAsync(dropsOthers: isAlike, cancellationToken: token);
         _readSince = _time.GetTimestamp();
     }
 
@@ -82,7 +96,8 @@ internal sealed class SecretKeeper : Job, ISecretRollout
     {
         MembershipVersion version = Peers.Version;
         SecretReport[] reports = await Peers.SurveyAsync(_security.Tls.Closing.Value == Closing.Closed ? Own : []);
-        _survey = new Survey(version, reports);
+        // A silo that is down could come back with only the old secret.
+        _survey = new Survey(version, reports, IsComplete: Own.Length == 1 || await FindAbsentAsync(reports) is []);
         return reports;
     }
 
@@ -101,7 +116,7 @@ internal sealed class SecretKeeper : Job, ISecretRollout
         ];
     }
 
-    /// <summary>Closes this silo, and tells the others.</summary>
+    /// <summary>Closes this silo, and tells the others. Each of them stores that before it answers.</summary>
     public async Task CloseAsync()
     {
         _security.Tls.Closing.Follow(Closing.Closed);
@@ -121,12 +136,13 @@ internal sealed class SecretKeeper : Job, ISecretRollout
             _readySince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero)) await CloseAsync();
     }
 
-    private async Task RememberAsync()
+    /// <summary>Stores whether this silo is open. Durable on return.</summary>
+    public async Task RememberAsync()
     {
-        if (_wasOpen && !_security.Tls.AllowsPlain) SecretLog.Closed(_security.Logger);
-        _wasOpen = _security.Tls.AllowsPlain;
-        if (Memory is { } memory) await memory.RememberAsync(_security.Exposure, _wasOpen ? _readyAt : null);
+        bool isOpen = _security.Tls.AllowsPlain;
+        if (!isOpen && Interlocked.Exchange(ref _wasOpen, false)) SecretLog.Closed(_security.Logger);
+        if (Memory is { } memory) await memory.RememberAsync(_security.Exposure, isOpen ? _readyAt : null);
     }
 
-    private sealed record Survey(MembershipVersion Version, SecretReport[] Reports);
+    private sealed record Survey(MembershipVersion Version, SecretReport[] Reports, bool IsComplete);
 }

@@ -22,31 +22,45 @@ internal interface ISecretPeer : IGrainService
 
     [Alias("ReadTokens"), ResponseTimeout("00:00:03")]
     Task ReadTokens();
+
+    /// <returns>The tokens that the silo knows, encrypted as their row is; null if it has not read them.</returns>
+    [Alias("GetTokens"), ResponseTimeout("00:00:03")]
+    Task<byte[]?> GetTokens();
 }
 
 [Reentrant]
 internal sealed class SecretPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, IServiceProvider services)
     : GrainService(id, silo, loggers), ISecretPeer
 {
-    public Task<SecretReport> Report(string[] closedWith)
+    public async Task<SecretReport> Report(string[] closedWith)
     {
         SiloSecurity security = services.GetRequiredService<SiloSecurity>();
         string[] own = [.. security.Secret.Accepted.Select(secret => secret.Id)];
-        if (own.Intersect(closedWith).Any()) security.Tls.Closing.Follow(Closing.Closed);
+        if (own.Intersect(closedWith).Any())
+        {
+            security.Tls.Closing.Follow(Closing.Closed);
+            await services.GetRequiredService<SecretKeeper>().RememberAsync();
+        }
         Caller[] callers = security.Tls.Callers.List();
-        return Task.FromResult(new SecretReport(services.GetRequiredService<ILocalSiloDetails>().Name, own)
+        return new SecretReport(services.GetRequiredService<ILocalSiloDetails>().Name, own)
         {
             IsOpen = security.Tls.AllowsPlain,
             ListsNone = security.Secret.ListsNone,
             PlainCallers = Describe(caller => caller.IsPlain && security.Tls.AllowsPlain),
             OldCallers = Describe(caller => caller.Key is { IsSecret: true } key && key.Id != own[0]),
-        });
+        };
 
         string[] Describe(Func<Caller, bool> counts) =>
             [.. callers.Where(counts).Select(caller => $"{caller}").Distinct().Order(StringComparer.Ordinal).Take(20)];
     }
 
     public Task ReadTokens() => services.GetRequiredService<SecretKeeper>().Tokens?.SyncAsync() ?? Task.CompletedTask;
+
+    public Task<byte[]?> GetTokens()
+    {
+        SiloSecurity security = services.GetRequiredService<SiloSecurity>();
+        return Task.FromResult(security.Rules.Stored?.Seal(security.Secret.Accepted));
+    }
 }
 
 /// <summary>Calls the <see cref="SecretPeer"/> of every active silo, this one included.</summary>
@@ -66,6 +80,9 @@ internal sealed class SecretPeers(IServiceProvider services, IClusterMembershipS
 
     public Task<SecretReport[]> SurveyAsync(string[] closedWith) => Task.WhenAll(Active.Select(silo =>
         AskAsync(silo, peer => peer.Report(closedWith), isOld => new SecretReport(silo.Name, isOld ? [] : null))));
+
+    public async Task<byte[][]> CollectTokensAsync() =>
+        [.. (await Task.WhenAll(Active.Select(silo => AskAsync(silo, peer => peer.GetTokens(), _ => null)))).OfType<byte[]>()];
 
     /// <returns>The names of the silos that have not confirmed it.</returns>
     public async Task<string[]> SpreadTokensAsync() => [.. (await Task.WhenAll(Active.Select(silo =>

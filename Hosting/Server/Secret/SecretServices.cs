@@ -12,6 +12,7 @@ internal static class SecretServices
         .AddSingleton(provider =>
             new SecretKeeper(provider, provider.GetRequiredService<SiloSecurity>(), TimeProvider.System))
         .AddSingleton<Job>(provider => provider.GetRequiredService<SecretKeeper>())
+        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<SecretKeeper>())
         .AddSingleton<ISecretRollout>(provider => provider.GetRequiredService<SecretKeeper>())
         .AddSingleton<IAccessAdministration, AccessAdministration>()
         .AddJobRunner();

@@ -20,6 +20,7 @@ internal static class SecurityServices
         if (services.Any(service => service.ServiceType == typeof(SiloSecurity))) return;
         services.ReadFirst<OrleansRaftSiloSecurityOptions>(builder.Configuration);
         services.AddSingleton(Create).AddSecretKeeper();
+        KeyRingJob.AddTo(services);
         services.AddHealthChecks().AddCheck<OpenCheck>("orleans-raft-security", tags: ["security"]);
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Secret);

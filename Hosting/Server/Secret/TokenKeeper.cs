@@ -5,7 +5,10 @@ using Orleans.Raft.Seeds;
 namespace Orleans.Raft.Server;
 
 /// <summary>Keeps a silo's <see cref="AccessRules.Stored"/> and the store's row of tokens equal. Thread-safe.</summary>
-internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> store, TimeProvider time)
+/// <param name="store">Null for a silo without a store, which gets the tokens from the others.</param>
+/// <param name="collect">Returns the tables that the silos have in memory.</param>
+internal sealed class TokenKeeper(
+    SiloSecurity security, Func<IKeyValueStore>? store, Func<Task<byte[][]>> collect, TimeProvider time)
 {
     /// <summary>Anybody can name an unknown token, and must not make the silo read the row without a pause.</summary>
     private static readonly TimeSpan LookupPause = TimeSpan.FromMilliseconds(250);
@@ -18,6 +21,10 @@ internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> st
 
     private IReadOnlyList<SecretText> Secrets => security.Secret.Accepted;
 
+    /// <summary>False until the silo has joined its cluster. Before that, it must not set up its store for a caller.
+    /// </summary>
+    public bool MayRead { private get; set; }
+
     /// <summary>The ids of the secrets for which the row had a copy when this silo last saw it.</summary>
     public string[] SealedFor { get; private set; } = [];
 
@@ -27,6 +34,7 @@ internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> st
     {
         if (security.Rules.FindToken(id).Key is { } known) return known;
         if (security.Rules.Stored?.Revoked.Contains(id) == true) return null;
+        if (!MayRead) throw new TimeoutException();
         Task<bool> lookup;
         lock (_lock) lookup = _nextLookup ??= Task.Run(LookUpAsync, CancellationToken.None);
         bool isRead = await lookup.WaitAsync(LookupTimeout, time, cancellationToken);
@@ -40,11 +48,16 @@ internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> st
         CancellationToken cancellationToken = default)
     {
         string[] own = [.. Secrets.Select(secret => secret.Id)];
+        // An application could have put an older row back just before this silo's start.
+        StoredTokens told = store is not null && security.Rules.Stored is not null ? StoredTokens.Empty
+            : (await collect()).Aggregate(StoredTokens.Empty, (all, one) => all.Merge(Open(one).Table));
+        if (store is null)
+            return change is null ? Learn(told) : throw new AdministrationRefusedException("The silo has no store.");
         while (true)
         {
             VersionedValue? row = await store().ReadAsync(StoredTokens.RowKey, cancellationToken: cancellationToken);
-            (StoredTokens stored, SealedFor) = Open(row);
-            StoredTokens known = Learn(stored), wanted = change?.Invoke(known) ?? known;
+            (StoredTokens stored, SealedFor) = Open(row?.Value);
+            StoredTokens known = Learn(stored.Merge(told)), wanted = change?.Invoke(known) ?? known;
             if (StoredTokens.Empty.Covers(wanted) || (stored.Covers(wanted) && !own.Except(SealedFor).Any()
                 && !(dropsOthers && SealedFor.Except(own).Any()))) return wanted;
             TransactionResult result = await store().Transaction().RequireVersion(StoredTokens.RowKey, row?.Version ?? 0)
@@ -55,11 +68,11 @@ internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> st
         }
     }
 
-    private (StoredTokens, string[]) Open(VersionedValue? row)
+    private (StoredTokens Table, string[] Secrets) Open(ReadOnlyMemory<byte>? row)
     {
         try
         {
-            return row is { } found ? StoredTokens.Open(found.Value, Secrets) : (StoredTokens.Empty, []);
+            return row is { } found ? StoredTokens.Open(found, Secrets) : (StoredTokens.Empty, []);
         }
         // Refusing such a row would let any application keep tokens from being revoked.
         catch (InvalidDataException failure)
@@ -87,7 +100,7 @@ internal sealed class TokenKeeper(SiloSecurity security, Func<IKeyValueStore> st
             await SyncAsync();
             return true;
         }
-        catch (KeyValueException failure) when (failure.IsStoreOutage())
+        catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException or OperationCanceledException)
         {
             return false;
         }

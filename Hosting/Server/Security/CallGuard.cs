@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -38,8 +39,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <summary>Whether the silo has no access rules, so that a client may use any id.</summary>
     public bool IsOpen { get; init; }
 
-    /// <summary>Tells the application's grains from those of the store; null on a silo without a store.</summary>
-    public Func<GrainId, bool>? IsOfApplication { get; init; }
+    /// <summary>Without it, a client that may only read can call no grain.</summary>
+    public GrainClassMap? Classes { get; init; }
 
     /// <summary>Null to pass calls of any size.</summary>
     public LargeCalls? LargeCalls { get; init; }
@@ -230,7 +231,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     }
 
     private bool IsOfStore(GrainId target) =>
-        target.IsSystemTarget() || (!target.IsClient() && IsOfApplication?.Invoke(target) == false);
+        target.IsSystemTarget() || (Classes is { } classes && classes.TryGetGrainClass(target.Type, out Type? grain)
+            && CallRules.ServesReaders(grain));
 
     private static void Copy(ReadOnlySequence<byte> bytes, PipeWriter output)
     {

@@ -28,6 +28,10 @@ internal static class CallRules
             IsRead(contract, method) ? Access.Read : IsData(contract, method) ? Access.Data : Access.Administration),
         FindBatchCheck(contract, method));
 
+    /// <summary>Whether a client that may only read may activate a grain of this class.</summary>
+    public static bool ServesReaders(Type grain) => IsOfProduct(grain.Assembly) && grain.GetInterfaces()
+        .Any(contract => contract == typeof(IKvGrain) || contract == typeof(IRouterGrain) || contract == typeof(IStatesGrain));
+
     private static bool IsRead(Type contract, string method)
     {
         if (contract == typeof(IKvGrain))
@@ -36,8 +40,6 @@ internal static class CallRules
         if (contract == typeof(IRouterGrain))
             return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
                 or nameof(IRouterGrain.GetStatus);
-        // An export is reported too, and each line names the caller's token.
-        if (contract == typeof(IAuditGrain)) return method is nameof(IAuditGrain.Report);
         if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
         if (contract == typeof(IStatesGrain))
             return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Check)
@@ -57,6 +59,7 @@ internal static class CallRules
         if (contract == typeof(IStatesGrain))
             return method is nameof(IStatesGrain.Put) or nameof(IStatesGrain.TryDeleteTransactional)
                 or nameof(IStatesGrain.EraseHistory);
+        if (contract == typeof(IAuditGrain)) return method is nameof(IAuditGrain.Report);
         if (contract == typeof(IKeyRingGrain))
             return method is nameof(IKeyRingGrain.Encrypt) or nameof(IKeyRingGrain.Decrypt);
         return !contract.IsAssignableTo(typeof(ISystemTarget)) && IsOfApplication(contract);

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
@@ -96,8 +97,8 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
             _log.RefusedConnection(connection.RemoteEndPoint, Gateway,
                 $"it has {caller.Credentials}{(isStranger ? $", and {LocalAccounts.Stranger}" : "")}"
                 + (token is null ? PlainClientHint : ""));
-            await RefuseForGoodAsync(connection, $"it refuses a client with {caller.Credentials}" + (!isStranger ? ""
-                : " from another account of its machine; give the silo a secret, and the client a token from 'kv token'"));
+            await RefuseForGoodAsync(connection, $"it refuses a client with {caller.Credentials}"
+                + (isStranger ? $" {LocalAccounts.Advice}" : ""));
             return;
         }
         if (services.GetService<EarlyGateway>() is { } early && await early.WhyNotYetAsync() is { } state)
@@ -114,8 +115,9 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
         };
         await new CallGuard(caller, serializer, limits, _log)
         {
-            IsOpen = security.Rules.Everybody == Access.Administration && caller.Access == Access.Administration,
-            IsOfApplication = services.GetService<ClosedActivations>() is { } grains ? grains.IsOfApplication : null,
+            IsOpen = security.Rules.Everybody == Access.Administration && caller.Key is not { IsSecret: false }
+                && caller.Access == Access.Administration,
+            Classes = services.GetRequiredService<GrainClassMap>(),
             LargeCalls = large,
             Clients = services.GetService<GatewayClients>(),
             Serving = services.GetService<Backups.ServingDriver>(),

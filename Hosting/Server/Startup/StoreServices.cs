@@ -21,7 +21,6 @@ internal static class StoreServices
         builder.AddSecurity();
         builder.AddStoreServices().AddBackups();
         builder.Services.AddSingleton<StoreFormation>().AddSiloHealth();
-        KeyRingJob.AddTo(builder.Services);
         builder.Services.Complete<OrleansRaftOptions>((store, provider) =>
         {
             store.DiskEngine ??= RocksDbEngine.Instance;

@@ -9,6 +9,10 @@ internal static class LocalAccounts
 {
     public const string Stranger = "it belongs to another account of this machine";
 
+    /// <summary>Ends a sentence that refuses such a caller.</summary>
+    public const string Advice =
+        "from another account of its machine; give the silo a secret, and the client a token from 'kv token'";
+
     private const string Root = "0";
     private const string Established = "01";
 

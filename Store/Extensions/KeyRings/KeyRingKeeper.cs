@@ -80,9 +80,9 @@ internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollou
         await rollout.RefreshAsync();
         while (!rollout.IsEverywhere)
         {
-            // The silos that lack this silo's current secret still have its oldest one, or none at all.
-            if (runtime.Time.GetElapsedTime(began) > RolloutTimeout)
-                return secrets.Accepted is [_, .., var oldest] ? oldest : null;
+            if (rollout.IsOpen && secrets.Accepted.Count == 1) return null;
+            // The silos that lack this silo's current secret still have its oldest one.
+            if (runtime.Time.GetElapsedTime(began) > RolloutTimeout) return secrets.Accepted[^1];
             await runtime.DelayAsync(PollPeriod, token);
             await rollout.RefreshAsync();
         }

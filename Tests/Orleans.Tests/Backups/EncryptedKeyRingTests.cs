@@ -111,6 +111,8 @@ public sealed class EncryptedKeyRingTests : IAsyncLifetime
     {
         public bool IsEverywhere => true;
 
+        public bool IsOpen => false;
+
         public Task RefreshAsync() => Task.CompletedTask;
     }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
@@ -33,6 +34,8 @@ public sealed class ClosingTests : IAsyncLifetime
         await RestartAsync(0, Old);
         await WaitForObstacleAsync("silo-1 has no secret");
         await Assert.ThrowsAsync<AdministrationRefusedException>(Administration.CloseAsync);
+        await CallSiloPortAsync();
+        Assert.True(_silos[0].Get<SiloSecurity>().Tls.AllowsPlain);
         await RestartAsync(1, Old);
         await RestartAsync(2, Old);
         IHost plain = await ConnectAsync(null);
@@ -80,6 +83,33 @@ public sealed class ClosingTests : IAsyncLifetime
         await memory.RememberAsync(Exposure.Closed, closableSince: null);
         Assert.Contains("\"Exposure\":\"Closed\"", await File.ReadAllTextAsync(Path.Combine(folder, "silo.state")));
         Assert.Equal(Exposure.Closed, new SiloFolder(folder).LastExposure);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_silo_without_a_store_gets_the_tokens_from_the_others()
+    {
+        IHost first = await _hosts.StartAsync("silo-0", options => (options.Name, options.SeedPort) = ("silo-0", _seeds[0]),
+            silo => silo.UseOrleansRaft().UseOrleansRaftSecurity(security => security.Secret = Old));
+        IHost bare = await _hosts.StartAsync("bare", options =>
+                (options.Name, options.SeedPort, options.Seeds) = ("bare", 0, ReservedPorts.AsSeeds(_seeds[0])),
+            silo => silo.UseOrleansRaftClustering().UseOrleansRaftSecurity(security => security.Secret = Old));
+        string token = SecretText.MakeToken(), id = new SecretText(token).Id;
+        await first.Get<IAccessAdministration>().AddTokenAsync(token, "shop", Access.Data);
+        Assert.NotNull(await bare.Get<SiloSecurity>().Tls.FindToken(id, default));
+        await first.Get<IAccessAdministration>().RevokeTokenAsync(id);
+        await RaftTestCluster.WaitAsync("the silo has dropped the token",
+            () => bare.Get<SiloSecurity>().Rules.FindToken(id).Key is null);
+    }
+
+    /// <summary>Does what <c>kv</c> does if it is given the wrong port.</summary>
+    private async Task CallSiloPortAsync()
+    {
+        using var client = new Client.ClientSecurity(
+            Microsoft.Extensions.Options.Options.Create(new OrleansRaftClientSecurityOptions { Secret = Old }),
+            Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance);
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(_silos[0].Get<ILocalSiloDetails>().SiloAddress.Endpoint);
+        using Seeds.SeedStream stream = await Seeds.SeedStream.CallAsync(socket, client.Tls, default);
     }
 
     private Task<TimeSpan> WaitForObstacleAsync(string part) => RaftTestCluster.WaitAsync($"the status says '{part}'",

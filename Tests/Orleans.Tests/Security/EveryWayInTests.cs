@@ -32,14 +32,14 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         .. Methods("IKvGrain", "Get Scan Read ReadMany GetChanges Count"),
         .. Methods("IRouterGrain", "GetRoutes WaitForRoutes GetStatus"),
         .. Methods("IStatesGrain", "List Query Check Find FindStep FindKeyKind ListSlow History DecodeChange"),
-        "IAuditGrain.Report", "IBundleGrain.Collect",
+        "IBundleGrain.Collect",
     ];
 
     private static readonly string[] s_writes =
     [
         .. Methods("IKvGrain", "Put Delete Append CompareAndSet Batch Commit DeleteRange"),
         .. Methods("IStatesGrain", "Put TryDeleteTransactional EraseHistory"),
-        .. Methods("IKeyRingGrain", "Encrypt Decrypt"),
+        .. Methods("IKeyRingGrain", "Encrypt Decrypt"), "IAuditGrain.Report",
     ];
 
     [Theory, Trait(Tier.Name, Tier.All)]
@@ -174,7 +174,7 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, cluster.SiloPorts[0]);
         await Assert.ThrowsAsync<System.Security.Authentication.AuthenticationException>(() =>
-            SeedStream.CallAsync(socket, new ClusterTls(null, () => [forged], new(Closing.Closed)), default));
+            SeedStream.CallAsync(socket, new ClusterTls(null, () => [forged], ClosingState.OfClient(false)), default));
         await cluster.Log.WaitForAsync("silo port", "that it does not have");
     }
 
@@ -189,7 +189,7 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, port);
         using SeedStream stream =
-            await SeedStream.CallAsync(socket, new ClusterTls(null, () => keys, new(Closing.Closed)), default);
+            await SeedStream.CallAsync(socket, new ClusterTls(null, () => keys, ClosingState.OfClient(false)), default);
         foreach (SeedMessage message in messages)
         {
             await stream.SendAsync(message);

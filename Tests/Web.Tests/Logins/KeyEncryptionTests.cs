@@ -193,6 +193,8 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
 
     private sealed record Rollout(bool IsEverywhere) : ISecretRollout
     {
+        public bool IsOpen => !IsEverywhere;
+
         public Task RefreshAsync() => Task.CompletedTask;
     }
 
