@@ -26,7 +26,7 @@ internal sealed class TicketSale(SiloClient[] clients, bool usesGrain)
         try
         {
             while (clients.Count < 8) clients.Add(await SiloClient.ConnectAsync(gateways, cancellation));
-            foreach (int count in Enumerable.Repeat(new[] { 1, 8 }, runs).SelectMany(counts => counts))
+            foreach (int count in Enumerable.Repeat((int[])[1, 8], runs).SelectMany(counts => counts))
             {
                 foreach (bool usesGrain in new[] { false, true })
                     isRight &= await new TicketSale([.. clients.Take(count)], usesGrain).SellAsync(table, cancellation);

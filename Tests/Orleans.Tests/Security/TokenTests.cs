@@ -22,7 +22,7 @@ public sealed class TokenTests(ClosedCluster cluster)
         await access.AddTokenAsync(token, "visitor", Access.Data);
         IHost visitor = await cluster.ConnectAsync(token);
         await visitor.Get<IKeyValueStore>().PutAsync("visit", "1");
-        IKeyValueStore store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
+        KvClient store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
         VersionedValue before = (await store.ReadAsync(StoredTokens.RowKey))!;
 
         int refused = cluster.Log.With("does not know the token").Count();
@@ -40,7 +40,7 @@ public sealed class TokenTests(ClosedCluster cluster)
     [Fact]
     public async Task A_forged_row_admits_nobody_and_is_replaced()
     {
-        IKeyValueStore store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
+        KvClient store = cluster.Silos[0].Get<Grains.SiloStore>().Client;
         string token = SecretText.MakeToken();
         byte[] row = StoredTokens.Empty.With(StoredTokensTests.Of(token, Access.Administration))
             .Seal([new SecretText("made-up-secret-that-an-application-has-guessed")]);
@@ -61,6 +61,6 @@ public sealed class TokenTests(ClosedCluster cluster)
         Assert.False(ReservedKeyTable.IsRestored(StoredTokens.RowKey));
     }
 
-    private static async Task<StoredTokens> ReadAsync(IKeyValueStore store) =>
+    private static async Task<StoredTokens> ReadAsync(KvClient store) =>
         StoredTokens.Open((await store.ReadAsync(StoredTokens.RowKey))!.Value, s_secrets).Table;
 }
