@@ -38,6 +38,9 @@ internal sealed class BenchOptions
         DefaultValueFactory = _ => Path.Combine(Path.GetTempPath(), "orleans-raft-bench"),
     };
 
+    public Option<bool> Open { get; } =
+        new("--open") { Description = "Starts the silos without a secret, and so without TLS." };
+
     public Option<string?> Etcd { get; } =
         new("--etcd") { Description = "etcd's endpoints: host:port,host:port,... (all members)." };
 

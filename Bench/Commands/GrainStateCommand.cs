@@ -34,7 +34,8 @@ internal static class GrainStateCommand
         var command = new Command("grain-state", "Writes and activations of grains on three silos with default "
             + "settings, for each storage in turn. Silos and servers are started for it, and removed afterwards.")
         {
-            storages, sizes.Bytes, sizes.Changes, grains, callers, cold, warmUp, runs, connections, options.Data,
+            storages, sizes.Bytes, sizes.Changes, grains, callers, cold, warmUp, runs, connections,
+            options.Open, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
@@ -42,7 +43,10 @@ internal static class GrainStateCommand
             var writes = new CartLoad(chosen[0], parsed.GetValue(callers), Activates: false, Seconds: 0.2) { Grains = parsed.GetValue(grains) };
             CartLoad[] sized = sizes.LoadsOf(parsed, writes), loads = sized is not [] ? sized
                 : [writes, writes with { Callers = 1, Grains = 0, Seconds = 0.06 }, writes with { Activates = true, Seconds = 0.4 }];
-            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, parsed.GetValue(connections));
+            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, parsed.GetValue(connections))
+            {
+                IsClosed = !parsed.GetValue(options.Open),
+            };
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
             await cluster.StartAsync(chosen, sharesJson: sized is not [], token);
             if (parsed.GetValue(cold) is > 0 and var seconds)

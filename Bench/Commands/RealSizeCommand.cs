@@ -29,7 +29,7 @@ internal static class RealSizeCommand
         var command = new Command("real-size", "Writes to 100,000 grain states of 4 KB on three silos, for two minutes "
             + "with each storage, and then the restart of a killed silo.")
         {
-            storages, bytes, grains, warmUp, seconds, runs, options.Data,
+            storages, bytes, grains, warmUp, seconds, runs, options.Open, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
@@ -38,7 +38,10 @@ internal static class RealSizeCommand
             {
                 Bytes = parsed.GetValue(bytes), Grains = parsed.GetValue(grains),
             };
-            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, connections: 12);
+            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, connections: 12)
+            {
+                IsClosed = !parsed.GetValue(options.Open),
+            };
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
             await cluster.StartAsync(chosen, sharesJson: true, token);
             await GrainStateCommand.WarmUpAsync(cluster, chosen, [writes with { Grains = 0, Seconds = 1 }],

@@ -86,6 +86,8 @@ internal sealed class RivalsCommand(BenchOptions options)
         SiloClient library = await ConnectAsync(client => client.AddOrleansRaftClient());
         await AddAsync("IKvGrain with the client library", library.Grains(keys: 1));
         await comparison.AddAsync(new SiloContender(gateways, library.Silos), cancellation);
+        // Only the library can use a token.
+        if (!library.IsPlain) return;
         await AddAsync("IKvGrain with AddKvGrainFailover", (await ConnectAsync(client => client.AddKvGrainFailover())).Grains(keys: 1));
         await AddAsync("IKvGrain with 64 keys and no setup", (await ConnectAsync(_ => { })).Grains(keys: 64));
 

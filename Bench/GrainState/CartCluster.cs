@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.NetworkInformation;
+using System.Security.Cryptography;
 using System.Text.Json;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
@@ -21,8 +22,12 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
 
     private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
     private readonly List<Process> _redis = [];
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
     private ApplicationProcesses? _silos;
     private PostgresServer? _database;
+
+    /// <summary>Whether the silos get a secret, so that their traffic is encrypted.</summary>
+    public bool IsClosed { get; init; }
 
     private TimeSpan ProcessorTime =>
         _silos!.ProcessorTime + TimeSpan.FromTicks(_redis.Sum(process => process.TotalProcessorTime.Ticks));
@@ -105,12 +110,14 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     private async Task<CartRun> AskAsync(int silo, CartLoad load, CancellationToken token) =>
         JsonSerializer.Deserialize<CartRun>(await _silos!.AskAsync(silo, JsonSerializer.Serialize(load), token))!;
 
-    private static ProcessStartInfo CommandOf(CartSilo silo)
+    private ProcessStartInfo CommandOf(CartSilo silo)
     {
         ProcessStartInfo info = ChildProcess.Self(CartSilo.StepName, JsonSerializer.Serialize(silo));
         // This program has settings of its own. These are the defaults of an ASP.NET Core application, in hexadecimal.
         info.Environment.TryAdd("DOTNET_GCDynamicAdaptationMode", "1");
         info.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "46");
+        if (IsClosed) info.Environment[CartSilo.SecretVariable] = _secret;
+        else info.Environment.Remove(CartSilo.SecretVariable);
         return info;
     }
 

@@ -18,6 +18,7 @@ internal sealed record CartServers(string? Redis, string? ReplicatedRedis, strin
 internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartServers Servers)
 {
     public const string StepName = "cart-silo";
+    public const string SecretVariable = "OrleansRaft__Secret";
     public const int Count = ApplicationProcesses.Count;
 
     private const string Primary = "primary";
@@ -50,6 +51,7 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
             options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
             (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
         });
+        silo.UseOrleansRaftSecurity(options => options.Secret = Environment.GetEnvironmentVariable(SecretVariable));
         silo.AddPlacementDirector<ByKeyPlacement>(_ => new ByKeyDirector(Ports[..Count]));
         silo.UseOrleansRaftStatePlacement();
         silo.AddOrleansRaftGrainDirectory(CartGrain.StoreDirectory).AddOrleansRaftGrainStorage(nameof(CartStorage.Raft))

@@ -1,12 +1,14 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using Orleans.Raft.Client;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>An Orleans client of running silos.</summary>
+/// <summary>An Orleans client of running silos. It takes its token from <c>OrleansRaft__Token</c>.</summary>
 internal sealed class SiloClient : IAsyncDisposable
 {
     private readonly IHost _host;
@@ -15,6 +17,9 @@ internal sealed class SiloClient : IAsyncDisposable
 
     public MeasuredStore Silos => new("orleans", _host.Services.GetRequiredService<IKeyValueStore>(),
         _host.Services.GetRequiredService<IClusterAdministration>());
+
+    /// <summary>Whether the client has neither a token nor other credentials.</summary>
+    public bool IsPlain => _host.Services.GetRequiredService<ClientSecurity>().IsPlain;
 
     public IKvGrain[] Grains(int keys) =>
         [.. Enumerable.Range(0, keys).Select(key => _host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(key))];
@@ -55,6 +60,7 @@ internal sealed class SiloClient : IAsyncDisposable
     private static IHost BuildClient(string gateways, Action<IClientBuilder> setUp)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddEnvironmentVariables();
         builder.UseOrleansClient(client =>
         {
             client.UseGatewayHosts(gateways);
