@@ -51,11 +51,7 @@ internal sealed class ClusterCredentials
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         string draft = $"{path}.new";
-        using (var file = new FileStream(draft, options))
-        {
-            file.Write(Encoding.ASCII.GetBytes($"{text}\n"));
-            file.Flush(flushToDisk: true);
-        }
+        using (var file = new FileStream(draft, options)) file.Write(Encoding.ASCII.GetBytes($"{text}\n"));
         File.Move(draft, path);
     }
 }

@@ -15,6 +15,8 @@ public sealed partial class ConnectionTieTests
         Assert.All(users, file => Assert.StartsWith(folder, Path.GetFullPath(file)));
     }
 
-    [GeneratedRegex(@"AspNetCore\.Connections|Orleans\.(Connections|Networking)|(Silo|Client|Socket)ConnectionOptions")]
+    // The features of a web server's own connections are no tie to Orleans.
+    [GeneratedRegex(@"AspNetCore\.Connections(?!\.Features)|Orleans\.(Connections|Networking)"
+        + "|(Silo|Client|Socket)ConnectionOptions")]
     private static partial Regex RemovedInOrleans11();
 }

@@ -78,7 +78,7 @@ public sealed class ShapeTests
         foreach (Type message in messages)
         {
             bool hasApplicationsArrays = message.Name.StartsWith("Kv", StringComparison.Ordinal)
-                && message != typeof(KvWriteResult);
+                && message != typeof(KvWriteResult) && message != typeof(KvCounterResult);
             Assert.True(message.GetCustomAttribute<ImmutableAttribute>() is null == hasApplicationsArrays,
                 $"{message}");
         }

@@ -194,8 +194,9 @@ public abstract partial class ShellContract
         {
             var keys = new List<ReadOnlyMemory<byte>>();
             var options = new ScanOptions(family);
-            await foreach (KeyValueEntry entry in Host.Store.ScanAsync(default, default, options)) keys.Add(entry.Key);
-            await Task.WhenAll(keys.Select(key => Host.Store.DeleteAsync(key, family)));
+            IKeyValueStore store = Host.Store.ForProviders();
+            await foreach (KeyValueEntry entry in store.ScanAsync(default, default, options)) keys.Add(entry.Key);
+            await Task.WhenAll(keys.Select(key => store.DeleteAsync(key, family)));
         }
     }
 }

@@ -74,7 +74,8 @@ public sealed class ApplicationChoicesTests : IAsyncLifetime
         using IHost silo = new HostBuilder().UseOrleans(builder => builder.UseLocalhostClustering()).Build();
         Type[] ours = [.. typeof(SiloNodes).Assembly.GetTypes().Where(type => type.IsAssignableTo(typeof(Grain)))];
         GrainType[] types = [.. ours.Select(silo.Get<GrainTypeResolver>().GetGrainType)];
-        Assert.Equal(ClashingTypes.Names.Values.Order(), types.Select(type => type.ToString()).Order());
+        Assert.Equal(ClashingTypes.Names.Values.Append("raftaccess").Order(),
+            types.Select(type => type.ToString()).Order());
         foreach ((Type grain, GrainType type) in ours.Zip(types))
         {
             var properties = new Dictionary<string, string>();

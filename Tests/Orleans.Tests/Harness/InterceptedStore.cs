@@ -6,7 +6,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>
 /// A real store, with hooks that let a test fail individual calls or run other work just before them.
 /// </summary>
-internal sealed class InterceptedStore(IKeyValueStore store) : FakeStore(store)
+internal sealed class InterceptedStore(IKeyValueStore store) : FakeStore(store.ForProviders())
 {
     private int _calls;
 

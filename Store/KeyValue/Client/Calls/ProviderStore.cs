@@ -1,13 +1,18 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>Gives providers and operators' tools the access to reserved keys that applications lack.</summary>
 internal static class ProviderAccess
 {
+    /// <summary>One store has one wrapper, so that its users can share what they keep for each store.</summary>
+    private static readonly ConditionalWeakTable<IKeyValueStore, ProviderStore> s_wrappers = [];
+
     public static IKeyValueStore ForProviders(this IKeyValueStore store) => store switch
     {
         KvClient client => client.ForProviders(),
         ProviderStore => store,
-        _ => new ProviderStore(store),
+        _ => s_wrappers.GetValue(store, own => new ProviderStore(own)),
     };
 }
 
