@@ -65,6 +65,11 @@ internal static class KvTool
                 + $"{WaysOf(request)} ({security?.Problem ?? failure.Message}). {advice}");
             return BadStart;
         }
+        return await RunShellAsync(host, request, cancellationToken);
+    }
+
+    private static async Task<int> RunShellAsync(IHost host, KvRequest request, CancellationToken cancellationToken)
+    {
         var session = new ShellSession(host.Services.GetRequiredService<IKeyValueStore>(),
             host.Services.GetRequiredService<IClusterAdministration>(), faults: null, nodes: null, new ShellOptions())
         {

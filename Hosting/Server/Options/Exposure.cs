@@ -18,7 +18,7 @@ internal enum Exposure
     Closed,
 }
 
-/// <summary>Keeps a silo's <see cref="Server.Exposure"/> from one run to the next. Thread-safe.</summary>
+/// <summary>Keeps a silo's <see cref="Exposure"/> from one run to the next. Thread-safe.</summary>
 internal interface IExposureMemory
 {
     /// <summary>That of the last run; null if there was none.</summary>
