@@ -34,6 +34,7 @@ internal sealed class MovedStates(string provider, IServiceProvider services)
     public async Task RequireNoneAsync(
         StateRecord state, string call, Predicate<ReadOnlyMemory<byte>> mayBeSuchState, CancellationToken token)
     {
+        if (services.GetService<ISiloVerdict>() is { } silo) await silo.RequireAcceptedAsync(token);
         SiloStates states = services.GetRequiredService<SiloStates>();
         foreach ((string storage, bool hasMove) in _storages ??= await FindProtectedAsync(states, token))
         {

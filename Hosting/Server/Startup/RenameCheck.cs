@@ -15,22 +15,30 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
     private readonly Lock _lock = new();
     private Task<string?>? _refusal;
 
-    /// <summary>Searches once. Call it only when the store answers.</summary>
+    /// <summary>Searches until one search has a result. Call it only when the store answers.</summary>
     /// <returns>Null if the silo may serve.</returns>
+    /// <exception cref="KeyValueException">There is evidence, which the store cannot confirm yet.</exception>
     public Task<string?> FindRefusalAsync(CancellationToken token)
     {
         // The first caller may be a grain, whose scheduler and token must not serve the others.
-        lock (_lock) return (_refusal ??= Task.Run(CheckAsync, CancellationToken.None)).WaitAsync(token);
+        lock (_lock)
+        {
+            if (_refusal is null or { IsFaulted: true } or { IsCanceled: true })
+                _refusal = Task.Run(CheckAsync, CancellationToken.None);
+            return _refusal.WaitAsync(token);
+        }
     }
 
     private async Task<string?> CheckAsync()
     {
         string service = services.GetCluster().ServiceId;
         IKeyValueStore store = services.GetStore();
+        bool hasEvidence = false;
         try
         {
             // Stale reads need no majority. What they find is confirmed before it refuses the silo.
-            if (!await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync()) return null;
+            hasEvidence = await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync();
+            if (!hasEvidence) return null;
             List<(Evidence Evidence, byte[] Key)> waived = [];
             await foreach ((Evidence evidence, string left) in
                 new RenameSearch(services, Consistency.Linearizable).FindAsync())
@@ -49,7 +57,7 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
                 LogWaived(logger, evidence.Finding, evidence.Waiver);
             }
         }
-        catch (KeyValueException failure)
+        catch (KeyValueException failure) when (!hasEvidence)
         {
             // One group that is down must not keep the silo from serving the others.
             LogNotChecked(logger, service, failure.Message);

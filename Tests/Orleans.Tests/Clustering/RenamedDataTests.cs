@@ -1,6 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -63,6 +68,21 @@ public sealed class RenamedDataTests : IAsyncLifetime
             silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);
     }
 
+    [Fact]
+    public Task Evidence_that_the_store_cannot_confirm_fails_the_check_until_it_can() => DeployAsync(
+        silo => silo.AddOrleansRaftGrainStorage("Old"), work: async silo =>
+        {
+            await silo.Services.GetRequiredKeyedService<IGrainStorage>("Old")
+                .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+            var outage = new Outage(silo);
+            var check = new RenameCheck(outage, NullLogger<RenameCheck>.Instance);
+            await Assert.ThrowsAsync<UnavailableException>(() => check.FindRefusalAsync(default));
+
+            outage.HasEnded = true;
+
+            Assert.Contains("some under 'Old'", await check.FindRefusalAsync(default));
+        });
+
     private async Task DeployAsync(
         Action<ISiloBuilder> build, string? beginEmpty = null, Func<IHost, Task>? work = null)
     {
@@ -75,4 +95,19 @@ public sealed class RenamedDataTests : IAsyncLifetime
 
     private async Task<string> RefusalAsync(Action<ISiloBuilder> build, string? beginEmpty = null) =>
         (await Assert.ThrowsAsync<OrleansConfigurationException>(() => DeployAsync(build, beginEmpty))).Message;
+
+    /// <summary>A silo's services, with a store that answers only stale scans.</summary>
+    private sealed class Outage(IHost silo) : FakeStore(silo.Store()), IServiceProvider
+    {
+        public bool HasEnded { get; set; }
+
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(IKeyValueStore) ? this : silo.Services.GetService(serviceType);
+
+        public override IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+            ScanOptions options = default, CancellationToken cancellationToken = default) =>
+            HasEnded || options.Consistency == Consistency.Stale
+                ? Inner.ScanAsync(start, end, options, cancellationToken)
+                : throw new UnavailableException("no majority");
+    }
 }
