@@ -1,4 +1,6 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Providers;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -61,7 +63,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
         }
     }
 
-    /// <summary>Finds an empty provider beside a missing one that has rows of this silo's grain classes.</summary>
+    /// <summary>Finds an empty provider beside a missing one that has rows which this silo looks for.</summary>
     private async IAsyncEnumerable<(Evidence, string)> FindByGrainAsync(
         (string Prefix, string Folder, string Data) kind)
     {
@@ -73,8 +75,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
         {
             foreach (string[] parts in stored.Where(parts => !own.Contains(NameOf(parts))))
             {
-                if (parts is [_, _, var type, ..] && ProviderKeys.BytesOf(type) is [_, ..] bytes
-                    && DeclaredState.FindClass(new GrainType(bytes), services) is not null)
+                if (FindProviderOf(kind.Prefix, parts) is { } provider && kind.Prefix + provider == empty)
                     yield return (Evidence.OtherProvider(empty, NameOf(parts), kind.Data), parts[0]);
             }
         }
@@ -82,10 +83,32 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
         string NameOf(string[] parts) => kind.Prefix + TextOf(parts[0]);
     }
 
+    /// <summary>The provider in which this build looks for a row; null if it has no such state or journal.</summary>
+    private string? FindProviderOf(string prefix, string[] parts)
+    {
+        if (parts is not [_, _, var type, _, var name, ..] || ProviderKeys.BytesOf(type) is not [_, ..] bytes)
+            return null;
+        if (prefix == ElsewhereRow.Transactions)
+        {
+            return DeclaredState.FindOf(new GrainType(bytes), services)
+                .FirstOrDefault(state => IsTransactional(state) && ProviderKeys.Part(state.Name) == name)?.Provider;
+        }
+        return DeclaredState.FindClass(new GrainType(bytes), services) is { } grain && IsJournaled(grain)
+            ? grain.GetCustomAttribute<LogConsistencyProviderAttribute>()?.ProviderName
+                ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+            : null;
+    }
+
+    /// <summary>The class is named by text, because a silo may lack its package.</summary>
+    private static bool IsJournaled(Type? grain) => grain is not null
+        && (grain is { Namespace: "Orleans.EventSourcing", Name: "JournaledGrain`2" } || IsJournaled(grain.BaseType));
+
+    private static bool IsTransactional(DeclaredState state) => state.StateClass.IsGenericType
+        && state.StateClass.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>);
+
     /// <summary>Orleans chooses the storage of subscriptions itself, and transactions may have a provider.</summary>
     private bool IsInGrainStorage(DeclaredState state) => !OtherProviders.IsOfOrleans(state.GrainClass)
-        && !(state.StateClass.IsGenericType
-            && state.StateClass.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>)
+        && !(IsTransactional(state)
             && services.GetServices<OwnUnmovableProvider>().Contains(new(ElsewhereRow.Transactions + state.Provider)));
 
     /// <summary>Only the confirming search tells states from the rows that lie beside them.</summary>

@@ -61,11 +61,28 @@ public sealed class RenamedDataTests : IAsyncLifetime
         await DeployAsync(Transactional("Default"),
             work: silo => silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("a").Add(1));
         await DeployAsync(Transactional("Default") + Transactional("Added"));
+        // This stands for a build whose grain names the provider 'Old'.
+        await DeployAsync(Transactional("Default"), work: async silo =>
+        {
+            KeyValueEntry row = await silo.Store().ScanAsync(KeysOf(silo, "Default").All).SingleAsync();
+            await silo.Store().DeleteAsync(row.Key);
+            await silo.Store().PutAsync(KeysOf(silo, "Old").Of(AccountOf(silo), "balance").AsMemory(), row.Value);
+        });
 
-        Assert.Contains("add 'transactional:New'", await RefusalAsync(Transactional("New")));
+        Assert.Contains("add 'transactional:Default'", await RefusalAsync(Transactional("Default")));
+    }
 
-        static Action<ISiloBuilder> Transactional(string name) =>
-            silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);
+    [Theory]
+    [InlineData(false, "balance")]
+    [InlineData(true, "bonus")]
+    public async Task A_rollback_from_a_build_that_gave_a_grain_a_state_in_a_new_provider_starts(
+        bool isAccount, string state)
+    {
+        await DeployAsync(Transactional("Default") + Transactional("ledger"), work: silo => silo.Store().PutAsync(
+            KeysOf(silo, "ledger").Of(isAccount ? AccountOf(silo) : silo.Draft().GetGrainId(), state), "1"u8.ToArray()));
+
+        await DeployAsync(Transactional("Default"), work: async silo =>
+            Assert.Equal(1, await silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("a").Add(1)));
     }
 
     [Fact]
@@ -82,6 +99,14 @@ public sealed class RenamedDataTests : IAsyncLifetime
 
             Assert.Contains("some under 'Old'", await check.FindRefusalAsync(default));
         });
+
+    private static Action<ISiloBuilder> Transactional(string name) =>
+        silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);
+
+    private static GrainKeys KeysOf(IHost silo, string provider) =>
+        new("transactional", silo.Services.GetCluster().ServiceId, provider);
+
+    private static GrainId AccountOf(IHost silo) => silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("a").GetGrainId();
 
     private async Task DeployAsync(
         Action<ISiloBuilder> build, string? beginEmpty = null, Func<IHost, Task>? work = null)
