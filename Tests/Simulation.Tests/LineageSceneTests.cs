@@ -11,7 +11,7 @@ public sealed class LineageSceneTests
     private static readonly BackupSettings Scheduled =
         new("", TimeSpan.FromHours(1), new(null, 100), null, RestoreFrom: "", null)
         {
-            BeginEmpty = [Evidence.AnyStore],
+            BeginEmpty = [Evidence.EmptySourceWaiver],
         };
     private static readonly BackupSettings Usual =
         Scheduled with { Continuous = new(TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), TimeSpan.FromDays(7)) };

@@ -131,8 +131,8 @@ public sealed class OrleansRaftSiloOptions
     public string? Follow { get; set; }
 
     /// <summary>What may begin empty although the silo has evidence of other data, separated by commas. The refusal
-    /// names the word to add, such as <c>store</c> or a grain storage's name. Default: none, so such a silo refuses to
-    /// serve.</summary>
+    /// names the word to add, such as <c>empty-source</c> or a grain storage's name. Default: none, so such a silo
+    /// refuses to serve.</summary>
     public string? BeginEmpty { get; set; }
 
     /// <summary>Whether <see cref="DataDirectory"/> has been set.</summary>

@@ -49,7 +49,7 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
                 + "on this silo to finish the restore, or begin with empty data directories",
             { HasEnded: false } => "the store waits for its restore; set RestoreFrom on this silo too, or start it again after "
                 + "the restore. To give the restore up and begin empty, set it to an empty folder on all silos, and "
-                + "BeginEmpty to 'store'",
+                + "BeginEmpty to 'empty-source'",
             _ => null,
         };
 

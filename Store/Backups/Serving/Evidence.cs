@@ -9,35 +9,38 @@ namespace Orleans.Raft.Backups;
 /// <param name="Waiver">The word in the setting <c>BeginEmpty</c> that lets the silo serve anyway.</param>
 internal sealed record Evidence(string Finding, string Remedy, string Waiver)
 {
-    /// <summary>The waiver for evidence that names no particular data.</summary>
-    public const string AnyStore = "store";
+    // Each finding has its own waiver, so a forgotten one hides no other.
+    public const string RelativeDirectoryWaiver = "relative-directory";
+    public const string NoVolumeWaiver = "no-volume";
+    public const string EmptySourceWaiver = "empty-source";
+    public const string UnreadableDestinationWaiver = "unreadable-destination";
 
     /// <param name="setting">The setting that names the directory.</param>
     public static Evidence DefaultDirectory(string path, string setting) => new(
         $"The store in {path} is new, and that folder depends on the working directory",
-        $"Set {setting} to the folder that has this silo's data, or that will keep it", AnyStore);
+        $"Set {setting} to the folder that has this silo's data, or that will keep it", RelativeDirectoryWaiver);
 
     public static Evidence NoVolume(string path) => new(
         $"The store in {path} is new, and is on no mounted volume, so it would be lost with this container",
-        "Mount a volume there", AnyStore);
+        "Mount a volume there", NoVolumeWaiver);
 
     public static Evidence EmptySource(string place) => new(
         $"The store is new, and '{place}' holds no backup to restore",
-        "Mount the backups' volume, or correct OrleansRaft:RestoreFrom", AnyStore);
+        "Mount the backups' volume, or correct OrleansRaft:RestoreFrom", EmptySourceWaiver);
 
     public static Evidence UnreadableDestination(string place, string reason) => new(
         $"The store is new, and '{place}', which may hold its backups, cannot be read ({reason.TrimEnd('.')})",
-        "Repair that, or correct OrleansRaft:Backup:To", AnyStore);
+        "Repair that, or correct OrleansRaft:Backup:To", UnreadableDestinationWaiver);
 
     public static Evidence Backups(string place, Guid[] stores) => new(
         $"The store is new, but '{place}' holds the backups of an earlier one",
         "To get that data back, set OrleansRaft:RestoreFrom to that destination on all silos. If it is another "
-        + "cluster's, give this one another Backup:To", WaiverOf(stores));
+        + "cluster's, give this one another Backup:To", WaiverOf("backups", stores));
 
     public static Evidence LaterBackups(string backup, string place, Guid[] stores) => new(
         $"'{backup}' was restored before, and '{place}' holds the backups that were taken after that",
         "To restore the latest data, remove OrleansRaft:RestoreAt, and set RestoreFrom to that destination",
-        WaiverOf(stores));
+        WaiverOf("later-backups", stores));
 
     public static Evidence OtherService(string own, IEnumerable<string> others) => new(
         $"The store has no grain state or reminder of this silo's service id '{own}', but it has some of "
@@ -50,6 +53,6 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
         "If you have renamed the provider, give it its earlier name again", own);
 
     /// <summary>The word changes with each further store, so a forgotten setting does not hide the next loss.</summary>
-    private static string WaiverOf(Guid[] stores) =>
-        $"{AnyStore}-{stores.Aggregate(0, (all, store) => all ^ BitConverter.ToInt32(store.ToByteArray())):x8}";
+    private static string WaiverOf(string finding, Guid[] stores) =>
+        $"{finding}-{stores.Aggregate(0, (all, store) => all ^ BitConverter.ToInt32(store.ToByteArray())):x8}";
 }

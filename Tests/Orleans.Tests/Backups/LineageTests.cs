@@ -128,7 +128,7 @@ public sealed class LineageTests : IAsyncLifetime
 
     private Task<IHost> StartScheduledAsync(string folder) => _silos.StartAsync(folder, options =>
         (options.RestoreFrom, options.Backup.To, options.Backup.Every, options.BeginEmpty) =
-            (Place, Place, TimeSpan.FromSeconds(1), Evidence.AnyStore));
+            (Place, Place, TimeSpan.FromSeconds(1), Evidence.EmptySourceWaiver));
 
     private async Task<string> RefusalAsync(string folder) =>
         (await Assert.ThrowsAnyAsync<Exception>(() => StartScheduledAsync(folder))).Message;

@@ -262,7 +262,7 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
     private Task<IHost> StartAsync(string folder, string place, string? key = null) =>
         _silos.StartAsync(folder, options =>
         (options.RestoreFrom, options.Backup.To, options.Backup.KeyFile, options.Backup.Every, options.BeginEmpty) =
-            (place, place, key, TimeSpan.FromSeconds(1), Evidence.AnyStore));
+            (place, place, key, TimeSpan.FromSeconds(1), Evidence.EmptySourceWaiver));
 
     private Task<IHost> StartOfThreeAsync(int number, string? source) => _silos.StartAsync($"s{number}", options =>
         (options.Name, options.SeedPort, options.Seeds, options.RestoreFrom) =

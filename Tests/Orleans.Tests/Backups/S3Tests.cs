@@ -227,5 +227,5 @@ public sealed class S3Tests
     private static Task<IHost> StartAsync(ApplicationSilos silos, string place, string keep = "7d") =>
         silos.StartAsync("first", options =>
             (options.Backup.To, options.Backup.Every, options.Backup.Keep, options.BeginEmpty) =
-                (place, TimeSpan.FromSeconds(1), keep, Evidence.AnyStore));
+                (place, TimeSpan.FromSeconds(1), keep, Evidence.UnreadableDestinationWaiver));
 }

@@ -25,7 +25,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
     {
         await DeployAsync(Service("one"), work: silo => silo.Draft().Type("saved"));
         Assert.Contains("add 'service:two'", await RefusalAsync(Service("two")));
-        Assert.Contains("add 'service:two'", await RefusalAsync(Service("two"), beginEmpty: "store"));
+        Assert.Contains("add 'service:two'", await RefusalAsync(Service("two"), beginEmpty: "service:one"));
 
         await DeployAsync(Service("two"), beginEmpty: "service:two");
 

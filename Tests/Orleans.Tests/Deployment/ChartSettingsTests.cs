@@ -34,7 +34,7 @@ public sealed class ChartSettingsTests : IDisposable
         ("copies", [1, 3, 5]), ("application.enabled", [true, false]), ("application.otherSilos", [0, 1]),
         ("page.enabled", [true, false]), ("zones.fromPodLabel", [true]), ("tokens.data", [true, false]),
         ("tls.optionalClientCert", [true, false]), ("tls.siloName", ["silo", "a.b", "a..b", "7", new string('a', 65)]),
-        ("tls.source", ["", "none", "generated", "cert-manager"]), ("beginEmpty", ["store"]),
+        ("tls.source", ["", "none", "generated", "cert-manager"]), ("beginEmpty", ["empty-source"]),
         ("fullnameOverride", ["y", "null", "a-", new string('a', 52), new string('a', 53)]),
         ("clusterDomain", ["cluster.local.", "Corp.Example", "a b", ".local", "a,b", "a:1", "-a"]),
         ("backup.continuous", [true, false]), ("backup.keySecretName", ["key", "none"]), ("backup.every", s_times),

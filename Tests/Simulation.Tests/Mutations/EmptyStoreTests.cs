@@ -48,7 +48,7 @@ public sealed class EmptyStoreTests
     public void A_waiver_for_some_backups_does_not_hide_the_next_loss()
     {
         WriteAndLose(Start(s_continuous));
-        Region region = Start(s_continuous with { BeginEmpty = [Evidence.AnyStore] });
+        Region region = Start(s_continuous with { BeginEmpty = [Evidence.EmptySourceWaiver] });
         BackupSettings waived = s_continuous with { BeginEmpty = [WaiverOf(region)] };
         WriteAndLose(Restart(region, waived));
 
@@ -68,11 +68,19 @@ public sealed class EmptyStoreTests
     }
 
     [Fact]
+    public void A_forgotten_waiver_of_another_finding_does_not_hide_an_unmounted_source()
+    {
+        string[] others =
+            [Evidence.RelativeDirectoryWaiver, Evidence.NoVolumeWaiver, Evidence.UnreadableDestinationWaiver];
+        Assert.Contains("holds no backup to restore", RefusalOf(Start(s_restoring with { BeginEmpty = others })));
+    }
+
+    [Fact]
     public void A_waived_source_does_not_waive_the_backups_in_the_destination()
     {
         WriteAndLose(Start(s_continuous));
         Assert.Contains("holds the backups of an earlier one",
-            RefusalOf(Start(s_continuous with { RestoreFrom = "other/", BeginEmpty = [Evidence.AnyStore] })));
+            RefusalOf(Start(s_continuous with { RestoreFrom = "other/", BeginEmpty = [Evidence.EmptySourceWaiver] })));
     }
 
     [Fact]
@@ -120,7 +128,7 @@ public sealed class EmptyStoreTests
         for (int start = 0; start < 2; start++)
             Assert.Contains("no mounted volume", RefusalOf(Restart(region, settings, s_noVolume)));
 
-        Assert.Null(RefusalOf(Restart(region, settings with { BeginEmpty = [Evidence.AnyStore] }, s_noVolume)));
+        Assert.Null(RefusalOf(Restart(region, settings with { BeginEmpty = [s_noVolume.Waiver] }, s_noVolume)));
     }
 
     [Fact]
