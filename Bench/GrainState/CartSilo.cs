@@ -47,7 +47,8 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
     {
         silo.UseOrleansRaftClustering(options =>
         {
-            (options.Name, options.DataDirectory) = ($"silo-{Number}", Path.Combine(Directory, $"silo-{Number}"));
+            (options.Name, options.DataDirectory) =
+                ($"silo-{Number}", Path.GetFullPath(Path.Combine(Directory, $"silo-{Number}")));
             options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
             (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
         });

@@ -26,7 +26,7 @@ public static class OrleansRaftWebHostExtensions
             {
                 (int silo, int gateway) = resources.AllocateConsecutivePortPairs(2);
                 (options.SiloPort, options.SeedPort, options.GatewayPort) = (silo, silo + 1, gateway);
-                options.DataDirectory = dataDirectory ?? resources.Root;
+                options.DataDirectory = Path.GetFullPath(dataDirectory ?? resources.Root);
                 options.StoresData = true;
                 (options.RestoreFrom, options.RestoreAt, options.Follow) = (null, null, null);
                 (options.Backup.To, options.Backup.Continuous, options.Backup.KeyFile) = (null, false, null);

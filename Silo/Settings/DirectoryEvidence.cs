@@ -22,7 +22,7 @@ internal static class DirectoryEvidence
         if (mountPoints is not null && !IsOnVolume(path, mountPoints)) return Evidence.NoVolume(path);
         return settings.HasDirectory || settings.Own.Clustering == ProgramOptions.Development
             ? null
-            : Evidence.DefaultDirectory(path, "--data");
+            : Evidence.RelativeDirectory(path, "--data");
     }
 
     private static bool IsOnVolume(string path, IEnumerable<string> mountPoints)

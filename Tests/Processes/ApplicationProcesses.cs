@@ -67,7 +67,7 @@ public sealed class ApplicationProcesses(string folder, TimeSpan deadline, Func<
         ProcessStartInfo start = commandOf(silo);
         start.WorkingDirectory = folder;
         start.Environment["OrleansRaft__Name"] = $"silo-{silo}";
-        start.Environment["OrleansRaft__DataDirectory"] = Path.Combine(folder, $"silo-{silo}");
+        start.Environment["OrleansRaft__DataDirectory"] = Path.GetFullPath(Path.Combine(folder, $"silo-{silo}"));
         start.Environment["OrleansRaft__Seeds"] = Seeds;
         start.Environment["OrleansRaft__SeedPort"] = $"{SeedPorts[silo]}";
         start.Environment["OrleansRaft__SiloPort"] = $"{SiloPorts[silo]}";

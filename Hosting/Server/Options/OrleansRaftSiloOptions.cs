@@ -22,12 +22,8 @@ public sealed class OrleansRaftSiloOptions
     public string? Seeds { get; set; }
 
     /// <summary>Where this silo keeps its name and its replicas. Each silo needs its own. Default:
-    /// <c>./data</c>, in which a new cluster begins only in the environment Development.</summary>
-    public string DataDirectory
-    {
-        get;
-        set => (field, HasDataDirectory) = (value, true);
-    } = "./data";
+    /// <c>./data</c>. A new cluster begins in a relative path only in the environment Development.</summary>
+    public string DataDirectory { get; set; } = "./data";
 
     /// <summary>The silo's name, unique in its cluster. It is kept in the data directory and cannot change once the
     /// directory holds a store. Default: Orleans' <c>SiloName</c> if that is set, or else the host name.</summary>
@@ -134,9 +130,6 @@ public sealed class OrleansRaftSiloOptions
     /// names the word to add, such as <c>empty-source</c> or a grain storage's name. Default: none, so such a silo
     /// refuses to serve.</summary>
     public string? BeginEmpty { get; set; }
-
-    /// <summary>Whether <see cref="DataDirectory"/> has been set.</summary>
-    internal bool HasDataDirectory { get; private set; }
 
     // Only the configuration sets these. Code sets the same in OrleansRaftOptions.
     internal int? Groups { get; set; }

@@ -17,6 +17,10 @@ internal sealed record SiloMemory(int Version, string Name, string? LastRun = nu
 
     /// <inheritdoc cref="IExposureMemory.ClosableSince"/>
     public DateTimeOffset? ClosableSince { get; init; }
+
+    /// <summary>Whether the store has formed, but this silo has not served it yet. 0.7.0 served every store.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsUnserved { get; init; }
 }
 
 /// <summary>A silo's data directory: the file <c>silo.state</c>, and the folders <c>seed</c> and <c>store</c>.</summary>
@@ -72,6 +76,8 @@ internal sealed class SiloFolder : IExposureMemory
     public string StoreDirectory => Path.Combine(_path, "store");
 
     public bool HasStore => _memory is { HasStore: true };
+
+    public bool HasServed => _memory is { HasStore: true, IsUnserved: false };
 
     public SiloAddress? LastRun => _memory?.LastRun is { } run ? SiloAddress.FromParsableString(run) : null;
 

@@ -48,10 +48,11 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
 
     /// <remarks>The Silo program has other settings for its directory, and registers what it has found.</remarks>
     public Evidence? DirectoryEvidence => services.GetService<Evidence>()
-        ?? (Formation is null || services.GetOptions<OrleansRaftSiloOptions>().HasDataDirectory
+        ?? (Formation is null || Path.IsPathRooted(services.GetOptions<OrleansRaftSiloOptions>().DataDirectory)
+            || services.GetRequiredService<SiloFolder>().HasServed
             || services.GetService<IHostEnvironment>()?.IsDevelopment() == true
             ? null
-            : Evidence.DefaultDirectory(
+            : Evidence.RelativeDirectory(
                 services.GetRequiredService<SiloFolder>().StoreDirectory, "OrleansRaft:DataDirectory"));
 
     /// <summary>Null unless the store is in an application's data directory.</summary>
@@ -192,6 +193,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
 
     private async Task StartApplicationAsync(CancellationToken token)
     {
+        if (Formation is { } formation) await formation.RememberServedAsync();
         if (Driver.State.WasStandby) HeldGrainCalls.LetPass();
         await ResumeAsync(ServiceLifecycleStage.Last, token);
         _hasRunSteps = true;

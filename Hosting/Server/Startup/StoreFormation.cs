@@ -57,6 +57,11 @@ internal sealed class StoreFormation(IOptions<OrleansRaftSiloOptions> options, S
         await folder.RememberAsync(silo.Name);
     }
 
-    public Task RememberFormedAsync() =>
-        folder.HasStore ? Task.CompletedTask : folder.RememberAsync(silo.Name, memory => memory with { HasStore = true });
+    public Task RememberFormedAsync() => folder.HasStore
+        ? Task.CompletedTask
+        : folder.RememberAsync(silo.Name, memory => memory with { HasStore = true, IsUnserved = true });
+
+    public Task RememberServedAsync() => folder is { HasStore: true, HasServed: false }
+        ? folder.RememberAsync(silo.Name, memory => memory with { IsUnserved = false })
+        : Task.CompletedTask;
 }

@@ -16,9 +16,10 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     public const string UnreadableDestinationWaiver = "unreadable-destination";
 
     /// <param name="setting">The setting that names the directory.</param>
-    public static Evidence DefaultDirectory(string path, string setting) => new(
+    public static Evidence RelativeDirectory(string path, string setting) => new(
         $"The store in {path} is new, and that folder depends on the working directory",
-        $"Set {setting} to the folder that has this silo's data, or that will keep it", RelativeDirectoryWaiver);
+        $"Set {setting} to the absolute path of the folder that has this silo's data, or that will keep it",
+        RelativeDirectoryWaiver);
 
     public static Evidence NoVolume(string path) => new(
         $"The store in {path} is new, and is on no mounted volume, so it would be lost with this container",

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
 using Orleans.Raft.Testing;
 
@@ -77,6 +79,31 @@ public sealed class NewDirectoryTests : IDisposable
             LifeLine.Tie(start);
             return ProgramProcess.Start(start);
         }
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task An_application_uses_a_relative_directory_only_once_it_has_served_there_even_without_a_write()
+    {
+        await using var silos = new ApplicationSilos();
+        string relative = Path.GetRelativePath(".", silos.DirectoryOf("a"));
+        for (int start = 0; start < 2; start++)
+        {
+            IOException refusal = await Assert.ThrowsAsync<IOException>(() => StartAsync(relative));
+            Assert.Contains("add 'relative-directory'", refusal.Message);
+        }
+
+        await silos.StopAsync(await StartAsync(silos.DirectoryOf("a")));
+
+        Assert.True((await StartAsync(relative)).Get<SiloFolder>().HasServed);
+
+        Task<IHost> StartAsync(string directory) => silos.StartAsync("a", options => options.DataDirectory = directory);
+    }
+
+    [Fact]
+    public void A_directory_of_an_earlier_release_has_served()
+    {
+        File.WriteAllText(Path.Combine(_directory, "silo.state"), """{"Version":1,"Name":"old","HasStore":true}""");
+        Assert.True(new SiloFolder(_directory).HasServed);
     }
 
     private static SiloSettings Read(string[] settings) => SiloSettings.Read(new ConfigurationBuilder()
