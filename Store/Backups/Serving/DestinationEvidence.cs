@@ -32,14 +32,20 @@ internal sealed class DestinationEvidence(KvClient client, OwnFolder folder)
     }
 
     /// <summary>For a restore: finds the stores that have begun with this backup, and have their own.</summary>
-    public async Task<Evidence?> FindLaterBackupsAsync(BackupFile backup, CancellationToken token)
+    /// <param name="timed">The source, if a time has chosen the backup; else null.</param>
+    public async Task<Evidence?> FindLaterBackupsAsync(BackupFile backup, BackupSource? timed, CancellationToken token)
     {
         List<Guid> heirs = [];
         try
         {
             PlaceListing listing = await PlaceListing.ReadAsync(folder.Place, token);
             foreach ((Guid store, PlacedFile last) in await FindLastFilesAsync(listing, token))
-                if (await ReadSourceAsync(last, token) == backup.Head.Id) heirs.Add(store);
+            {
+                if (await ReadSourceAsync(last, token) is not { } began) continue;
+                if (began == backup.Head.Id
+                    || (timed is not null && await StandsInAsync(backup.Head, store, began, timed, token)))
+                    heirs.Add(store);
+            }
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException
             && !backup.Path.StartsWith(Address, StringComparison.Ordinal))
@@ -48,6 +54,28 @@ internal sealed class DestinationEvidence(KvClient client, OwnFolder folder)
             return null;
         }
         return heirs is [] ? null : Evidence.LaterBackups(backup.Path, Address, [.. heirs]);
+    }
+
+    /// <summary>
+    /// Whether the chosen cut stands in for a later one of the same store, with which the heir began. Once that cut is
+    /// merged away, the same time chooses an earlier one. While it exists, a person has chosen an earlier time.
+    /// </summary>
+    private async Task<bool> StandsInAsync(
+        BackupHead chosen, Guid heir, Guid began, BackupSource source, CancellationToken token)
+    {
+        if (chosen.Store is not { } store || !(LogFile.PositionIn(began) > chosen.Log?.Position)) return false;
+        var lineage = new LineageFiles(folder.Place, heir);
+        await lineage.PollAsync(token);
+        if (lineage.Record.Origin?.Ancestors.Contains(store) != true) return false;
+        try
+        {
+            await source.OpenAsync(began, token);
+            return false;
+        }
+        catch (BackupException)
+        {
+            return true;
+        }
     }
 
     private async Task<Guid?> ReadSourceAsync(PlacedFile file, CancellationToken token)

@@ -37,10 +37,11 @@ internal sealed partial class ServingDriver
     }
 
     /// <param name="backup">Null if the source is empty.</param>
-    private async Task<bool> AcceptsRestoreAsync(BackupFile? backup, CancellationToken token) => backup is null
-        ? Accepts(Evidence.EmptySource(settings.RestoreFrom!)) && await AcceptsDestinationAsync(token)
-        : settings.To is null
-            || Accepts(await new DestinationEvidence(client, Folder).FindLaterBackupsAsync(backup, token));
+    private async Task<bool> AcceptsRestoreAsync(BackupFile? backup, BackupSource source, CancellationToken token) =>
+        backup is null
+            ? Accepts(Evidence.EmptySource(settings.RestoreFrom!)) && await AcceptsDestinationAsync(token)
+            : settings.To is null || Accepts(await new DestinationEvidence(client, Folder)
+                .FindLaterBackupsAsync(backup, settings.RestoreAt is null ? null : source, token));
 
     private async Task<bool> AcceptsDestinationAsync(CancellationToken token) =>
         settings.To is null || Accepts(await new DestinationEvidence(client, Folder).FindBackupsAsync(token));

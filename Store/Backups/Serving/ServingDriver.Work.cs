@@ -186,7 +186,7 @@ internal sealed partial class ServingDriver
 
         async Task<bool> TryBeginAsync(BackupFile? backup)
         {
-            if (!await AcceptsRestoreAsync(backup, token)) return false;
+            if (!await AcceptsRestoreAsync(backup, source, token)) return false;
             IBackupPlace? place = settings.To is null ? null : Folder.Place;
             var claim = new RestoreClaim(client, place, source, settings.RestoreAt, host.Seeds, settings.Faults);
             return backup is null || await claim.TryClaimAsync(backup, token);

@@ -116,6 +116,25 @@ public sealed class EmptyStoreTests
         Assert.Equal(early, Start(timed with { BeginEmpty = [waiver] }).ReadKeys());
     }
 
+    [Fact]
+    public void A_forgotten_time_is_noticed_after_its_cut_was_merged_away()
+    {
+        LogSettings log = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(2), TimeSpan.FromDays(7))
+        {
+            Merged = (4, 16),
+        };
+        Region first = Write(Start(s_continuous with { To = "first/", Continuous = log }));
+        BackupSettings timed =
+            s_continuous with { RestoreFrom = "first/", RestoreAt = _world.Root.Time.GetUtcNow(), To = "second/" };
+        Write(first);
+        WriteAndLose(Start(timed, "west"));
+        for (int write = 0; write < 30; write++) Write(first);
+        first.Crash();
+        Assert.Empty(Start(timed with { To = null }, "north").ReadKeys());
+
+        Assert.Contains("remove OrleansRaft:RestoreAt", RefusalOf(Start(timed, "west")));
+    }
+
     [Theory]
     [InlineData(null, null)]
     [InlineData("", null)]
