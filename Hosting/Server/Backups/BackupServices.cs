@@ -14,7 +14,6 @@ internal static class BackupServices
         IServiceCollection services = silo.Services;
         DeferringLifecycle.AddTo(silo);
         HeldGrainCalls.AddTo(services);
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, KeepAllWarning>();
         services.AddSingleton(provider => SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>()));
         services.AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ServingDriver>(provider,

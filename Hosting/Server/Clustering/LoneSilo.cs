@@ -14,6 +14,9 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
         + "read the environment. Build the host with Host.CreateApplicationBuilder, or call "
         + "ConfigureAppConfiguration(configuration => configuration.AddEnvironmentVariables()) before UseOrleans.";
 
+    private const string OwnStore = "This silo already has a store. If it has run alone, no other silo has that data: "
+        + "back it up first, or remove the variable to keep running alone.";
+
     /// <summary>Tests replace the environment.</summary>
     public Func<string, string?> ReadVariable { private get; init; } = Environment.GetEnvironmentVariable;
 
@@ -25,8 +28,7 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
         if (string.IsNullOrEmpty(ReadVariable(Variable) ?? ReadVariable($"{Variable}__0"))
             || configuration?.GetSection("OrleansRaft:Seeds").Exists() == true)
             LogAlone(logger, folder.StoreDirectory);
-        // A silo that has served alone keeps serving its data.
-        else if (folder.HasStore) LogUnread(logger, folder.StoreDirectory, Unread);
+        else if (folder.HasStore) throw new OrleansConfigurationException($"{Unread} {OwnStore}");
         else throw new OrleansConfigurationException($"{Unread} Without seeds, this silo would form a store alone.");
     }
 
@@ -37,7 +39,4 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
     [LoggerMessage(664, LogLevel.Warning, "OrleansRaft:Instance is {Instance}, so this silo begins a new store in {Directory}, "
         + "without the data of any other instance. To use the first instance's data, stop it and leave out the setting.")]
     private static partial void LogNewInstance(ILogger logger, int instance, string directory);
-
-    [LoggerMessage(505, LogLevel.Warning, "This silo runs alone, with its own store in {Directory}. {Reason}")]
-    private static partial void LogUnread(ILogger logger, string directory, string reason);
 }

@@ -38,7 +38,8 @@ internal static class BackupOptionsReader
         backup.Every = Parse(Every, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.Every;
         backup.Continuous = Parse<bool>(Continuous, text => bool.TryParse(text, out bool isOn) ? isOn : null, "true or false") ?? backup.Continuous;
         backup.ShipEvery = Parse(ShipEvery, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.ShipEvery;
-        backup.KeepAll = Parse(KeepAll, BackupTimes.ParseSpan, BackupTimes.SpanRule) ?? backup.KeepAll;
+        backup.KeepAll = Parse(KeepAll, text => BackupTimes.ParseRetention(text)?.Age, BackupTimes.UnitRule)
+            ?? backup.KeepAll;
         options.Follow = Text(Follow);
         options.RestoreAt = MomentText.Parse(Text(RestoreAt) ?? "", DateTimeOffset.UtcNow, out string momentRule, isSetting: true);
         if (options.RestoreAt is null && Text(RestoreAt) is { } moment)

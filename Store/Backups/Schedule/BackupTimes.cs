@@ -8,6 +8,7 @@ namespace Orleans.Raft.Backups;
 internal static class BackupTimes
 {
     public const string SpanRule = "a time from 1 second to 10 years, such as 30s, 5m, 12h, 7d or 00:05:00";
+    public const string UnitRule = "a time with a unit, from 1 second to 10 years, such as 12h or 7d";
     public const string RetentionRule = $"a number of backups, or {SpanRule}";
 
     public static bool IsInRange(TimeSpan span) => span >= TimeSpan.FromSeconds(1) && span <= TimeSpan.FromDays(3653);

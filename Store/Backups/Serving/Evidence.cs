@@ -43,6 +43,10 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
         "To restore the latest data, remove OrleansRaft:RestoreAt, and set RestoreFrom to that destination",
         WaiverOf("later-backups", stores));
 
+    public static Evidence UnreadableRestore(string reason) => new(
+        $"The store may be half restored, because its restore record cannot be read ({reason.TrimEnd('.')})",
+        "Start the version that wrote it, or restore into empty data directories", "unreadable-restore");
+
     public static Evidence OtherService(string own, IEnumerable<string> others) => new(
         $"The store has no grain state or reminder of this silo's service id '{own}', but it has some of "
         + $"'{string.Join("', '", others)}'",

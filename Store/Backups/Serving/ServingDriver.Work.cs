@@ -145,7 +145,7 @@ internal sealed partial class ServingDriver
         }
         catch (BackupException unreadable)
         {
-            LogRestoreUnknown(logger, unreadable.Message);
+            if (!Accepts(Evidence.UnreadableRestore(unreadable.Message))) return false;
         }
         if (!await AcceptsEmptyStoreAsync(hadLeaders, token)) return false;
         agreement.Vouch(restore.EndVersion);
@@ -284,9 +284,6 @@ internal sealed partial class ServingDriver
 
     [LoggerMessage(341, LogLevel.Warning, "The store was new, and now has the {Rows} rows of {Path} ({Backup}).")]
     private static partial void LogRestored(ILogger logger, long rows, string path, string backup);
-
-    [LoggerMessage(343, LogLevel.Warning, "This silo starts without checking for an unfinished restore: {Reason}")]
-    private static partial void LogRestoreUnknown(ILogger logger, string reason);
 
     [LoggerMessage(348, LogLevel.Warning, "The store has been written to before, so RestoreFrom restores nothing.")]
     private static partial void LogServed(ILogger logger);

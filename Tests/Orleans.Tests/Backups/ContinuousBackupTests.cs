@@ -106,6 +106,7 @@ public sealed class ContinuousBackupTests : IAsyncLifetime
     [InlineData("Backup:Continuous=true Backup:To=b Backup:Keep=5", "Backup:Keep is '5'; it must be a time with a unit")]
     [InlineData("Backup:ShipEvery=often", "Backup:ShipEvery is 'often'; it must be a time")]
     [InlineData("Backup:KeepAll=0s", "Backup:KeepAll is '0s'; it must be a time")]
+    [InlineData("Backup:KeepAll=7", "Backup:KeepAll is '7'; it must be a time with a unit")]
     [InlineData("Follow=b RestoreFrom=b", "RestoreFrom must be left out with Follow")]
     [InlineData("Follow=ftp://b", "Follow: the destination of backups must be")]
     [InlineData("Backup:To=azure://b?region=west", "Backup:To: the destination of backups must be")]

@@ -91,6 +91,19 @@ public sealed class SharedSettingsTests
         Lone("a,b,c", "Seeds=a,b,c").Check();
     }
 
+    [Fact]
+    public async Task A_silo_with_a_store_whose_host_does_not_read_the_seeds_is_refused_too()
+    {
+        await using var silos = new ApplicationSilos();
+        var folder = new SiloFolder(silos.DirectoryOf("a"));
+        await folder.RememberAsync("a", memory => memory with { HasStore = true });
+        var lone = new LoneSilo(Options.Create(new OrleansRaftSiloOptions()), folder, NullLogger<LoneSilo>.Instance)
+        {
+            ReadVariable = _ => "a,b,c",
+        };
+        Assert.Contains("remove the variable", Assert.Throws<OrleansConfigurationException>(lone.Check).Message);
+    }
+
     private static string Describe(OrleansRaftOptions store) => string.Join(' ', store.Zone, store.Engine, store.Groups,
         store.SplitKeys?.Count, store.StopWithin, store.KeepFormats, store.Replica, store.LogSegmentBytes,
         store.Controller, store.StoresData);

@@ -151,6 +151,21 @@ public sealed class EmptyStoreTests
     }
 
     [Fact]
+    public void An_unreadable_restore_record_refuses_the_start_until_it_is_waived()
+    {
+        BackupSettings settings = s_scheduled with { To = null };
+        Region region = Start(settings);
+        region.Cluster.Run(async () =>
+        {
+            await region.Cluster.CreateClient().PutAsync(BackupRecords.Restore.Key.ToArray(), "?"u8.ToArray());
+            return true;
+        });
+
+        Assert.Contains("may be half restored", RefusalOf(Restart(region, settings)));
+        Assert.True(Restart(region, settings with { BeginEmpty = [WaiverOf(region)] }).Serves);
+    }
+
+    [Fact]
     public void A_silo_joins_a_serving_cluster_even_if_nobody_has_written_to_it()
     {
         WriteAndLose(Start(s_continuous));
