@@ -109,6 +109,8 @@ public sealed class ConfigurationTests : ILoggerProvider, ILogger
             $"OrleansRaft:SeedPort={port}", $"OrleansRaft:SiloPort={port + 1}", $"OrleansRaft:GatewayPort={port + 2}");
         Assert.Contains("service id 'two', but it has some of",
             (await Assert.ThrowsAsync<OrleansConfigurationException>(() => guest.StartAsync())).Message);
+        // The refused guest leaves the cluster when it is disposed of, and needs the seed for that.
+        await ((IAsyncDisposable)guest).DisposeAsync();
         await silo.StopAsync();
     }
 
