@@ -63,7 +63,7 @@ internal static class CounterDemo
             string name = $"silo-{urls.Count}";
             urls[name] = $"http://127.0.0.1:{Ports.FreePort()}";
             _ = stage.Start(name, "Counter", "--urls", urls[name], $"--OrleansRaft:Seeds={seeds}", $"--OrleansRaft:Name={name}",
-                $"--OrleansRaft:DataDirectory={name}", $"--OrleansRaft:SeedPort={port}",
+                $"--OrleansRaft:DataDirectory={stage.PathOf(name)}", $"--OrleansRaft:SeedPort={port}",
                 $"--OrleansRaft:SiloPort={Ports.FreePort()}", $"--OrleansRaft:GatewayPort={Ports.FreePort()}");
         }
         return urls;

@@ -17,6 +17,8 @@ internal sealed class Stage(CancellationToken interruption) : IDisposable
 
     public string LastLines => string.Join('\n', _lines);
 
+    public string PathOf(string name) => Path.Combine(_folder, name);
+
     /// <returns>Completes when the program prints that it is ready.</returns>
     public Task Start(string name, string project, params string[] arguments)
     {
