@@ -78,8 +78,11 @@ public sealed class RenamedDataTests : IAsyncLifetime
     public async Task A_rollback_from_a_build_that_gave_a_grain_a_state_in_a_new_provider_starts(
         bool isAccount, string state)
     {
-        await DeployAsync(Transactional("Default") + Transactional("ledger"), work: silo => silo.Store().PutAsync(
-            KeysOf(silo, "ledger").Of(isAccount ? AccountOf(silo) : silo.Draft().GetGrainId(), state), "1"u8.ToArray()));
+        await DeployAsync(Transactional("Default") + Transactional("ledger"), work: silo =>
+        {
+            GrainId grain = isAccount ? AccountOf(silo) : silo.Draft().GetGrainId();
+            return silo.Store().PutAsync(KeysOf(silo, "ledger").Of(grain, state).AsMemory(), "1"u8.ToArray());
+        });
 
         await DeployAsync(Transactional("Default"), work: async silo =>
             Assert.Equal(1, await silo.Get<IGrainFactory>().GetGrain<IAccountGrain>("a").Add(1)));

@@ -44,7 +44,8 @@ internal sealed partial class LineageRun(int seed, FaultPoints faults = default,
     /// <returns>The first violation; null if there is none.</returns>
     public string? Run()
     {
-        Add(Usual with { BeginEmpty = [Evidence.EmptySourceWaiver, Evidence.UnreadableDestinationWaiver] }, "east").Start();
+        string[] waivers = [Evidence.EmptySourceWaiver, Evidence.UnreadableDestinationWaiver];
+        Add(Usual with { BeginEmpty = waivers }, "east").Start();
         if (IsScheduled) Tell("scheduled", _regions[0]);
         Settle();
         Func<bool>[] events = [Restore, Restore, Follow, Follow, Promote, Promote, Clone, Stop, Lose, Return, Return, Remount, Choose];
