@@ -127,12 +127,17 @@ public sealed class EmptyStoreTests
         BackupSettings timed =
             s_continuous with { RestoreFrom = "first/", RestoreAt = _world.Root.Time.GetUtcNow(), To = "second/" };
         Write(first);
-        WriteAndLose(Start(timed, "west"));
+        Region restored = Start(timed, "west");
+        Guid began = SourceOf(restored);
+        WriteAndLose(restored);
         for (int write = 0; write < 30; write++) Write(first);
         first.Crash();
-        Assert.Empty(Start(timed with { To = null }, "north").ReadKeys());
+        Assert.NotEqual(began, SourceOf(Start(timed with { To = null }, "north")));
 
         Assert.Contains("remove OrleansRaft:RestoreAt", RefusalOf(Start(timed, "west")));
+
+        static Guid SourceOf(Region region) =>
+            region.Cluster.Run(() => BackupRecords.Restore.ReadAsync(region.Client, default)).Record!.Backup!.Value;
     }
 
     [Theory]
