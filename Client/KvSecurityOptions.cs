@@ -47,10 +47,12 @@ internal sealed class KvSecurityOptions
             // An option such as --token-file also overrides a secret that is set directly in the environment.
             if (key.EndsWith("File", StringComparison.Ordinal)) yield return new($"OrleansRaft:{key[..^4]}", null);
             if (key != "SecretFile") continue;
-            foreach (string other in (string[])["OrleansRaftSecret", "OrleansRaftSecretFile"]) yield return new(other, null);
+            foreach (string other in (string[])["OrleansRaftSecret", "OrleansRaftSecretFile"])
+                yield return new(other, null);
             // A token would take the place of the secret.
             if (parsed.GetValue(_options["TokenFile"]) is not null) continue;
-            foreach (string other in (string[])["OrleansRaft:Token", "OrleansRaft:TokenFile"]) yield return new(other, null);
+            foreach (string other in (string[])["OrleansRaft:Token", "OrleansRaft:TokenFile"])
+                yield return new(other, null);
         }
     }
 }

@@ -21,7 +21,8 @@ internal sealed class AccessGrain(AuditLog audit, GatewayClients clients, IAcces
         Administration.AddTokenAsync(Encoding.ASCII.GetString(token), name, (Access)role);
 
     public async Task<(string Id, string Name, byte Access, DateTimeOffset Made)[]> ListTokens() =>
-        [.. (await Administration.ListTokensAsync()).Select(token => (token.Id, token.Name, (byte)token.Access, token.Made))];
+        [.. (await Administration.ListTokensAsync()).Select(token =>
+            (token.Id, token.Name, (byte)token.Access, token.Made))];
 
     public Task<string[]> RevokeToken(string id) => Administration.RevokeTokenAsync(id);
 

@@ -68,8 +68,10 @@ internal sealed class ProtectionReport(
         if (protection is not null) return;
         IConfigurationSection[] given = configuration is null ? [] :
         [
-            .. configuration.GetSection("OrleansRaft").GetChildren().Where(key => SiloProtection.IsSecurityKey(key.Key)),
-            .. configuration.GetChildren().Where(key => key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
+            .. configuration.GetSection("OrleansRaft").GetChildren().Where(key =>
+                SiloProtection.IsSecurityKey(key.Key)),
+            .. configuration.GetChildren().Where(key =>
+                key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
         ];
         if (given.FirstOrDefault(setting => !IsNone(setting)) is { } ignored)
             throw new OrleansConfigurationException(

@@ -13,7 +13,9 @@ using Refusal = Orleans.Raft.Web.Refusal;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>Serves the dashboard and the API with the certificates and the access rules of the silo's gateway.</summary>
+/// <summary>
+/// Serves the dashboard and the API with the certificates and the access rules of the silo's gateway.
+/// </summary>
 internal sealed class SiloWeb(SiloSecurity security, IEnumerable<string> hosts) : Gate
 {
     private readonly SecurityLog _log = new(security.Logger);

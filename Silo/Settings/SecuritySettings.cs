@@ -5,8 +5,9 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;
 
-/// <summary>The options for the secret, TLS and access. The silo reads them from its configuration, as any application's silo
-/// does.</summary>
+/// <summary>
+/// The options for the secret, TLS and access. The silo reads them from its configuration, as any application does.
+/// </summary>
 internal static class SecuritySettings
 {
     public static IReadOnlyList<Setting> All { get; } =

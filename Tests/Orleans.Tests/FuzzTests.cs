@@ -211,7 +211,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         public override void Check(byte[] input, Reading reading)
         {
-            if (reading.IsAccepted && !StoredTokens.Open(s_row, s_secrets).Table.Covers(StoredTokens.Open(input, s_secrets).Table))
+            if (reading.IsAccepted
+                && !StoredTokens.Open(s_row, s_secrets).Table.Covers(StoredTokens.Open(input, s_secrets).Table))
                 throw new FindingException("a changed row has added or revoked a token");
         }
 
@@ -223,7 +224,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
         public override string Name => "secret";
 
         public override byte[] Generate(FuzzRandom random) => Encoding.UTF8.GetBytes(string.Join(random.Of(",", "\r\n"),
-            Enumerable.Range(0, 1 + random.Below(3)).Select(_ => random.Of("none", ClosedCluster.Secret, new('x', 32)))));
+            Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
+                random.Of("none", ClosedCluster.Secret, new('x', 32)))));
 
         public override Reading Read(byte[] input)
         {

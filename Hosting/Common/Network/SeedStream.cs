@@ -67,7 +67,8 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     /// <exception cref="SeedRefusedException">The two ends have no credentials in common.</exception>
     public static async Task<SeedStream> CallAsync(Socket socket, ClusterTls? tls, CancellationToken cancellationToken)
     {
-        TlsHandshake? handshake = tls is not null && await tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, cancellationToken)
+        TlsHandshake? handshake =
+            tls is not null && await tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, cancellationToken)
             ? tls.Begin(TlsPeer.Silo)
             : null;
         try

@@ -10,7 +10,8 @@ internal sealed class AuthorityTls
     private readonly LogThrottle _warnings = new(TimeProvider.System, TimeSpan.FromHours(1), startsOpen: true);
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
-    /// <param name="servesOnlyHttp">Whether the certificate is only shown to browsers, so that no root is needed.</param>
+    /// <param name="servesOnlyHttp">Whether the certificate is only shown to browsers, so that no root is
+    /// needed.</param>
     public AuthorityTls(OrleansRaftTlsOptions options, bool isSilo, bool servesOnlyHttp = false)
     {
         var roots = SettingSource.OfFile(nameof(options.TlsCa), options.TlsCa);

@@ -56,11 +56,13 @@ public abstract class OrleansRaftTlsOptions
     {
         IConfigurationSection section = configuration.GetSection(Section);
         ReadSection(section);
-        (string? text, string? file) = (configuration[Section + nameof(Secret)], configuration[Section + nameof(SecretFile)]);
+        (string? text, string? file) =
+            (configuration[Section + nameof(Secret)], configuration[Section + nameof(SecretFile)]);
         HasSecretInSection = (Secret ?? SecretFile) is not null;
         if (!HasSecretInSection) (Secret, SecretFile) = (text, file);
         else if ((text ?? file) is not null)
-            throw new SecuritySettingException(nameof(Secret), $"and {Section}Secret are both set; set only one of them");
+            throw new SecuritySettingException(nameof(Secret),
+                $"and {Section}Secret are both set; set only one of them");
     }
 
     private protected virtual void ReadSection(IConfigurationSection section)

@@ -36,8 +36,8 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     /// <summary>Why the handshake failed, if it did.</summary>
     private string Problem => _refusal ?? (_certificates is not null
         ? "the TLS handshake failed; check that both ends use TLS and trust each other's certificates"
-        : "the TLS handshake failed. The other end may be stopping or overloaded, or run 0.7.0, which has no secret. To "
-            + "close an open cluster, see docs/operate/security.md");
+        : "the TLS handshake failed. The other end may be stopping or overloaded, or run 0.7.0, which has no secret. "
+            + "To close an open cluster, see docs/operate/security.md");
 
     public string Caller => Key is { } key ? key.IsSecret ? "the secret" : $"the token {key.Id}"
         : Peer is { } peer ? CertificateNames.Describe(peer) : "no certificate";

@@ -12,7 +12,9 @@ namespace Orleans.Raft.Server;
 /// <param name="HasStore">Whether the silo has been a node of a formed store. Then it never forms a new one.</param>
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false)
 {
-    /// <summary>Null if 0.7.0 wrote the file. It drops this member, so a cluster is open again after a rollback.</summary>
+    /// <summary>
+    /// Null if 0.7.0 wrote the file. It drops this member, so a cluster is open again after a rollback.
+    /// </summary>
     public Exposure? Exposure { get; init; }
 
     /// <inheritdoc cref="IExposureMemory.ClosableSince"/>

@@ -21,8 +21,10 @@ internal sealed class AccessAdministration(
     {
         if (!SecretText.IsToken(token))
             throw new AdministrationRefusedException("That is not a token that 'kv token' has made.");
-        if (name.Length is 0 or > MaxNameLength || name.Any(letter => char.IsControl(letter) || char.IsWhiteSpace(letter)))
-            throw new AdministrationRefusedException($"A token's name has 1 to {MaxNameLength} characters, and no spaces.");
+        if (name.Length is 0 or > MaxNameLength
+            || name.Any(letter => char.IsControl(letter) || char.IsWhiteSpace(letter)))
+            throw new AdministrationRefusedException(
+                $"A token's name has 1 to {MaxNameLength} characters, and no spaces.");
         if (access is not (Access.Read or Access.Data or Access.Administration))
             throw new AdministrationRefusedException("This silo does not know that role.");
         var key = SharedKey.Of(new SecretText(token), isSecret: false);
@@ -75,7 +77,8 @@ internal sealed class AccessAdministration(
     {
         string current = security.Secret.Current?.Id ?? throw NoSecret;
         if (ClosingRules.FindSilosBehind(await keeper.SurveyAsync(), current).ToArray() is [_, ..] behind)
-            throw new AdministrationRefusedException($"The cluster stays open, because {string.Join(", and ", behind)}.");
+            throw new AdministrationRefusedException(
+                $"The cluster stays open, because {string.Join(", and ", behind)}.");
         await keeper.CloseAsync();
     }
 

@@ -14,7 +14,9 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 {
     private static readonly TimeSpan QuickPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Silos announce changes of tokens to each other. A silo that has missed one is this late at most.</summary>
+    /// <summary>
+    /// Silos announce changes of tokens to each other. A silo that has missed one is this late at most.
+    /// </summary>
     private static readonly TimeSpan TokenPeriod = TimeSpan.FromSeconds(10);
 
     private readonly IServiceProvider _services;
@@ -48,17 +50,19 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 
     public override bool ServesApplication => false;
 
-    public bool IsEverywhere => _survey is { IsComplete: true } survey && survey.Version == Peers.Version && !Peers.IsChanging
+    public bool IsEverywhere =>
+        _survey is { IsComplete: true } survey && survey.Version == Peers.Version && !Peers.IsChanging
         && survey.Reports.Length > 0
         && survey.Reports.All(report => report is { IsOpen: false, Secrets: [var first, ..] } && first == Current);
 
-    public bool IsOpen => _survey is not { } survey || survey.Reports.Any(report => report.IsOpen || report.Secrets is []);
+    public bool IsOpen =>
+        _survey is not { } survey || survey.Reports.Any(report => report.IsOpen || report.Secrets is []);
 
     /// <summary>Whether the cluster still uses the formats of 0.7.0, or has not said which it uses.</summary>
     public bool MayRollBack =>
         _services.GetService<Router>() is { } router && !(router.Routes?.Ranges.Level >= FeatureLevel.Release080);
 
-    /// <summary>When plain clients stop to keep the cluster open; null if something else does.</summary>
+    /// <summary>When plain clients stop keeping the cluster open; null if something else does.</summary>
     public DateTimeOffset? ClosesAt => _readyAt + ClosingRules.Grace;
 
     private string Current => _security.Secret.Current!.Id;

@@ -81,7 +81,8 @@ internal sealed class SecretPeers(IServiceProvider services, IClusterMembershipS
         AskAsync(silo, peer => peer.Report(closedWith), isOld => new SecretReport(silo.Name, isOld ? [] : null))));
 
     public async Task<byte[][]> CollectTokensAsync() =>
-        [.. (await Task.WhenAll(Active.Select(silo => AskAsync(silo, peer => peer.GetTokens(), _ => null)))).OfType<byte[]>()];
+        [.. (await Task.WhenAll(Active.Select(silo => AskAsync(silo, peer => peer.GetTokens(), _ => null))))
+            .OfType<byte[]>()];
 
     /// <returns>The names of the silos that have not confirmed it.</returns>
     public async Task<string[]> SpreadTokensAsync() => [.. (await Task.WhenAll(Active.Select(silo =>

@@ -43,7 +43,8 @@ internal static class SecurityServices
         if (address is not null && (options.Secret ?? options.SecretFile) is null && !options.UsesTls)
             throw SiloProtection.RefuseOpen(address, isUpgrade ? "OrleansRaftSecret" : "OrleansRaft__Secret");
         if (isUpgrade && options.HasSecretInSection)
-            throw new OrleansConfigurationException("This silo is being upgraded from 0.7.0, which does not know the setting "
+            throw new OrleansConfigurationException(
+                "This silo is being upgraded from 0.7.0, which does not know the setting "
                 + "OrleansRaft:Secret, so a rollback could not start. Name the setting OrleansRaftSecret, or "
                 + "OrleansRaftSecretFile. 0.7.0 ignores those.");
         var security = new SiloSecurity(options,
@@ -62,6 +63,7 @@ internal static class SecurityServices
     {
         public Task<HealthCheckResult> CheckHealthAsync(
             HealthCheckContext context, CancellationToken cancellationToken = default) =>
-            Task.FromResult(security.WhyOpen is { } why ? HealthCheckResult.Degraded(why) : HealthCheckResult.Healthy());
+            Task.FromResult(
+                security.WhyOpen is { } why ? HealthCheckResult.Degraded(why) : HealthCheckResult.Healthy());
     }
 }

@@ -60,7 +60,8 @@ internal sealed class TokenKeeper(
             StoredTokens known = Learn(stored.Merge(told)), wanted = change?.Invoke(known) ?? known;
             if (StoredTokens.Empty.Covers(wanted) || (stored.Covers(wanted) && !own.Except(SealedFor).Any()
                 && !(dropsOthers && SealedFor.Except(own).Any()))) return wanted;
-            TransactionResult result = await store().Transaction().RequireVersion(StoredTokens.RowKey, row?.Version ?? 0)
+            TransactionResult result =
+                await store().Transaction().RequireVersion(StoredTokens.RowKey, row?.Version ?? 0)
                 .Put(StoredTokens.RowKey, wanted.Seal(Secrets)).UseReserve().CommitAsync(cancellationToken);
             if (result.Conflict is not null) continue;
             SealedFor = own;
@@ -100,7 +101,8 @@ internal sealed class TokenKeeper(
             await SyncAsync();
             return true;
         }
-        catch (Exception failure) when (failure is KeyValueException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception failure)
+            when (failure is KeyValueException or ObjectDisposedException or OperationCanceledException)
         {
             return false;
         }

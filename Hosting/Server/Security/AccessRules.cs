@@ -32,7 +32,8 @@ internal sealed class AccessRules
         Everybody = data.IsSet || _dataNames.IsSet ? Access.None
             : hasAdministrators ? Access.Data : Access.Administration;
         if ((_adminNames.IsSet || _dataNames.IsSet) && !hasAuthority)
-            throw new SecuritySettingException(_adminNames.IsSet ? nameof(options.AdminNames) : nameof(options.DataNames),
+            throw new SecuritySettingException(
+                _adminNames.IsSet ? nameof(options.AdminNames) : nameof(options.DataNames),
                 "needs TLS; set TlsCert and TlsCa");
         if (Everybody == Access.None && !hasAdministrators && _secrets.Count == 0)
             throw new SecuritySettingException(data.IsSet ? data.Key : nameof(options.DataNames),

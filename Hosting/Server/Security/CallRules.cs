@@ -30,7 +30,8 @@ internal static class CallRules
 
     /// <summary>Whether a client that may only read may activate a grain of this class.</summary>
     public static bool ServesReaders(Type grain) => IsOfProduct(grain.Assembly) && grain.GetInterfaces()
-        .Any(contract => contract == typeof(IKvGrain) || contract == typeof(IRouterGrain) || contract == typeof(IStatesGrain));
+        .Any(contract =>
+            contract == typeof(IKvGrain) || contract == typeof(IRouterGrain) || contract == typeof(IStatesGrain));
 
     private static bool IsRead(Type contract, string method)
     {
@@ -107,7 +108,8 @@ internal static class CallRules
         if (group == GroupId.Meta) return Privileged("a request to the meta group");
         return kind switch
         {
-            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch => s_read,
+            RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch =>
+                s_read,
             RequestKind.Write or RequestKind.WriteFromReserve => OfCommands(batch.Span),
             _ => Privileged($"a request of kind {kind}"),
         };

@@ -22,7 +22,9 @@ internal sealed record SecretReport([property: Id(0)] string Silo, [property: Id
     public string[] OldCallers { get; init; } = [];
 }
 
-/// <summary>Decides when a cluster that has got a secret stops to allow plain traffic. It has no I/O and no clock.</summary>
+/// <summary>
+/// Decides when a cluster that has been given a secret stops allowing plain traffic. It has no I/O and no clock.
+/// </summary>
 internal static class ClosingRules
 {
     /// <summary>How long plain clients can keep a cluster open.</summary>
@@ -69,7 +71,8 @@ internal static class ClosingRules
     /// <summary>Names the silos and clients that still need a secret other than the current one.</summary>
     public static IEnumerable<string> FindOldSecrets(IReadOnlyList<SecretReport> reports, string current) =>
     [
-        .. reports.Where(report => report.Secrets is [var first, ..] && first != current && report.Secrets.Contains(current))
+        .. reports.Where(report =>
+            report.Secrets is [var first, ..] && first != current && report.Secrets.Contains(current))
             .Select(report => $"{report.Silo} lists the secret {report.Secrets![0]} first"),
         .. reports.Where(report => report.Secrets is [var first, ..] && first == current).SelectMany(report =>
             report.OldCallers.Select(caller => $"{caller} of {report.Silo} has only an older secret")),

@@ -90,7 +90,8 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
     {
         string? token = await InTimeAsync(limit => ReadTokenAsync(connection, limit));
         bool isTrusted = security.Trusts(connection.Handshake, () => IsStranger(connection));
-        var caller = new GatewayCaller(security.Rules, connection.RemoteEndPoint, connection.Handshake, token, isTrusted);
+        var caller =
+            new GatewayCaller(security.Rules, connection.RemoteEndPoint, connection.Handshake, token, isTrusted);
         if (caller.Access == Access.None)
         {
             bool isStranger = !isTrusted && connection.Handshake is null;

@@ -5,7 +5,9 @@ using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>A silo's secret, certificates and access rules. The last two are kept up to date with their files.</summary>
+/// <summary>
+/// A silo's secret, certificates and access rules. The last two are kept up to date with their files.
+/// </summary>
 internal sealed class SiloSecurity : IDisposable
 {
     private readonly ReloadTimer? _timer;
@@ -20,7 +22,8 @@ internal sealed class SiloSecurity : IDisposable
         (Logger, _isLoopback) = (logger, isLoopback);
         Secret = options.ReadSecret() with
         {
-            Earlier = SecretSetting.Read(nameof(options.EarlierSecret), options.EarlierSecret, options.EarlierSecretFile)
+            Earlier =
+                SecretSetting.Read(nameof(options.EarlierSecret), options.EarlierSecret, options.EarlierSecretFile)
                 .Accepted,
         };
         SharedKey[] keys = [.. Secret.Accepted.Select(text => SharedKey.Of(text, isSecret: true))];

@@ -39,7 +39,8 @@ internal sealed record StoredTokens(
 
     /// <summary>Whether merging the other table would add or revoke no token.</summary>
     public bool Covers(StoredTokens other) =>
-        Revoked.IsSupersetOf(other.Revoked) && other.Valid.Keys.All(id => Valid.ContainsKey(id) || Revoked.Contains(id));
+        Revoked.IsSupersetOf(other.Revoked)
+            && other.Valid.Keys.All(id => Valid.ContainsKey(id) || Revoked.Contains(id));
 
     public byte[] Seal(IReadOnlyList<SecretText> secrets)
     {
@@ -57,7 +58,8 @@ internal sealed record StoredTokens(
 
     /// <returns>The table, which is empty if no copy is for one of these secrets; and the ids of all copies.</returns>
     /// <exception cref="InvalidDataException">No silo has written this row.</exception>
-    public static (StoredTokens Table, string[] Secrets) Open(ReadOnlyMemory<byte> row, IReadOnlyList<SecretText> secrets)
+    public static (StoredTokens Table, string[] Secrets) Open(ReadOnlyMemory<byte> row,
+        IReadOnlyList<SecretText> secrets)
     {
         (string Id, byte[] Bytes)[] copies =
             RowFormat.Read(RowKey, row, reader => reader.ReadList(copy => (copy.ReadString(), copy.ReadRun())));
@@ -75,7 +77,8 @@ internal sealed record StoredTokens(
         using AesGcm cipher = CipherOf(secret);
         try
         {
-            cipher.Decrypt(copy[..NonceBytes], copy[(NonceBytes + TagBytes)..], copy.Slice(NonceBytes, TagBytes), table);
+            cipher.Decrypt(copy[..NonceBytes], copy[(NonceBytes + TagBytes)..], copy.Slice(NonceBytes, TagBytes),
+                table);
             return table;
         }
         catch (AuthenticationTagMismatchException failure)
@@ -106,7 +109,8 @@ internal sealed record StoredTokens(
 
     private static StoredToken ReadToken(BinaryReader reader)
     {
-        var info = new TokenInfo(reader.ReadString(), reader.ReadString(), (Access)reader.ReadByte(), reader.ReadTime());
+        var info =
+            new TokenInfo(reader.ReadString(), reader.ReadString(), (Access)reader.ReadByte(), reader.ReadTime());
         return new StoredToken(info, new SharedKey(info.Id, reader.ReadRun(), reader.ReadRun()));
     }
 }

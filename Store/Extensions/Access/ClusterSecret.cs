@@ -18,11 +18,14 @@ internal interface ISecretRollout
 {
     /// <summary>
     /// Whether every active silo has reported that it is closed, and that this silo's current secret is its current
-    /// one too. While the secret changes, no silo may be down either. All silos can then decrypt what this one encrypts with it.
+    /// one too. While the secret changes, no silo may be down either. All silos can then decrypt what this one encrypts
+    /// with it.
     /// </summary>
     bool IsEverywhere { get; }
 
-    /// <summary>Whether some silo has no secret or allows plain traffic, or the silos have not been asked yet.</summary>
+    /// <summary>
+    /// Whether some silo has no secret or allows plain traffic, or the silos have not been asked yet.
+    /// </summary>
     bool IsOpen { get; }
 
     /// <summary>Asks the silos now. Without this, they are asked every second once the host has started.</summary>

@@ -45,7 +45,8 @@ internal static class LocalAccounts
         if (from.AddressFamily == AddressFamily.InterNetwork || from.Address.IsIPv4MappedToIPv6)
             tables.Add(("/proc/self/net/tcp", RowOf(address => address.MapToIPv4())));
         return Enumerable.Repeat(tables.Where(table => File.Exists(table.File)), MaxReads).SelectMany(all => all)
-            .SelectMany(table => File.ReadLines(table.File).Where(line => line.Contains(table.Row, StringComparison.Ordinal)))
+            .SelectMany(table =>
+                File.ReadLines(table.File).Where(line => line.Contains(table.Row, StringComparison.Ordinal)))
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Where(fields => fields[9] != "0") // A socket without an inode has no owner.
             .Select(fields => fields[7]).FirstOrDefault();

@@ -203,6 +203,7 @@ internal sealed record KeyRow(
     public static KeyRow Of(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long version)
     {
         if (KeyRingRow.IsSecret(key.Span)) value = default;
-        return new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value), version == 0 ? null : version);
+        return new(Wire.Text(key), Wire.Base64(key), Wire.Text(value), Wire.Base64(value),
+            version == 0 ? null : version);
     }
 }

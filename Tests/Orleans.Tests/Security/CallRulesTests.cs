@@ -59,7 +59,8 @@ public sealed class CallRulesTests
         byte[] put = Batch(OperationKind.Put);
         Assert.Equal([0, 1, 2, 3, 5, 8], Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put)));
         Assert.Equal([RequestKind.LinearizableRead, RequestKind.LeaseRead, RequestKind.StaleRead, RequestKind.Watch],
-            Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put), Access.Read).Select(kind => (RequestKind)kind));
+            Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put), Access.Read).Select(kind =>
+                (RequestKind)kind));
         Assert.Empty(Allowed(kind => CallRules.OfBatch(GroupId.Meta, (RequestKind)kind, put)));
         byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
         Assert.Equal([0], Allowed(id => CallRules.OfBatch(new((uint)id), RequestKind.Administer, list)));

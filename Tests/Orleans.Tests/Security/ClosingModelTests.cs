@@ -52,8 +52,10 @@ public sealed class ClosingModelTests
                     case 0 or 1: Start(i, _silos[i].Exposure); break;
                     case 2 when _mayRollBack: _silos[i] = new Silo(null); break;
                     // A silo without a directory needs another one with the secret, which tells it that all is open.
-                    case 3 when _silos.Where((_, other) => other != i).Any(silo => silo.Tls is not null): Start(i, null); break;
-                    case 4 when random.Next(4) == 0 && _silos.All(silo => silo.Tls is not null): _mayRollBack = false; break;
+                    case 3 when _silos.Where((_, other) => other != i).Any(silo => silo.Tls is not null):
+                        Start(i, null); break;
+                    case 4 when random.Next(4) == 0 && _silos.All(silo => silo.Tls is not null):
+                        _mayRollBack = false; break;
                     default: Wait(i, random.Next(2) == 0 ? TimeSpan.FromMinutes(2) : TimeSpan.FromHours(9)); break;
                 }
                 if (Check() is { } fault) return $"step {step}: {fault}";
@@ -69,14 +71,17 @@ public sealed class ClosingModelTests
             bool isClosed = _silos.All(silo => !silo.IsOpen);
             if (_wasClosed && !isClosed) return "the cluster is open again";
             _wasClosed = isClosed;
-            return _silos.Any(silo => silo.Tls is null) && _silos.Any(silo => !silo.IsOpen) ? "two silos cannot talk" : null;
+            return _silos.Any(silo => silo.Tls is null) && _silos.Any(silo => !silo.IsOpen)
+                ? "two silos cannot talk" : null;
         }
 
         private void Start(int i, Exposure? before)
         {
-            if ((bug, before) is ("a new directory begins open", null) or ("forgets that it has closed", Exposure.Closed))
+            if ((bug, before) is ("a new directory begins open", null)
+                or ("forgets that it has closed", Exposure.Closed))
                 before = Exposure.Open;
-            var tls = new ClusterTls(null, () => [s_key], new ClosingState(ClosingRules.AtStart(before, isLoopback: false)));
+            var tls =
+                new ClusterTls(null, () => [s_key], new ClosingState(ClosingRules.AtStart(before, isLoopback: false)));
             _silos[i] = new Silo(tls);
             // Its ports are open before it has talked to the others.
             if (_wasClosed && tls.AllowsPlain) return;
@@ -90,7 +95,8 @@ public sealed class ClosingModelTests
         private void Wait(int i, TimeSpan time)
         {
             if (_silos[i].Tls is not { } tls) return;
-            SecretReport[] reports = [.. _silos.Select(silo => new SecretReport("silo", silo.Tls is null ? [] : [s_key.Id])
+            SecretReport[] reports =
+                [.. _silos.Select(silo => new SecretReport("silo", silo.Tls is null ? [] : [s_key.Id])
             {
                 IsOpen = silo.IsOpen,
                 PlainCallers = _hasPlainClient ? ["a client"] : [],
@@ -98,7 +104,8 @@ public sealed class ClosingModelTests
             bool isReady =
                 ClosingRules.IsReady(reports, s_key.Id, _mayRollBack && bug != "closes during the time for a rollback");
             _readyFor = isReady ? _readyFor + time : TimeSpan.Zero;
-            if (ClosingRules.Closes(reports, s_key.Id, isReady ? _readyFor : null, time)) tls.Closing.Follow(Closing.Closed);
+            if (ClosingRules.Closes(reports, s_key.Id, isReady ? _readyFor : null, time))
+                tls.Closing.Follow(Closing.Closed);
             if (tls.Closing.Value != Closing.Closed) return;
             foreach (Silo silo in _silos) silo.Tls?.Closing.Follow(Closing.Closed);
         }

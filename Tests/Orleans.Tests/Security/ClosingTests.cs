@@ -88,7 +88,8 @@ public sealed class ClosingTests : IAsyncLifetime
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_silo_without_a_store_gets_the_tokens_from_the_others()
     {
-        IHost first = await _hosts.StartAsync("silo-0", options => (options.Name, options.SeedPort) = ("silo-0", _seeds[0]),
+        IHost first =
+            await _hosts.StartAsync("silo-0", options => (options.Name, options.SeedPort) = ("silo-0", _seeds[0]),
             silo => silo.UseOrleansRaft().UseOrleansRaftSecurity(security => security.Secret = Old));
         IHost bare = await _hosts.StartAsync("bare", options =>
                 (options.Name, options.SeedPort, options.Seeds) = ("bare", 0, ReservedPorts.AsSeeds(_seeds[0])),

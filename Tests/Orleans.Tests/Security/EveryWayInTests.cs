@@ -84,7 +84,8 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         Assert.Equal("before", (await store.ReadAsync("read-only"))?.Text);
         Assert.Equal(2, (await reader.Get<IClusterAdministration>().GetStatusAsync()).Nodes.Count);
         Assert.NotNull(await new ActivityQuestion(0, 0, 1).AskAsync(reader.Get<KvClient>(), new("silo-0"), new(1)));
-        Assert.Null(await cluster.Silos[0].Get<IGrainFactory>().GetGrain<IManagementGrain>(0).GetActivationAddress(echo));
+        Assert.Null(await cluster.Silos[0].Get<IGrainFactory>().GetGrain<IManagementGrain>(0)
+            .GetActivationAddress(echo));
 
         static async Task RequireDeniedAsync(Task call) =>
             Assert.Equal(KvErrorCodes.AccessDenied, (await Assert.ThrowsAsync<KvGrainException>(() => call)).Code);
@@ -131,7 +132,8 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
     [InlineData(-1, "the cluster is closed", "neither the secret nor a token")]
     [InlineData(0, "its secret differs", "another secret")]
     [InlineData(1, "does not know the token", "a token that is unknown")]
-    public async Task A_stranger_is_refused_on_every_port_and_both_sides_say_why(int stranger, string told, string logged)
+    public async Task A_stranger_is_refused_on_every_port_and_both_sides_say_why(int stranger, string told,
+        string logged)
     {
         string? credential = s_strangers.ElementAtOrDefault(stranger);
         // Orleans would try again for minutes.
@@ -162,7 +164,8 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
                 await Assert.ThrowsAnyAsync<IOException>(() => SendAsync(cluster.Seeds[0], token, Hello, message));
         }
         SiloAddress other = cluster.Silos[1].Get<ILocalSiloDetails>().SiloAddress;
-        await RaftTestCluster.WaitAsync("the silos are linked", () => cluster.Silos[0].Get<DirectLinks>().IsInUse(other));
+        await RaftTestCluster.WaitAsync("the silos are linked", () =>
+            cluster.Silos[0].Get<DirectLinks>().IsInUse(other));
     }
 
     [Fact]
@@ -197,12 +200,15 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         }
     }
 
-    /// <summary>One call for each method of the store, of Orleans and of an application, with empty arguments.</summary>
+    /// <summary>
+    /// One call for each method of the store, of Orleans and of an application, with empty arguments.
+    /// </summary>
     private static IEnumerable<IInvokable> ListCalls() =>
         new[] { typeof(IKvGrain), typeof(SiloNodes), typeof(CallRules), typeof(IManagementGrain), typeof(IGrain),
                 typeof(Runtime.Silo), typeof(IEchoGrain) }
             .SelectMany(type => type.Assembly.GetTypes())
-            .Where(type => type is { IsAbstract: false, Namespace: { } space } && type.IsAssignableTo(typeof(IInvokable))
+            .Where(type =>
+                type is { IsAbstract: false, Namespace: { } space } && type.IsAssignableTo(typeof(IInvokable))
                 && space.StartsWith("OrleansCodeGen", StringComparison.Ordinal))
             .Select(type => type.IsGenericTypeDefinition
                 ? type.MakeGenericType([.. type.GetGenericArguments().Select(parameter =>
@@ -216,7 +222,8 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         var call = (IInvokable)System.Runtime.CompilerServices.RuntimeHelpers.GetUninitializedObject(type);
         foreach (ParameterInfo parameter in call.GetMethod().GetParameters())
         {
-            if (parameter.ParameterType == typeof(PooledFrame)) call.SetArgument(parameter.Position, PooledFrame.CopyOf([]));
+            if (parameter.ParameterType == typeof(PooledFrame))
+                call.SetArgument(parameter.Position, PooledFrame.CopyOf([]));
             else if (parameter.ParameterType is { IsArray: true, ContainsGenericParameters: false } array
                 && call.GetInterfaceType() == typeof(IKvGrain))
                 call.SetArgument(parameter.Position, Array.CreateInstanceFromArrayType(array, 0));

@@ -26,7 +26,8 @@ public sealed class OtherAccountTests
         }
 
         string connect = $"exec 3<>/dev/tcp/127.0.0.1/{((IPEndPoint)listener.LocalEndpoint).Port}; read -r line <&3";
-        using Process other = Process.Start("setpriv", ["--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c", connect]);
+        using Process other =
+            Process.Start("setpriv", ["--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c", connect]);
         using (Socket accepted = await listener.AcceptSocketAsync().WaitAsync(RaftTestCluster.Deadline))
             Assert.True(LocalAccounts.IsStranger(accepted.LocalEndPoint, accepted.RemoteEndPoint));
         await other.WaitForExitAsync();

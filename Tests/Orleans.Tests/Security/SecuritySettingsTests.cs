@@ -98,7 +98,8 @@ public sealed class SecuritySettingsTests : IDisposable
         }), new ConfigurationBuilder().AddCommandLine(setting is null ? [] : [setting]).Build());
         if (refusal is not null)
         {
-            Assert.Contains(refusal, Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);
+            Assert.Contains(refusal,
+                Assert.Throws<OrleansConfigurationException>(() => report.Participate(null!)).Message);
             return;
         }
         report.Participate(null!);

@@ -27,12 +27,14 @@ public sealed class TokenTests(ClosedCluster cluster)
 
         int refused = cluster.Log.With("does not know the token").Count();
         Assert.Empty(await access.RevokeTokenAsync(id));
-        await RaftTestCluster.WaitAsync("the visitor has had to connect again", () => cluster.Log.With("does not know the token").Count() > refused);
+        await RaftTestCluster.WaitAsync("the visitor has had to connect again", () =>
+            cluster.Log.With("does not know the token").Count() > refused);
         await cluster.Hosts.StopAsync(visitor);
         await store.PutAsync(StoredTokens.RowKey, before.Value);
         Assert.DoesNotContain(await access.ListTokensAsync(), listed => listed.Id == id);
         await Assert.ThrowsAsync<ConnectionFailedException>(() => cluster.ConnectAsync(token));
-        await Assert.ThrowsAsync<AdministrationRefusedException>(() => access.AddTokenAsync(token, "again", Access.Data));
+        await Assert.ThrowsAsync<AdministrationRefusedException>(() =>
+            access.AddTokenAsync(token, "again", Access.Data));
         Assert.Contains(id, (await ReadAsync(store)).Revoked);
         Assert.NotEmpty(cluster.Log.With("action=\"token revoke\" outcome=\"done\"", id, "an administrator's token"));
     }

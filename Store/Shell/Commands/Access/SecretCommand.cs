@@ -46,7 +46,8 @@ internal sealed class SecretCommand : ShellCommand
     {
         { Secrets: [], IsClosed: true } => "the silo has no secret, but listens only on loopback or needs certificates",
         { Secrets: [] } => "the silo has no secret",
-        { IsClosed: false, Obstacles: [] } => $"all silos have the secret {status.Secrets[0]}, and close within a minute",
+        { IsClosed: false, Obstacles: [] } =>
+            $"all silos have the secret {status.Secrets[0]}, and close within a minute",
         { Secrets: [var current, _, ..], Obstacles: [] } =>
             $"the secret is {current}, and the others may be removed: {string.Join(", ", status.Secrets[1..])}",
         { Secrets: [var current, _, ..] } =>

@@ -19,7 +19,7 @@ internal sealed class TokenCommand : ShellCommand
     public override string Details => """
         A token is printed once, and is all that a client needs: OrleansRaft__Token. The silos need a secret.
         app, the default, may use data and grains. admin may do everything. read can change nothing.
-        --file adds the token in that file instead of a new one, as to a standby or after a restore; - is standard input.
+        --file adds the token in that file, as to a standby or after a restore; - is standard input.
         list prints: token ID role= name= made=
         revoke takes an id or a name, and ends that token's connections.
         """;
@@ -54,7 +54,8 @@ internal sealed class TokenCommand : ShellCommand
         if (file is { } path && path.Bytes.Span.StartsWith(Encoding.UTF8.GetBytes(SecretText.TokenPrefix)))
             throw new ShellException("BadOption", "--file takes the path of a file, and not the token itself");
         string token = file is null ? SecretText.MakeToken() : Encoding.UTF8.GetString(
-            (await ValueFile.ReadAsync(context, file.Value, cancellationToken, MaxFileBytes)).Span).TrimStart('\uFEFF').Trim();
+            (await ValueFile.ReadAsync(context, file.Value, cancellationToken, MaxFileBytes)).Span).TrimStart('\uFEFF')
+                .Trim();
         await access.AddTokenAsync(token, arguments.Option("name")?.ToText("--name") ?? role, s_roles[role]);
         if (file is not null) context.Output.Ok();
         else if (context.Output.Json is { } json) json.Text("token", token).Text("id", new SecretText(token).Id);
@@ -79,7 +80,8 @@ internal sealed class TokenCommand : ShellCommand
     {
         IAccessAdministration access = context.RequireAccess();
         if (SecretText.IsToken(named)) named = new SecretText(named).Id;
-        string id = (await access.ListTokensAsync()).Where(token => token.Id == named || token.Name == named).ToArray() switch
+        string id =
+            (await access.ListTokensAsync()).Where(token => token.Id == named || token.Name == named).ToArray() switch
         {
             [var only] => only.Id,
             [] => throw new ShellException("BadArgument", "no token has that id or name; 'token list' shows them"),
