@@ -76,6 +76,22 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_copy_that_moves_to_another_place_keeps_them_if_its_first_member_names_only_it()
+    {
+        var stored = new Newer.Cart { Places = [new("A", "Rome", 1), new("B", "Rome", 2), new("B", "Oslo", 3)] };
+
+        Newer.Cart read = await ChangeAsync(stored,
+            cart => (cart.Home, cart.Places) = (cart.Places[0] with { City = "Pisa" }, cart.Places[1..]));
+        Assert.Equal([1, 2, 3], read.Places.Prepend(read.Home!).Select(place => place.Floor));
+
+        read = await ChangeAsync(stored, cart => (cart.Home, cart.Places) = (new("B", "Pisa"), []));
+        Assert.Equal(0, read.Home!.Floor);
+        read = await ChangeAsync(new Newer.Cart { Home = new("A", "Rome", 4) },
+            cart => (cart.Home, cart.Places) = (null, [cart.Home! with { City = "Pisa" }]));
+        Assert.Equal(4, read.Places[0].Floor);
+    }
+
+    [Fact]
     public async Task A_shared_record_takes_nothing_into_another_state()
     {
         var shared = new Older.Address("Main St", "Bern");

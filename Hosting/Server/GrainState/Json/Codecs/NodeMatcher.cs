@@ -3,7 +3,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Finds the stored object that each object of a state continues, while the state is written.</summary>
 /// <remarks>
 /// An object continues the one that it was read from. A struct, a record or an immutable object is changed by copying
-/// it, so it also continues the object whose place it has taken. Any other new object continues none.
+/// it, so it also continues the object whose place it has taken, or one with its first member that has left another
+/// place. Any other new object continues none.
 /// </remarks>
 /// <param name="written">The nodes of the state that is written, by their objects.</param>
 /// <param name="rememberedOf">Returns the node that an object was last read from or written as.</param>
@@ -14,16 +15,30 @@ internal sealed class NodeMatcher(
 {
     private readonly HashSet<StateNode> _visited = [];
 
+    /// <summary>The stored node of each copy that has moved to another place.</summary>
+    private Dictionary<StateNode, StateNode> _moved = [];
+
     /// <summary>Each written node that continues a stored one.</summary>
     public List<(StateNode Written, StateNode Stored)> Matches { get; } = [];
 
     /// <summary>Also sets <see cref="StateNode.HoldsUnknown"/> of the written nodes.</summary>
     /// <param name="placed">The stored node that it continues by its place; null if there is none.</param>
-    public void Match(StateNode node, StateNode? placed)
+    public void MatchRoot(StateNode root, StateNode? placed)
+    {
+        Match(root, placed);
+        _moved = FindMoved();
+        if (_moved.Count == 0) return;
+        _visited.Clear();
+        Matches.Clear();
+        Match(root, placed);
+    }
+
+    private void Match(StateNode node, StateNode? placed)
     {
         LargeStack.EnsureRoom();
         if (node.Token is not null || !_visited.Add(node)) return;
-        StateNode? stored = (node.Live is null ? null : rememberedOf(node.Live)) ?? placed;
+        StateNode? stored = (node.Live is null ? null : rememberedOf(node.Live))
+            ?? placed ?? _moved.GetValueOrDefault(node);
         if (stored is not null) Matches.Add((node, stored));
 
         foreach ((string place, StateNode inner) in node.Places)
@@ -31,6 +46,29 @@ internal sealed class NodeMatcher(
         StateNode?[] items = PairItems(node.Items, stored?.Items ?? []);
         for (int i = 0; i < items.Length; i++) Match(node.Items[i], items[i]);
         node.HoldsUnknown = stored?.HasOwnUnknown == true || node.HasUnknownBelow;
+    }
+
+    /// <summary>Pairs the objects that are left on both sides, where a class and a first member name only one of each.
+    /// </summary>
+    private Dictionary<StateNode, StateNode> FindMoved()
+    {
+        HashSet<StateNode> left = [.. Matches.Select(match => match.Stored)];
+        for (var open = new Stack<StateNode>(left); open.TryPop(out StateNode? outer);)
+        {
+            foreach (StateNode inner in outer.Places.Values.Concat(outer.Items))
+                if (inner.Token is null && left.Add(inner)) open.Push(inner);
+        }
+        left.ExceptWith(Matches.Select(match => match.Stored));
+        if (!left.Any(old => old.HoldsUnknown)) return [];
+        return UniqueOf(_visited.Except(Matches.Select(match => match.Written)))
+            .Join(UniqueOf(left), KeyOf, KeyOf, (node, old) => (Written: node, Stored: old))
+            .Where(pair => Continues(pair.Written, pair.Stored)).ToDictionary();
+
+        static (Type?, string) KeyOf(StateNode node) => (node.Class, FirstValueOf(node));
+
+        static IEnumerable<StateNode> UniqueOf(IEnumerable<StateNode> nodes) => nodes
+            .Where(node => node.Class is not null).GroupBy(KeyOf).Where(same => same.Count() == 1)
+            .Select(same => same.First());
     }
 
     private static bool IsChangedByCopy(Type type) =>

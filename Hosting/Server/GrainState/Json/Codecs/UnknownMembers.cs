@@ -103,7 +103,7 @@ internal sealed class UnknownMembers(StateCodecs codecs)
 
         bool isDetached = origin?.IsDetached == true;
         var matcher = new NodeMatcher(nodes, live => OriginOf(live)?.Node, isDetached);
-        matcher.Match(root, origin?.Node.Class == root.Class ? origin?.Node : null);
+        matcher.MatchRoot(root, origin?.Node.Class == root.Class ? origin?.Node : null);
         WrittenState merged = written;
         if (root.HoldsUnknown)
         {
