@@ -35,6 +35,11 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         Refused<float>("\"1E+300\"");
         Refused<double>($"1{new string('0', 310)}");
         Refused<long>("\"20.0\"");
+        Refused<int>("\"007\"");
+        Refused<long?>("\"+47\"");
+        Refused<double>("\"1.10\"");
+        Refused<List<int>>("""["7","007"]""");
+        Refused<Dictionary<int, int>>("""{"007":1}""");
         Refused<Price>("""{"amount":19.99}""");
         Refused<Prices>("""{"Amounts":[19.99]}""");
         Refused<long>("""19.99,"Other":[NaN,-Infinity,undefined,new Date(5),"é\"NaN"]""");
@@ -74,7 +79,8 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
         JsonSilo silo = NewSilo(hasOwnResolver);
         Assert.Equal(20, Read<long>(silo, "20.00"));
         Assert.Equal(1_000_000_000_000_000, Read<long>(silo, "1E+15"));
-        Assert.Equal(7, Read<int>(silo, "\"007\""));
+        Assert.Equal(7, Read<int>(silo, "\"7\""));
+        Assert.Equal(1.50m, Read<decimal>(silo, "\"1.50\""));
         Assert.Equal(float.NegativeInfinity, Read<float>(silo, "\"-Infinity\""));
         Assert.Equal(ulong.MaxValue, Read<ulong>(silo, "18446744073709551615"));
         Assert.Equal(1, Read<Dictionary<long, byte>>(silo, """{"$id":"300","-5":1}""")![-5]);

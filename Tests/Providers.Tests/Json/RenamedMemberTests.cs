@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
@@ -231,10 +232,12 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task A_member_whose_id_has_got_another_type_is_logged_once()
+    public async Task A_member_whose_id_has_got_another_type_fails_the_read_unless_it_is_declared_as_removed()
     {
-        await SaveOtherAsync(typeof(Box<>), (1, "Label"), (2, "Gone"));
-        for (int i = 0; i < 2; i++) Assert.Equal(7, (await ReadAsync<Box<int>>("""{"Label":"x","Gone":1}""")).Number);
+        await SaveOtherAsync(typeof(Reusing), (1, "Label"), (1, "Note"), (2, "Gone"));
+        var refusal = await Assert.ThrowsAnyAsync<JsonException>(() => ReadAsync<Reusing>("""{"Note":"x"}"""));
+        Assert.Matches(@"'Note'.*\[RemovedMembers\]", refusal.Message);
+        for (int i = 0; i < 2; i++) Assert.Equal(7, (await ReadAsync<Reusing>("""{"Label":"x","Gone":1}""")).Number);
         Assert.Contains("'Label'", Assert.Single(_silo.Warnings));
     }
 
@@ -346,9 +349,10 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task A_class_that_Json_NET_handles_is_still_read_if_an_id_has_got_another_type()
+    public async Task A_class_that_Json_NET_handles_drops_only_a_removed_member_whose_id_has_got_another_type()
     {
-        await SaveOtherAsync(typeof(Demanding), (2, "Label"));
+        await SaveOtherAsync(typeof(Demanding), (2, "Label"), (2, "Note"));
+        await Assert.ThrowsAnyAsync<JsonException>(() => ReadAsync<Demanding>("""{"Name":"a","Note":"x"}"""));
         Assert.Equal(9, (await ReadAsync<Demanding>("""{"Name":"a","Label":"x"}""")).Sum);
         Assert.Contains("'Label'", Assert.Single(_silo.Warnings));
     }
@@ -417,7 +421,13 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         [Id(0)] public int After { get; set; }
     }
 
-    [GenerateSerializer]
+    [GenerateSerializer, RemovedMembers("Label")]
+    public sealed class Reusing
+    {
+        [Id(1)] public int Number { get; set; } = 7;
+    }
+
+    [GenerateSerializer, RemovedMembers("Label")]
     public sealed class Demanding
     {
         [Id(0), JsonProperty(Required = Required.Always)] public string Name { get; set; } = "";

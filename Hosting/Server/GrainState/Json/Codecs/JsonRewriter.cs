@@ -50,6 +50,8 @@ internal abstract class JsonRewriter(StateReader reader)
     {
         Type type = Nullable.GetUnderlyingType(declared) ?? declared;
         bool isSymbol = value.Kind == JsonTokenType.Number && !OriginalOf(value).SequenceEqual(value.Bytes);
+        if (!isSymbol && value.Text is { } quoted
+            && !LossyNumbers.KeepsForm(quoted, type, Codecs.Json.Settings.Culture)) return true;
         return (isSymbol ? Encoding.UTF8.GetString(OriginalOf(value)) : value.Text) is { } text
             ? !LossyNumbers.Fits(text, type, isSymbol ? CultureInfo.InvariantCulture : Codecs.Json.Settings.Culture)
             : value.Kind == JsonTokenType.Number && !LossyNumbers.Fits(value.Bytes, type);

@@ -50,10 +50,10 @@ internal sealed class KeyNames<TKey> where TKey : notnull
     public TKey Parse(string name)
     {
         if (name is TKey same) return same;
-        if (typeof(TKey) == typeof(int) && int.TryParse(name, CultureInfo.InvariantCulture, out int small))
-            return (TKey)(object)small;
-        if (typeof(TKey) == typeof(long) && long.TryParse(name, CultureInfo.InvariantCulture, out long large))
-            return (TKey)(object)large;
+        if (typeof(TKey) == typeof(int) && IsPlain(name)
+            && int.TryParse(name, CultureInfo.InvariantCulture, out int small)) return (TKey)(object)small;
+        if (typeof(TKey) == typeof(long) && IsPlain(name)
+            && long.TryParse(name, CultureInfo.InvariantCulture, out long large)) return (TKey)(object)large;
         if (typeof(TKey) == typeof(Guid) && Guid.TryParse(name, out Guid id)) return (TKey)(object)id;
         if (_enumKeys.TryGetValue(name, out TKey? key)) return key;
         if (!LossyNumbers.KeyFits(name, typeof(TKey))) throw new LossyNumberException(name, typeof(TKey));
@@ -62,6 +62,10 @@ internal sealed class KeyNames<TKey> where TKey : notnull
         if (MayCache()) _enumKeys[name] = key;
         return key;
     }
+
+    /// <summary>False if a whole number would lose some of the name, such as leading zeros.</summary>
+    private static bool IsPlain(string name) =>
+        name is "0" or [>= '1' and <= '9', ..] or ['-', >= '1' and <= '9', ..] && char.IsAsciiDigit(name[^1]);
 
     private string NameOf(TKey key)
     {

@@ -6,8 +6,8 @@ using Newtonsoft.Json;
 namespace Orleans.Raft.Server;
 
 /// <summary>Tells whether a stored number fits its member's present type.</summary>
-/// <remarks>Json.NET would read 19.99 as the long 20. It refuses 19.99 as an int, but a renamed member takes that
-/// error for the sign of a reused id, and would drop the value.</remarks>
+/// <remarks>Json.NET would read 19.99 as the long 20. It refuses 19.99 as an int, but a member may take that error
+/// for the sign of a reused id, and would drop the value.</remarks>
 internal static class LossyNumbers
 {
     /// <summary>Json.NET would read "1,5" as 15, and "1E+300" as an infinite float.</summary>
@@ -25,7 +25,23 @@ internal static class LossyNumbers
         };
     }
 
-    public static bool KeyFits(string key, Type type) => Fits(key, type, CultureInfo.InvariantCulture);
+    /// <summary>Whether a string is the text of the number that it would become. "007" is not.</summary>
+    public static bool KeepsForm(string text, Type type, CultureInfo culture)
+    {
+        if (type.IsEnum || !text.Any(char.IsAsciiDigit)) return true;
+        return Type.GetTypeCode(type) switch
+        {
+            TypeCode.Single => KeepsForm<float>(text, culture),
+            TypeCode.Double => KeepsForm<double>(text, culture),
+            TypeCode.Decimal => KeepsForm<decimal>(text, culture),
+            >= TypeCode.SByte and <= TypeCode.UInt64 => KeepsForm<Int128>(text, culture),
+            _ => true,
+        };
+    }
+
+    /// <remarks>Every key is a string, so the form of a fraction may be that of another type of number.</remarks>
+    public static bool KeyFits(string key, Type type) => Fits(key, type, CultureInfo.InvariantCulture)
+        && (Type.GetTypeCode(type) >= TypeCode.Single || KeepsForm(key, type, CultureInfo.InvariantCulture));
 
     public static bool Fits(ReadOnlySpan<byte> digits, Type type) => Type.GetTypeCode(type) switch
     {
@@ -46,6 +62,9 @@ internal static class LossyNumbers
         // Int128 bounds the work for a large exponent.
         _ => type != typeof(BigInteger) || IsInteger(digits) || Fits<Int128>(digits),
     };
+
+    private static bool KeepsForm<T>(string text, CultureInfo culture) where T : struct, INumber<T> =>
+        !T.TryParse(text, NumberStyles.Float, culture, out T number) || number.ToString(null, culture) == text;
 
     /// <summary>Json.NET reads a number with a point or an exponent as a double, which has fewer digits than a long.</summary>
     private static bool Fits<T>(ReadOnlySpan<byte> digits) where T : struct, IBinaryInteger<T> =>

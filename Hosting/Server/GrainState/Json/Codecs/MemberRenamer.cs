@@ -34,9 +34,9 @@ internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
         foreach ((JsonProperty member, StoredMember found) in members)
         {
             if (found.Value is not { } value || found.Name == member.PropertyName) continue;
-            // A number that does not fit is renamed too, so that NumberCheck refuses it.
+            // A value that does not fit is renamed too, so that NumberCheck or Json.NET refuses it.
             bool isLossy = member.Converter is null && ContractOf(member.PropertyType) is { } plain && IsLossy(value, plain.UnderlyingType);
-            if (!isLossy && !CanRead(value, member))
+            if (!isLossy && UnstoredMembers.IsRemoved(owner.CreatedType, found.Name) && !CanRead(value, member))
             {
                 Codecs.Log.Drops(owner.CreatedType, found.Name);
                 continue;

@@ -191,7 +191,9 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         bool mayFill = token is JsonTokenType.StartObject or JsonTokenType.StartArray
             || (member.Property.Converter is not null && token != JsonTokenType.Null);
         object? initial = mayFill && _arguments is null ? member.Access.InitialOf(_target) : null;
-        bool mayHaveOtherType = isSkipped && (found.Name != member.Name || member.IsComputed);
+        bool isRenamed = isSkipped && found.Name != member.Name;
+        bool mayHaveOtherType = (isSkipped && member.IsComputed)
+            || (isRenamed && UnstoredMembers.IsRemoved(codec.Type, found.Name!));
         try
         {
             object? value = token == JsonTokenType.Null ? null
@@ -205,8 +207,12 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
             failure.GetBaseException() is not MissingClassException && (mayHaveOtherType || failure.Source != NamesMember))
         {
             if (!mayHaveOtherType || LossyNumberException.HasCaused(failure))
-                throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}", failure)
+            {
+                string advice = !isRenamed || mayHaveOtherType ? "" : $" It has the id of the stored '{found.Name}'. "
+                    + "Give it a new [Id], or name that member in [RemovedMembers] to drop such values.";
+                throw new JsonSerializationException($"'{member}' cannot be read. {failure.Message}{advice}", failure)
                 { Source = NamesMember };
+            }
             reader.Codecs.Log.Drops(codec.Type, found.Name!);
             found = default;
         }
