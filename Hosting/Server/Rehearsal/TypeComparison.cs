@@ -32,11 +32,14 @@ internal sealed class TypeComparison
         foreach (Type type in named.OrderBy(type => type.IsEnum).Where(type => !types.Enums.ContainsKey(type)))
             types.Add(type);
         Shapes = [.. types.Classes.OrderBy(owner => MemberIds.Levels(owner.CreatedType).Count())
-            .SelectMany(TypeShape.OfClass).Concat(types.Enums.Keys.Select(TypeShape.OfEnum))
+            .SelectMany(TypeShape.OfClass).Concat(types.Enums.Select(one => TypeShape.OfEnum(one.Key, one.Value)))
             .DistinctBy(shape => shape.Rows[0]).Where(shape => shape.Members is not [] || NamedOf(shape).Any())];
     }
 
     public TypeShape[] Shapes { get; }
+
+    /// <summary>The types that had rows before this silo could write any. Null stands for all types.</summary>
+    public IReadOnlySet<string>? DescribedAtStart { get; init; }
 
     public static string Setting => $"{OrleansRaftSiloOptions.Section}:{AcceptKey}";
 
@@ -52,9 +55,14 @@ internal sealed class TypeComparison
     public TypeChange[] FindChanges() => [.. Shapes.SelectMany(ChangesOf).DistinctBy(change => change.Name)];
 
     /// <param name="row">The history under the shape's present name; null if there is none.</param>
-    public TypeHistory HistoryOf(TypeShape shape, TypeHistory? row = null) =>
-        (row ?? shape.Rows.Select(_stored.HistoryOf).FirstOrDefault(one => one is not null) ?? TypeHistory.Empty)
-        .With(NamedOf(shape));
+    public TypeHistory HistoryOf(TypeShape shape, TypeHistory? row = null)
+    {
+        row ??= shape.Rows.Select(_stored.HistoryOf).FirstOrDefault(one => one is not null);
+        // An enum's row without a history may be from 0.7.0, which does not say whether it has stored numbers.
+        bool isByName = shape.IsByName && (row?.IsByName ?? DescribedAtStart?.Overlaps(shape.Rows) == false);
+        return (row ?? TypeHistory.Empty)
+            .With(NamedOf(shape).Select(member => isByName ? member with { Form = ValueForm.Text } : member));
+    }
 
     private static IEnumerable<TypeChange> ChangesOf(TypeShape shape, EnumChange? change) =>
         from found in change?.JudgeAll() ?? []
@@ -64,17 +72,18 @@ internal sealed class TypeComparison
     private IEnumerable<TypeChange> ChangesOf(TypeShape shape)
     {
         TypeHistory history = HistoryOf(shape);
-        if (history.Served.Contains(shape.Fingerprint) || (shape.Type.IsEnum && !_types.Enums[shape.Type])) return [];
+        if (history.Served.Contains(shape.Fingerprint) || (shape.IsByName && history.IsByName)) return [];
+        bool isRetired = history.Retired.Contains(shape.Fingerprint);
         return (shape.Type.IsEnum
                 ? ChangesOf(shape, _meanings.ChangeOf(shape.Type))
-                : shape.Members.SelectMany(member => ChangedTypesOf(shape, member)))
+                : shape.Members.SelectMany(member => ChangedTypesOf(shape, member, isRetired)))
             .Concat(history.ConflictsOf(shape).Select(one => ChangeOf(shape, one.Own, one.Reason)));
     }
 
     private static TypeChange ChangeOf(TypeShape shape, ShapeMember member, string reason) =>
         new(shape, $"{shape.Name}.{member.Name.TrimStart('#')}", reason);
 
-    private IEnumerable<TypeChange> ChangedTypesOf(TypeShape shape, ShapeMember member)
+    private IEnumerable<TypeChange> ChangedTypesOf(TypeShape shape, ShapeMember member, bool isRetired)
     {
         if (member.Property is null || _meanings.FormerTypesOf(member.Property, shape.Owner!) is not { } types)
             yield break;
@@ -82,7 +91,9 @@ internal sealed class TypeComparison
         {
             if (now == typeof(DateTime) && before == typeof(DateTimeOffset).FullName)
                 yield return ChangeOf(shape, member, "it was a DateTimeOffset, and loses its offset");
-            else if (_types.Enums.GetValueOrDefault(now)
+            else if (isRetired) yield return ChangeOf(shape, member, TypeHistory.OtherType);
+            else if (_types.Enums.TryGetValue(now, out bool storesNumbers)
+                && (storesNumbers || _stored.HistoryOf(before)?.IsByName != true)
                 && ChangesOf(shape, _meanings.ChangeOf(now, before)).FirstOrDefault() is { } other)
                 yield return ChangeOf(shape, member, $"it was a {before}, and for {other.Name} {other.Reason}");
         }

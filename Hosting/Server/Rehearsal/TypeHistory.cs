@@ -22,7 +22,13 @@ internal sealed record PastMember(ShapeMember Member, MemberFate Fate);
 /// <param name="Retired">The fingerprints of the builds from before an accepted change.</param>
 internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember[] Members)
 {
+    public const string OtherType = "an accepted change has given it another type";
+
     public static readonly TypeHistory Empty = new([], [], []);
+
+    /// <summary>For an enum, whether every build since the last accepted change has stored only its names.</summary>
+    public bool IsByName => Members is not []
+        && Array.TrueForAll(Members, past => past.Fate == MemberFate.Replaced || past.Member.Form == ValueForm.Text);
 
     public static string PrefixOf(string service) => ProviderKeys.Prefix("builds", service);
 
@@ -58,7 +64,7 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
         from own in build.Members
         let same = Array.Find(Members, past => past.Member.Is(own))
         from past in same is null ? Array.FindAll(Members, past => past.Fate != MemberFate.Replaced) : [same]
-        let reason = same is null ? WhyTaken(build, own, past) : WhyChanged(own, past)
+        let reason = same is null ? WhyTaken(build, own, past) : WhyChanged(build, own, past)
         where reason is not null
         select (own, past, reason);
 
@@ -70,9 +76,12 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
         if (!isAccepted && Retired.Contains(build.Fingerprint)) return this;
         PastMember[] replaced = !isAccepted ? [] : [.. ConflictsOf(build).Select(conflict => conflict.Past),
             .. Members.Where(past => build.Owner is null && build.Members.Any(own => own.Name == past.Member.Name))];
+        // The numbers that an earlier build has stored stay in the states.
+        bool hasNumbers = build.IsByName && !isAccepted && Members is not [] && !IsByName;
         PastMember[] members =
         [
-            .. build.Members.Select(own => new PastMember(own, MemberFate.Present)),
+            .. build.Members.Select(own =>
+                new PastMember(hasNumbers ? own with { Form = ValueForm.Any } : own, MemberFate.Present)),
             .. Members.Where(past => !build.Members.Any(past.Member.Is)).Select(past => past with
             {
                 Fate = past.Fate == MemberFate.Replaced || replaced.Contains(past) ? MemberFate.Replaced
@@ -85,8 +94,9 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
             : new([.. Served.Union([build.Fingerprint])], Retired, members);
     }
 
-    private static string? WhyChanged(ShapeMember own, PastMember past) =>
+    private string? WhyChanged(TypeShape build, ShapeMember own, PastMember past) =>
         past.Fate == MemberFate.Replaced ? "an accepted change has given its values to another member"
+        : build.Owner is not null && own.Form != past.Member.Form && Retired.Contains(build.Fingerprint) ? OtherType
         : (past.Member.Form, own.Form) is (ValueForm.Text, ValueForm.Number)
             ? "it was a string, and a number would lose its form, such as leading zeros"
             : null;

@@ -46,8 +46,12 @@ internal sealed record TypeShape(Type Type, JsonObjectContract? Owner, bool IsOf
     /// <summary>The value of the setting that accepts this build's changes of the type, and no later ones.</summary>
     public string Acceptance => $"{Name}@{Fingerprint}";
 
-    public static TypeShape OfEnum(Type type) => new(type, Owner: null, IsOfParameters: false,
-        [.. TypeRow.OfEnum(type).Present.Select(member => new ShapeMember(member.Value, member.Name))]);
+    /// <summary>Whether the type is an enum, and this build stores only its names.</summary>
+    public bool IsByName => Type.IsEnum && Members is [{ Form: ValueForm.Text }, ..];
+
+    public static TypeShape OfEnum(Type type, bool storesNumbers) => new(type, Owner: null, IsOfParameters: false,
+        [.. TypeRow.OfEnum(type).Present.Select(member =>
+            new ShapeMember(member.Value, member.Name, storesNumbers ? ValueForm.Any : ValueForm.Text))]);
 
     public static IEnumerable<TypeShape> OfClass(JsonObjectContract owner) =>
         from level in MemberIds.Levels(owner.CreatedType)

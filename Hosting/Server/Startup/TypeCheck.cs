@@ -16,6 +16,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
 
     private readonly OnceEach<bool> _check = new(services.GetRequiredService<ProviderRuntime>());
     private volatile bool _hasPassed, _isDeferred;
+    private HashSet<string>? _describedAtStart;
 
     /// <remarks>A rehearsal has no store, and makes the comparison itself.</remarks>
     public bool HasPassed => _hasPassed || Codecs.Names.Rehearsed is not null;
@@ -60,7 +61,8 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
         + string.Concat(changes.Take(MaxNamed).Select(change => $"{change.Name}: {change.Reason}. "))
         + (changes.Length > MaxNamed ? $"There are {changes.Length - MaxNamed} more changes. " : "")
         + "Let each member keep its number, its [Id] and its type, and give a new member a number or an [Id], and a "
-        + "name, that its type has never had. If the stored values are converted, or if there are none, start once "
+        + "name, that its type has never had. If the stored values are converted, or if there are none, stop all "
+        + "silos, because a running one would go on storing the old meaning. Then start once "
         + $"with {TypeComparison.Setting}={TypeComparison.AcceptanceOf(changes)}. Earlier builds are then refused.";
 
     /// <returns>Null if the stored history says all already.</returns>
@@ -75,7 +77,8 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     private async Task CheckAsync()
     {
         using SharedRows stored = await ReadAsync(default);
-        TypeChange[] changes = stored.DescribedTypes.Any()
+        _describedAtStart = [.. stored.DescribedTypes];
+        TypeChange[] changes = _describedAtStart.Count > 0
             ? new TypeComparison(Codecs, FindTypes(Codecs, services), stored).FindChanges()
             : [];
         string[] accepted = TypeComparison.ReadAccepted(services);
@@ -87,11 +90,19 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
         }
         if (changes is not [])
         {
+            await RequireOtherChecksAsync();
             // No value may be stored with the new meaning before the earlier builds are refused.
             await RecordAsync(stored, [.. changes.Select(change => change.Shape.Acceptance)], default);
             LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name)));
         }
         _hasPassed = true;
+    }
+
+    /// <summary>An acceptance shuts the earlier builds out, so a build that cannot start must not store one.</summary>
+    private async Task RequireOtherChecksAsync()
+    {
+        if (services.GetService<SiloStates>() is { } states) await states.Rollout.CheckStartAsync(default);
+        if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(default);
     }
 
     private async Task<SharedRows> ReadAsync(CancellationToken token)
@@ -121,7 +132,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     private async Task RecordAsync(SharedRows stored, string[] accepted, CancellationToken token)
     {
         DeclaredTypes types = FindTypes(Codecs, services);
-        var comparison = new TypeComparison(Codecs, types, stored);
+        var comparison = new TypeComparison(Codecs, types, stored) { DescribedAtStart = _describedAtStart };
         await Together.AllAsync(comparison.Shapes
             .Select(shape => (Shape: shape, IsAccepted: accepted.Contains(shape.Acceptance)))
             .Where(one =>

@@ -48,6 +48,46 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task An_enum_that_is_stored_by_name_may_get_other_numbers_unless_a_build_has_stored_them()
+    {
+        // A first write stores the enum's row before the build is recorded.
+        Assert.Null(await StartAsync(NamedEnum("Open, Paid"), writesFirst: true));
+        Assert.Null(await StartAsync(NamedEnum("Draft, Open, Paid"), writesFirst: true));
+        Assert.Null(await StartAsync(NamedEnum("None, Draft, Open, Paid")));
+        Assert.Null(await StartAsync(Enum("None, Draft, Open, Paid")));
+
+        string inserted = NamedEnum("None, Draft, Held, Open, Paid");
+        Assert.Contains("Status.Paid: it reads as Open.", await StartAsync(inserted));
+        Assert.Null(await StartAsync(NamedEnum("None, Draft, Open, Paid")));
+        Assert.Contains("Status.Paid: it reads as Open.", await StartAsync(inserted));
+    }
+
+    [Fact]
+    public async Task An_enum_that_has_only_a_row_of_names_counts_as_stored_by_number()
+    {
+        await cluster.Store.PutAsync(ProviderKeys.Encode(TypeRow.PrefixOf(_service) + "Status"),
+            new TypeRow("", IsEnum: true, [("Open", "0"), ("Paid", "1")], []).Encode());
+
+        Assert.Contains("Status.Paid: it reads as Open.", await StartAsync(NamedEnum("Draft, Open, Paid")));
+        Assert.Null(await StartAsync(NamedEnum("Open, Paid")));
+        Assert.Contains("Status.Paid: it reads as Open.", await StartAsync(NamedEnum("Draft, Open, Paid")));
+    }
+
+    [Theory]
+    [InlineData("public string It;", "public int It;")]
+    [InlineData("public DateTimeOffset It;", "public DateTime It;")]
+    public async Task The_build_from_before_an_accepted_change_of_a_type_is_refused(string before, string after)
+    {
+        await StartAsync(Class(before));
+        string? refusal = await StartAsync(Class(after));
+        Assert.Contains("stop all silos", refusal);
+        Assert.Null(await StartAsync(Class(after), Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+
+        Assert.Contains("State.It: an accepted change has given it another type", await StartAsync(Class(before)));
+        Assert.Null(await StartAsync(Class(after)));
+    }
+
+    [Fact]
     public async Task An_id_passes_to_a_new_name_only_if_no_build_has_dropped_it()
     {
         // The member is added, rolled back, deployed again, renamed and removed.
@@ -145,6 +185,9 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     private static string Enum(string members) =>
         $"public enum Status {{ {members} }} {Class("[Id(0)] public List<Status?> Stages { get; set; }")}";
 
+    private static string NamedEnum(string members) =>
+        "[Newtonsoft.Json.JsonConverter(typeof(Newtonsoft.Json.Converters.StringEnumConverter))] " + Enum(members);
+
     private JsonSilo SiloOf(string source, string? accepted)
     {
         if (!_releases.TryGetValue(source, out Release? release))
@@ -156,7 +199,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     }
 
     /// <returns>Why the build is refused; null if it serves.</returns>
-    private async Task<string?> StartAsync(string source, string? accepted = null)
+    private async Task<string?> StartAsync(string source, string? accepted = null, bool writesFirst = false)
     {
         var check = new TypeCheck(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance)
         {
@@ -174,6 +217,12 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         catch (OrleansConfigurationException refusal)
         {
             return refusal.Message;
+        }
+        if (writesFirst)
+        {
+            JsonSilo writer = SiloOf(source, accepted);
+            writer.Json.Codecs.Names.Types.AddEnum(_releases[source].ResolveType("Status"));
+            await writer.Json.Codecs.Names.SaveAsync(default);
         }
         await check.RecordAsync(default);
         return null;
