@@ -36,6 +36,8 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
         : throw new InvalidOperationException($"{grain.GrainId} has no state that was read from a grain storage of Orleans.Raft, so no "
             + "write can store a reminder. Nothing was staged. RegisterOrUpdateReminder needs no state.");
 
+    public CarriedStates Carried => CarriedStates.Of(grain);
+
     public static ActivationWrites Of(IGrainContext grain)
     {
         if (grain.GetComponent<ActivationWrites>() is not { } writes) grain.SetComponent(writes = new(grain));
@@ -90,11 +92,13 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
+        if (!Carried.Dehydrate(dehydrationContext)) return;
         if (_reminders?.Staged is [_, ..] staged && dehydrationContext.TryAddValue(RemindersKey, staged.ToArray())) staged.Clear();
     }
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
+        Carried.Rehydrate(rehydrationContext);
         _seen = new(ReferenceEqualityComparer.Instance);
         _mayHaveState = !rehydrationContext.TryGetValue(LacksStateKey, out bool _);
         if (rehydrationContext.TryGetValue(RemindersKey, out StagedReminder[]? moved)) _reminders = new StagedReminders(grain, [.. moved!]);

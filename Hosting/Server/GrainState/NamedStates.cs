@@ -47,6 +47,9 @@ internal static class NamedStates
         json.Codecs.Unknown.Detach(holder);
     }
 
+    public static bool HoldsUnknown(this OrleansRaftStateOptions options, object holder) =>
+        options.GrainStorageSerializer is StateJson json && json.Codecs.Unknown.AreIn(holder);
+
     /// <summary>For a holder whose state no longer exists.</summary>
     public static void ForgetUnknown(this OrleansRaftStateOptions options, object? holder) =>
         (options.GrainStorageSerializer as StateJson)?.Codecs.Unknown.Forget(holder);

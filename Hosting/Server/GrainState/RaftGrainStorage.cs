@@ -109,6 +109,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         if (grainState.RecordExists && await states.ReadAsync(state, token) is { Value: { } stored })
             await states.Options.AdoptUnknownAsync<T>(stored, grainState, token);
         activation.NoteCompared(grainState);
+        activation.Carried.NoteRead(state.Name, states.Options.HoldsUnknown(grainState));
         await ChangeAsync(state, grainState, clears: false, token);
     }
 
@@ -236,7 +237,11 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private void Replace<T>(StateRecord state, IGrainState<T> grainState, T value)
     {
         OutboxOf(state.Grain)?.NoteRead(new(state.Name, grainState, grainState.State), takesEvents: Kind<T>.LastSequenceId is null);
-        if (Kind<T>.LastSequenceId is null) ActivationOf(state.Grain)?.NoteRead(grainState);
+        if (Kind<T>.LastSequenceId is null && ActivationOf(state.Grain) is { } activation)
+        {
+            activation.NoteRead(grainState);
+            activation.Carried.NoteRead(state.Name, states.Options.HoldsUnknown(grainState));
+        }
         grainState.State = value;
     }
 

@@ -1,11 +1,15 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Runtime.Placement;
+using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
+using Orleans.Storage;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
@@ -42,6 +46,29 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_start_that_another_check_refuses_stores_no_acceptance()
+    {
+        await _cluster.DeployAsync(silo => silo.AddStateIndex<User>("email", user => user.Email, unique: true));
+        Assert.Equal("OK", await WriteAsync(_cluster.Silo, "1", "Ann"));
+        (IKeyValueStore store, string service) = (States.Rows.Store, _cluster.Silo.GetCluster().ServiceId);
+        // Otherwise the running silo would find the enum's row, and record that it has served with the enum.
+        await Wait.UntilAsync(async () => await store.CountAsync(KeyRange.Prefix(TypeHistory.PrefixOf(service))) > 0);
+        await store.PutAsync(ProviderKeys.Encode(TypeRow.PrefixOf(service) + typeof(Stage).FullName),
+            new TypeRow("", IsEnum: true, [("Open", "0"), ("Paid", "1")], []).Encode());
+        string accepted = TypeShape.OfEnum(typeof(Stage), storesNumbers: true).Acceptance;
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.AddSiloAsync(silo =>
+        {
+            silo.Configuration["OrleansRaft:AcceptChanges"] = accepted;
+            silo.AddStateIndex<User>("other", user => user.Email, unique: true);
+        }));
+
+        Assert.Contains("lacks the unique index", refusal.Message);
+        refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.AddSiloAsync(_ => { }));
+        Assert.Contains("DeploymentTests.Stage.Paid: it reads as Open", refusal.Message);
+    }
+
+    [Fact]
     public async Task A_changed_unique_index_holds_beside_the_old_build_and_is_alone_after_the_deployment()
     {
         Action<ISiloBuilder> next =
@@ -70,31 +97,55 @@ public sealed class DeploymentTests : IAsyncLifetime
     public async Task Unknown_members_outlive_a_new_root_and_a_migration_but_not_a_clear()
     {
         await _cluster.DeployAsync(_ => { });
-        var grain = _cluster.Grains.GetGrain<IPurchaseGrain>("a");
-        await grain.WriteAsync("old");
-        StateAddress address = States.AddressOf("Default", new StateRecord(grain.GetGrainId(), "order"));
-        await _cluster.Silo.GetRequiredService<SiloStateCalls>().PutAsync(address,
-            """{"Text":"old","Debt":500}"""u8.ToArray(),
-            (await States.Rows.ReadAsync(address, default))!.Version, default);
-        await grain.DoAsync(own => own.Order.ReadStateAsync());
+        IPurchaseGrain grain = await OpenWithDebtAsync();
         await grain.DoAsync(own => own.WriteBothAsync("first"));
         Assert.Matches("\"first\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
 
         await _cluster.AddSiloAsync(_ => { });
-        SiloAddress other = _cluster.Silo.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        await Wait.UntilAsync(() => grain.GetAsync(own =>
-        {
-            RequestContext.Set(IPlacementDirector.PlacementHintKey, other);
-            bool isThere = other.Equals(own.GrainContext.Address.SiloAddress);
-            if (!isThere) ((IGrainBase)own).MigrateOnIdle();
-            return Task.FromResult(isThere);
-        }));
+        Assert.Equal("first", await MigrateUnsavedAsync(grain, _cluster.Silo));
         await grain.DoAsync(own => own.WriteBothAsync("second"));
         Assert.Matches("\"second\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
 
         await grain.DoAsync(own => own.Order.ClearStateAsync());
         await grain.WriteAsync("third");
         Assert.DoesNotContain("Debt", await _cluster.RunAsync("state get purchase a order"));
+    }
+
+    [Fact]
+    public async Task A_state_that_has_come_from_another_build_is_read_again_after_its_next_migration()
+    {
+        // Like a build that has the member, this silo finds nothing unknown. Its serializers differ too.
+        await _cluster.DeployAsync(silo => silo.Services
+            .Configure<TypeManifestOptions>(types => types.Serializers.Add(typeof(FactAttribute)))
+            .AddOptions<OrleansRaftGrainStorageOptions>("Default").Configure<OrleansJsonSerializer>(
+                (options, json) => options.FormerSerializerOf = _ => new JsonGrainStorageSerializer(json)));
+        IServiceProvider newer = _cluster.Silo;
+        IPurchaseGrain grain = await OpenWithDebtAsync();
+        await _cluster.AddSiloAsync(_ => { });
+
+        Assert.Equal("unsaved", await MigrateUnsavedAsync(grain, _cluster.Silo));
+        Assert.Equal("old", await MigrateUnsavedAsync(grain, newer));
+        Assert.Equal("unsaved", await MigrateUnsavedAsync(grain, _cluster.Silo));
+
+        await grain.DoAsync(own => own.WriteBothAsync("new"));
+        Assert.Matches("\"new\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
+    }
+
+    [Fact]
+    public async Task A_grain_with_a_base_class_for_its_state_reads_unknown_members_again_after_a_migration()
+    {
+        await _cluster.DeployAsync(_ => { });
+        var grain = _cluster.Grains.GetGrain<IRemarkGrain>("a");
+        await grain.Write();
+        await AddDebtAsync(grain, "state");
+        await grain.Read();
+        await _cluster.AddSiloAsync(_ => { });
+        SiloAddress target = _cluster.Silo.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+
+        string? text = null;
+        await Wait.UntilAsync(async () => (text = await grain.MigrateUnsaved(target)) is not null);
+
+        Assert.Equal("old", text);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -143,6 +194,38 @@ public sealed class DeploymentTests : IAsyncLifetime
         return silo.GetRequiredService<IGrainFactory>().GetGrain<IUserGrain>(key).Write(new() { Email = email });
     }
 
+    /// <summary>Changes the order without a write, and returns the text that it has on the other silo.</summary>
+    private static async Task<string?> MigrateUnsavedAsync(IPurchaseGrain grain, IServiceProvider silo)
+    {
+        SiloAddress target = silo.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        await Wait.UntilAsync(() => grain.GetAsync(own =>
+        {
+            if (target.Equals(own.GrainContext.Address.SiloAddress)) return Task.FromResult(true);
+            own.Order.State = new("unsaved");
+            RequestContext.Set(IPlacementDirector.PlacementHintKey, target);
+            ((IGrainBase)own).MigrateOnIdle();
+            return Task.FromResult(false);
+        }));
+        return await grain.GetAsync(own => Task.FromResult(own.Order.State.Text));
+    }
+
+    private async Task<IPurchaseGrain> OpenWithDebtAsync()
+    {
+        var grain = _cluster.Grains.GetGrain<IPurchaseGrain>("a");
+        await grain.WriteAsync("old");
+        await AddDebtAsync(grain, "order");
+        await grain.DoAsync(own => own.Order.ReadStateAsync());
+        return grain;
+    }
+
+    private async Task AddDebtAsync(IGrain grain, string state)
+    {
+        StateAddress address = States.AddressOf("Default", new StateRecord(grain.GetGrainId(), state));
+        await _cluster.Silo.GetRequiredService<SiloStateCalls>().PutAsync(address,
+            """{"Text":"old","Debt":500}"""u8.ToArray(),
+            (await States.Rows.ReadAsync(address, default))!.Version, default);
+    }
+
     private async Task<(ReadOnlyMemory<byte> Key, string Text)> ReadLedgerAsync() => await States.Rows.Store
         .ScanAsync(KeyRange.Prefix(ProviderKeys.Root))
         .Where(row => ProviderKeys.Describe(row.Key).Contains("/ledger/"))
@@ -160,6 +243,32 @@ public sealed class DeploymentTests : IAsyncLifetime
     {
         [Id(0)] public string? Name { get; set; }
         [Id(1)] public string? Note { get; set; }
+    }
+
+    public interface IRemarkGrain : IGrainWithStringKey
+    {
+        Task Read();
+
+        Task Write();
+
+        /// <returns>The state's text; null until the grain is on that silo.</returns>
+        Task<string?> MigrateUnsaved(SiloAddress target);
+    }
+
+    public sealed class RemarkGrain : Grain<Remark>, IRemarkGrain
+    {
+        public Task Read() => ReadStateAsync();
+
+        public Task Write() => WriteStateAsync();
+
+        public Task<string?> MigrateUnsaved(SiloAddress target)
+        {
+            if (target.Equals(GrainContext.Address.SiloAddress)) return Task.FromResult<string?>(State.Text ?? "");
+            State = new("unsaved");
+            RequestContext.Set(IPlacementDirector.PlacementHintKey, target);
+            MigrateOnIdle();
+            return Task.FromResult<string?>(null);
+        }
     }
 
     public interface ILedgerGrain : IGrainWithStringKey
