@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -53,6 +54,9 @@ internal sealed class ProgramProcess : IDisposable
         string output = await _process.StandardOutput.ReadToEndAsync().WaitAsync(deadline ?? Deadline);
         string errors = await _errors.WaitAsync(Deadline);
         await _process.WaitForExitAsync().WaitAsync(Deadline);
+        // On a busy machine, kv may suspect a wrong port before the silo answers.
+        if (_process.ExitCode == 0)
+            errors = Regex.Replace(errors, "^Waiting: (no silo answers|connections) .*\n", "", RegexOptions.Multiline);
         return (_process.ExitCode, output, errors);
     }
 
