@@ -25,7 +25,7 @@ internal sealed class ClusterConnection : IStoreConnection
     private int _routerKey;
 
     public ClusterConnection(IClusterClient cluster, GatewayProber prober, GatewayTerms terms,
-        IOptions<OrleansRaftClientOptions> options, ILogger<ClusterConnection> logger)
+        IOptions<OrleansRaftClientOptions> options, ILogger<ClusterConnection> logger, ClientSecurity? security = null)
     {
         _terms = terms;
         _cluster = cluster;
@@ -35,7 +35,7 @@ internal sealed class ClusterConnection : IStoreConnection
         var leaders = new GroupLeaders(prober.Gateways);
         _calls = new GatewayCalls(prober, leaders, _attemptTimeout, logger);
         _planner = new WitnessPlanner(_calls, options.Value, TimeProvider.System);
-        _sender = new RoundSender(leaders, _planner, _calls.SendAsync);
+        _sender = new RoundSender(leaders, _planner, _calls.SendAsync) { Refusal = () => security?.Refusal };
     }
 
     public bool IsRemote => true;

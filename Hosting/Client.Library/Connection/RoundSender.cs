@@ -10,8 +10,11 @@ namespace Orleans.Raft.Client;
 internal sealed class RoundSender(GroupLeaders leaders, WitnessPlanner planner,
     Func<IReadOnlyList<WaitingBatch>, Task> send)
 {
-    private static readonly GroupReply NoGateway =
-        GroupReply.Of(GroupReplyStatus.Unavailable, reason: "no gateway answers");
+    /// <summary>Returns why the silos refuse this client; null if they do not.</summary>
+    public Func<string?> Refusal { private get; init; } = () => null;
+
+    private GroupReply NoGateway =>
+        GroupReply.Of(GroupReplyStatus.Unavailable, reason: Refusal()?.TrimEnd('.') ?? "no gateway answers");
 
     /// <summary>Gives every batch its reply, or an exception. Never throws.</summary>
     public Task SendAsync(WaitingBatch[] round)

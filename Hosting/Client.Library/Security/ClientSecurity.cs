@@ -53,7 +53,7 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>The last failure to connect that may be due to TLS, the token or a restore; null if there was none.</summary>
     public string? Problem => _problem;
 
-    /// <summary>The last TLS or token failure that a retry cannot fix; null if there was none.</summary>
+    /// <summary>The last TLS or token failure that a retry cannot fix; null after a success.</summary>
     public string? Refusal => _refusal;
 
     /// <summary>The cluster id of the last gateway that belonged to another cluster; null if none did.</summary>
@@ -90,6 +90,7 @@ internal sealed class ClientSecurity : IDisposable
 
     private async Task GreetAsync(IPeerConnection connection, Func<Task> next)
     {
+        if (connection.Handshake?.Key is not null) _refusal = null;
         IDuplexPipe transport = connection.Transport;
         var input = new CheckedReader(transport.Input, () => RequireAdmissionAsync(connection, transport.Input));
         connection.Transport = new DuplexPipe(input, transport.Output);

@@ -41,7 +41,8 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
     /// <summary>What a silo that allows no plain traffic tells a plain caller.</summary>
     public string PlainRefusal => OwnKeys.Count == 0
         ? "it accepts only TLS"
-        : "the cluster is closed, so a client needs OrleansRaft:Token, and a silo needs OrleansRaft:Secret";
+        : "the cluster is closed, so a client needs a token from 'kv token' in OrleansRaft:Token, or else the secret "
+            + "in OrleansRaft:Secret";
 
     /// <summary>What such a silo logs about that caller.</summary>
     public string PlainProblem => OwnKeys.Count == 0 ? "it does not use TLS" : "it has neither the secret nor a token";

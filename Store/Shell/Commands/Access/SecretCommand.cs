@@ -44,7 +44,8 @@ internal sealed class SecretCommand : ShellCommand
 
     private static string Summarize(SecretStatus status) => status switch
     {
-        { Secrets: [], IsClosed: true } => "the silo has no secret, but listens only on loopback or needs certificates",
+        { Secrets: [], IsClosed: true } =>
+            "the silo has no secret; it serves only its own machine, or only callers with certificates",
         { Secrets: [] } => "the silo has no secret",
         { IsClosed: false, Obstacles: [] } =>
             $"all silos have the secret {status.Secrets[0]}, and close within a minute",
