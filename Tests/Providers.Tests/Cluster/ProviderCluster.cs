@@ -38,7 +38,7 @@ public sealed class ProviderCluster : IAsyncLifetime
     public IServiceProvider Services => Silos[0];
 
     /// <summary>The store as a client outside the silos sees it.</summary>
-    public IKeyValueStore Store => _cluster.Store;
+    public IKeyValueStore Store => _cluster.Store.ForProviders();
 
     public IGrainFactory Client => _cluster.Client;
 
