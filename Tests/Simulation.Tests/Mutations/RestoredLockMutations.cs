@@ -11,7 +11,7 @@ public sealed class RestoredLockMutations
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMinutes(1), StartTime = TimeSpan.FromSeconds(20);
     private static readonly BackupSettings Usual =
-        new("", TimeSpan.FromHours(1), new(null, 100), null, RestoreFrom: "", null)
+        new("", TimeSpan.FromHours(1), new(null, 100), null, RestoreFrom: null, null)
         {
             Continuous = new(TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), TimeSpan.FromDays(7)),
         };
@@ -22,7 +22,7 @@ public sealed class RestoredLockMutations
         {
             var world = new LineageWorld(seed: 1, faults, _ => { });
             Region first = Start(world, "east", Usual);
-            Region standby = Start(world, "west", Usual with { RestoreFrom = null, Follow = "", Faults = faults });
+            Region standby = Start(world, "west", Usual with { Follow = "", Faults = faults });
             world.Root.RunFor(Lease);
 
             world.Root.Run(() => new StandbyControl(first.Client, first.Client.Time).DemoteAsync(default));
@@ -40,7 +40,7 @@ public sealed class RestoredLockMutations
         Assert.Equal(TimeSpan.Zero, FindWait(world, first));
         first.Crash();
 
-        RequireWait(world, Start(world, "east", Usual));
+        RequireWait(world, Start(world, "east", Usual with { RestoreFrom = "" }));
     }
 
     private static void RequireWait(LineageWorld world, Region region)
