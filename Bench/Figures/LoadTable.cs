@@ -24,7 +24,8 @@ internal sealed class LoadTable
             "load's CPU", "busy");
         foreach (Row row in _rows)
         {
-            table.Add(row.Host, row.Work, $"{row.Clients}", Of(row, run => run.PerSecond, "N0"),
+            table.Add(row.Host, row.Work, $"{row.Clients}",
+                Of(row, run => run.PerSecond, row.Runs[0].PerSecond < 100 ? "N2" : "N0"),
                 Of(row, run => run.P50Milliseconds, "0.000"),
                 Of(row, run => run.P99Milliseconds, "0.000"), Of(row, run => run.P999Milliseconds, "0.000"),
                 $"{row.Runs.Sum(run => run.Errors)}", Of(row, run => run.LoadShare, "P0"),

@@ -5,6 +5,8 @@ namespace Orleans.Raft.Bench;
 /// <summary>Commits transactions in one group and over two.</summary>
 internal static class TransactionLoad
 {
+    public const string Counter = "}total";
+
     /// <summary>Each transaction writes one key, as a put does.</summary>
     public static Task<Measurement> InOneGroupAsync(MeasuredStore target, LoadPlan plan, CancellationToken cancellation)
     {
@@ -35,7 +37,7 @@ internal static class TransactionLoad
     {
         byte[] value = plan.CreateValue();
         return target.RunAsync(plan,
-            key => target.Store.Transaction().Put((byte[])[(byte)'!', .. key], value).Increment("}total").CommitAsync(),
+            key => target.Store.Transaction().Put((byte[])[(byte)'!', .. key], value).Increment(Counter).CommitAsync(),
             cancellation);
     }
 

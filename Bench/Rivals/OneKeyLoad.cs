@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Globalization;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -42,11 +44,29 @@ internal static class OneKeyLoad
                 var connection = new Distant(((KvClient)silos.Store).Connection, TimeSpan.FromMilliseconds(roundTrip));
                 await using var distant = new KvClient(
                     connection, TimeProvider.System, TaskScheduler.Default, new(), (ulong)Random.Shared.NextInt64());
+                Task<double> commits = CountCommitsAsync(silos.Store, plan, cancellation);
+                Measurement run = await TransactionLoad.ContendedAsync(
+                    silos with { Store = distant }, plan with { Clients = callers }, cancellation);
                 table.Add(silos.Host, $"one locked key, {roundTrip} ms farther away", callers,
-                    await TransactionLoad.ContendedAsync(
-                        silos with { Store = distant }, plan with { Clients = callers }, cancellation));
+                    run with { PerSecond = await commits });
             }
         }
+    }
+
+    /// <summary>
+    /// Reads the rate from the counter. The load counts only the calls that begin and end within its duration, and so
+    /// misses most calls of a long line.
+    /// </summary>
+    private static async Task<double> CountCommitsAsync(IKeyValueStore store, LoadPlan plan, CancellationToken token)
+    {
+        await Task.Delay(plan.WarmUp, token);
+        long first = await ReadAsync(), began = Stopwatch.GetTimestamp();
+        await Task.Delay(plan.Duration, token);
+        return (await ReadAsync() - first) / Stopwatch.GetElapsedTime(began).TotalSeconds;
+
+        async Task<long> ReadAsync() => long.Parse(
+            (await store.ReadAsync(TransactionLoad.Counter, cancellationToken: token))?.Text ?? "0",
+            CultureInfo.InvariantCulture);
     }
 
     private sealed class Distant(IStoreConnection near, TimeSpan roundTrip) : IStoreConnection
