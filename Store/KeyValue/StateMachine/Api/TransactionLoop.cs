@@ -1,3 +1,5 @@
+using System.Diagnostics.Metrics;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
@@ -21,6 +23,9 @@ internal sealed class TransactionLoop(
 
     /// <summary>The turn within which the current code runs.</summary>
     private static readonly AsyncLocal<Turn?> s_turn = new();
+
+    private static readonly Counter<long> s_repeats = new Meter("Orleans.Raft").CreateCounter<long>(
+        "raft.conflicting_callbacks", "{callback}", "Runs of a transaction's callback that have lost a conflict.");
 
     // A century at most, so that adding timeouts cannot overflow.
     private readonly TurnLines _lines = new(time, new TimeSpan(Math.Min(timeout.Ticks, 36_500 * TimeSpan.TicksPerDay)));
@@ -46,6 +51,7 @@ internal sealed class TransactionLoop(
                     turn?.NoteEnd();
                     return result;
                 }
+                s_repeats.Add(1);
                 TimeSpan now = _lines.Now;
                 end = turn?.NoteLoss(now - start) ?? end;
                 if (now >= end && !loss.HasYielded)
