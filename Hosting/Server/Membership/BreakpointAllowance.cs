@@ -5,75 +5,135 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Raft.Grains;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Keeps a developer's silo from being declared dead at a breakpoint. It is the other silos that would do so. A silo
-/// therefore says in its manifest how long it may pause, and all silos wait that long while it is a member. A silo
-/// whose process has ended is noticed as soon as ever, because its connections close.
+/// therefore says in its manifest how long it may pause, and all silos wait that long while it is a member. A manifest
+/// cannot change, so a silo calls the others when a debugger is attached later. A silo whose process has ended is
+/// noticed as soon as ever, because its connections close. Thread-safe.
 /// </summary>
 internal sealed class BreakpointAllowance(
-    IClusterManifestProvider manifests, IOptionsMonitor<ClusterMembershipOptions> membership)
+    IClusterManifestProvider manifests, IOptionsMonitor<ClusterMembershipOptions> membership, IServiceProvider services)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private const string Property = "orleans-raft-pause-seconds";
 
+    /// <summary>.NET has no event for a debugger that attaches.</summary>
+    private static readonly TimeSpan DebuggerPeriod = TimeSpan.FromSeconds(2);
+
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Lock _lock = new();
+    private readonly HashSet<SiloAddress> _debugged = [];
+    private readonly TimeSpan _usualTimeout = membership.CurrentValue.MaxProbeTimeout;
     private Task _following = Task.CompletedTask;
+
+    /// <summary>Tests replace it.</summary>
+    public Func<bool> HasDebugger { private get; set; } = () => Debugger.IsAttached;
 
     public static void AddTo(IServiceCollection services)
     {
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BreakpointAllowance>();
+        services.AddSingleton<BreakpointAllowance>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+            provider.GetRequiredService<BreakpointAllowance>());
+        services.AddGrainService<DebuggerPeer>().QuietGrainService<DebuggerPeer>().AddSingleton<DebuggerPeers>();
         services.AddSingleton<IGrainPropertiesProvider>(provider => new Announcer(
             SecondsFor(Debugger.IsAttached, provider.GetService<IHostEnvironment>()?.IsDevelopment() == true)));
     }
 
-    /// <summary>
-    /// In Development a debugger may be attached later. But such silos also get deployed by mistake, so they get no
-    /// more than Orleans' own default.
-    /// </summary>
+    /// <summary>Silos in Development also get deployed by mistake, so they get only Orleans' own default.</summary>
     internal static int SecondsFor(bool hasDebugger, bool isDevelopment) => hasDebugger ? 600 : isDevelopment ? 60 : 0;
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         "OrleansRaft.Breakpoints", ServiceLifecycleStage.AfterRuntimeGrainServices, _ =>
         {
-            _following = FollowAsync(_stopping.Token);
+            _following = Task.WhenAll(FollowAsync(_stopping.Token), WatchDebuggerAsync(_stopping.Token));
             return Task.CompletedTask;
         }, async _ =>
         {
             await _stopping.CancelAsync();
-            await _following;
+            try
+            {
+                await _following;
+            }
+            catch (OperationCanceledException)
+            {
+                // That is how both loops end.
+            }
         });
+
+    public void SetDebugged(SiloAddress silo, bool isDebugged)
+    {
+        lock (_lock) _ = isDebugged ? _debugged.Add(silo) : _debugged.Remove(silo);
+        Apply();
+    }
 
     public void Dispose()
     {
-        _stopping.Cancel();
+        // The container disposes this object once for each of its two registrations.
+        if (!_stopping.IsCancellationRequested) _stopping.Cancel();
         _stopping.Dispose();
     }
 
-    private static int SecondsOf(GrainManifest manifest) =>
+    /// <summary>Null for a silo that lacks this class, as one of 0.7.0 does.</summary>
+    private static int? SecondsOf(GrainManifest manifest) =>
         int.TryParse(SiloProperties.Read(manifest, Property), CultureInfo.InvariantCulture, out int seconds)
             ? seconds
-            : 0;
+            : null;
 
     /// <summary>Orleans reads the timeout anew for each probe's result.</summary>
-    private async Task FollowAsync(CancellationToken stopping)
+    private void Apply()
     {
         ClusterMembershipOptions options = membership.CurrentValue;
-        (TimeSpan usual, int probes) = (options.MaxProbeTimeout, Math.Max(options.NumMissedProbesLimit, 1));
-        try
+        lock (_lock)
         {
-            await foreach (ClusterManifest cluster in manifests.Updates.WithCancellation(stopping))
+            ClusterManifest cluster = manifests.Current;
+            int seconds = Math.Max(
+                cluster.Silos.Values.Append(manifests.LocalGrainManifest).Max(SecondsOf) ?? 0,
+                SecondsFor(_debugged.Any(cluster.Silos.ContainsKey), isDevelopment: false));
+            TimeSpan needed = TimeSpan.FromSeconds(seconds) / Math.Max(options.NumMissedProbesLimit, 1);
+            options.MaxProbeTimeout = needed > _usualTimeout ? needed : _usualTimeout;
+        }
+    }
+
+    private async Task FollowAsync(CancellationToken stopping)
+    {
+        await foreach (ClusterManifest _ in manifests.Updates.WithCancellation(stopping)) Apply();
+    }
+
+    private async Task WatchDebuggerAsync(CancellationToken stopping)
+    {
+        HashSet<SiloAddress> told = [];
+        using var timer = new PeriodicTimer(DebuggerPeriod);
+        while (await timer.WaitForNextTickAsync(stopping))
+        {
+            bool isDebugged = HasDebugger();
+            if (!isDebugged && told.Count == 0) continue;
+            SiloAddress[] silos =
+                [.. manifests.Current.Silos.Where(silo => SecondsOf(silo.Value) is not null).Select(silo => silo.Key)];
+            told.IntersectWith(silos);
+            foreach (SiloAddress silo in silos.Where(silo => told.Contains(silo) != isDebugged))
             {
-                int seconds = cluster.Silos.Values.Append(manifests.LocalGrainManifest).Max(SecondsOf);
-                TimeSpan needed = TimeSpan.FromSeconds(seconds) / probes;
-                options.MaxProbeTimeout = needed > usual ? needed : usual;
+                if (await TellAsync(silo, isDebugged).WaitAsync(stopping))
+                    _ = isDebugged ? told.Add(silo) : told.Remove(silo);
             }
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+    }
+
+    /// <returns>False if the silo has not answered. It is then told in the next round.</returns>
+    private async Task<bool> TellAsync(SiloAddress silo, bool isDebugged)
+    {
+        try
         {
-            // The silo stops.
+            await services.GetRequiredService<DebuggerPeers>().Of(silo)
+                .SetDebugged(services.GetRequiredService<ILocalSiloDetails>().SiloAddress, isDebugged);
+            return true;
+        }
+        catch (Exception failure) when (failure.IsOfTransport())
+        {
+            return false;
         }
     }
 
@@ -81,8 +141,7 @@ internal sealed class BreakpointAllowance(
     {
         public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
         {
-            if (seconds > 0 && SiloProperties.AreOn(grainClass))
-                properties[Property] = seconds.ToString(CultureInfo.InvariantCulture);
+            if (SiloProperties.AreOn(grainClass)) properties[Property] = seconds.ToString(CultureInfo.InvariantCulture);
         }
     }
 }

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -34,9 +35,25 @@ public sealed class BreakpointTests
             () => membership.MaxProbeTimeout == ProbeTuning.Seeds.MaxTimeout);
     }
 
-    [Fact]
-    public void A_debugger_allows_ten_minutes_in_any_environment() =>
-        Assert.Equal(600, BreakpointAllowance.SecondsFor(hasDebugger: true, isDevelopment: false));
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task A_debugger_that_is_attached_later_allows_ten_minutes_until_it_leaves()
+    {
+        await using var silos = new ApplicationSilos();
+        int seed = ReservedPorts.Next();
+        IHost other =
+            await silos.StartAsync("a", options => options.SeedPort = seed, silo => Cluster(silo, "Production"));
+        IHost debugged = await silos.StartAsync("b",
+            options => (options.Seeds, options.StoresData) = (ReservedPorts.AsSeeds(seed), false),
+            silo => Cluster(silo, "Production"));
+        ClusterMembershipOptions membership = other.Get<IOptionsMonitor<ClusterMembershipOptions>>().CurrentValue;
+
+        debugged.Get<BreakpointAllowance>().HasDebugger = () => true;
+        await RaftTestCluster.WaitAsync("the other silo allows a pause of ten minutes",
+            () => MissedProbes * membership.MaxProbeTimeout == TimeSpan.FromMinutes(10));
+        debugged.Get<BreakpointAllowance>().HasDebugger = () => false;
+        await RaftTestCluster.WaitAsync("it no longer does",
+            () => membership.MaxProbeTimeout == ProbeTuning.Seeds.MaxTimeout);
+    }
 
     [Theory]
     [InlineData(5, null, 5, 20)]
