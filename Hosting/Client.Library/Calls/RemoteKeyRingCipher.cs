@@ -20,7 +20,7 @@ internal sealed class RemoteKeyRingCipher(IServiceProvider services) : IKeyRingC
 
     /// <remarks>Below the level, a gateway may run 0.7.0, which does not know the call.</remarks>
     public async Task<byte[]> EncryptAsync(string key, byte[] row, CancellationToken token) =>
-        await services.GetRequiredService<KvClient>().GetLevelAsync(token) < EncryptedKeyRow.Level
+        await services.GetRequiredService<KvClient>().GetLevelAsync(EncryptedKeyRow.Level, token) < EncryptedKeyRow.Level
             ? row
             : await AskAsync(gateway => gateway.Encrypt(key, row), token);
 

@@ -30,7 +30,7 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
             () => provider.GetService<StoreClosure>()?.Reason is null
                 ? provider.GetStore()
                 : provider.GetRequiredService<ServingDriver>().Client,
-            token => provider.GetRequiredService<SiloStore>().Client.GetLevelAsync(token),
+            token => provider.GetRequiredService<SiloStore>().Client.GetLevelAsync(EncryptedKeyRow.Level, token),
             provider.GetRequiredService<ProviderRuntime>()));
         services.AddSingleton<IKeyRingCipher>(provider => provider.GetRequiredService<KeyRingKeeper>());
         services.AddSingleton<ISecretUser>(provider => provider.GetRequiredService<KeyRingKeeper>());
