@@ -50,34 +50,35 @@ internal sealed class ProtectionReport(
 {
     private const string Advice = "Call UseOrleansRaftSecurity() of the package Orleans.Raft.Server too.";
 
-    private bool _isOpen;
+    private readonly IConfigurationSection[] _given = configuration is null || protection is not null ? [] :
+    [
+        .. configuration.GetSection("OrleansRaft").GetChildren().Where(key => SiloProtection.IsSecurityKey(key.Key)),
+        .. configuration.GetChildren().Where(key =>
+            key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
+    ];
 
     public (DateTimeOffset? CertificateEnd, string? Notice) Protection =>
-        (protection?.CertificateEnd(), _isOpen ? SiloProtection.OpenByChoice : protection?.Notice());
+        (protection?.CertificateEnd(), _given is [] ? protection?.Notice() : SiloProtection.OpenByChoice);
+
+    /// <summary>Whether nothing but loopback protects the silo, and its settings do not ask for that.</summary>
+    private bool IsBare => protection is null && _given is [];
 
     /// <summary>A second call does nothing.</summary>
     public static void AddTo(IServiceCollection services)
     {
         if (services.Any(service => service.ServiceType == typeof(ProtectionReport))) return;
         services.AddSingleton<ProtectionReport>()
-            .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<ProtectionReport>());
+            .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+                provider.GetRequiredService<ProtectionReport>());
+        OwnAccountConnections.Protect(services, provider => provider.GetRequiredService<ProtectionReport>().IsBare);
     }
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        if (protection is not null) return;
-        IConfigurationSection[] given = configuration is null ? [] :
-        [
-            .. configuration.GetSection("OrleansRaft").GetChildren().Where(key =>
-                SiloProtection.IsSecurityKey(key.Key)),
-            .. configuration.GetChildren().Where(key =>
-                key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
-        ];
-        if (given.FirstOrDefault(setting => !IsNone(setting)) is { } ignored)
+        if (_given.FirstOrDefault(setting => !IsNone(setting)) is { } ignored)
             throw new OrleansConfigurationException(
                 $"{ignored.Path} is set, but AddOrleansRaft alone does not apply it. {Advice}");
-        _isOpen = given.Length > 0;
-        if (!_isOpen && SiloProtection.FindOpenAddress(endpoints.Value) is { } address)
+        if (IsBare && SiloProtection.FindOpenAddress(endpoints.Value) is { } address)
             throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret", $"{Advice} ");
     }
 

@@ -1,7 +1,11 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Storage;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -25,13 +29,43 @@ public sealed class OtherAccountTests
             Assert.True(LocalAccounts.IsStranger(accepted.LocalEndPoint, accepted.RemoteEndPoint));
         }
 
-        string connect = $"exec 3<>/dev/tcp/127.0.0.1/{((IPEndPoint)listener.LocalEndpoint).Port}; read -r line <&3";
-        using Process other =
-            Process.Start("setpriv", ["--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c", connect]);
+        using Process other = ConnectAsNobody(((IPEndPoint)listener.LocalEndpoint).Port);
         using (Socket accepted = await listener.AcceptSocketAsync().WaitAsync(RaftTestCluster.Deadline))
             Assert.True(LocalAccounts.IsStranger(accepted.LocalEndPoint, accepted.RemoteEndPoint));
         await other.WaitForExitAsync();
     }
+
+    [RootFact]
+    public async Task A_silo_with_only_a_node_refuses_other_accounts_too()
+    {
+        await using var folders = new ApplicationSilos();
+        var log = new LoggedLines();
+        (int siloPort, int gatewayPort) = (ReservedPorts.Next(), ReservedPorts.Next());
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(log);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(siloPort, gatewayPort).AddOrleansRaft(raft =>
+        {
+            raft.Nodes = [new("bare")];
+            raft.OpenStorage = (_, context) =>
+                NodeStorage.OpenOwnedAsync(new LocalDisk(folders.DirectoryOf("bare")), context);
+        }).Configure<SiloOptions>(options => options.SiloName = "bare"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        foreach ((int port, string name) in new[] { (siloPort, "silo"), (gatewayPort, "gateway") })
+        {
+            using Process other = ConnectAsNobody(port);
+            await log.WaitForAsync($"to the {name} port: {LocalAccounts.Stranger}");
+            await other.WaitForExitAsync();
+        }
+        await host.StopAsync();
+    }
+
+    /// <summary>The process ends when the other end closes the connection.</summary>
+    private static Process ConnectAsNobody(int port) => Process.Start("setpriv",
+    [
+        "--reuid=65534", "--regid=65534", "--clear-groups", "bash", "-c",
+        $"exec 3<>/dev/tcp/127.0.0.1/{port}; read -r line <&3",
+    ]);
 
     private sealed class RootFactAttribute : ProbingFactAttribute
     {
