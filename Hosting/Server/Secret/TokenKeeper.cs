@@ -48,7 +48,7 @@ internal sealed class TokenKeeper(
         CancellationToken cancellationToken = default)
     {
         string[] own = [.. Secrets.Select(secret => secret.Id)];
-        // An application could have put an older row back just before this silo's start.
+        // The row could have been deleted or replaced just before this silo's start.
         StoredTokens told = store is not null && security.Rules.Stored is not null ? StoredTokens.Empty
             : (await collect()).Aggregate(StoredTokens.Empty, (all, one) => all.Merge(Open(one).Table));
         if (store is null)
@@ -75,7 +75,7 @@ internal sealed class TokenKeeper(
         {
             return row is { } found ? StoredTokens.Open(found, Secrets) : (StoredTokens.Empty, []);
         }
-        // Refusing such a row would let any application keep tokens from being revoked.
+        // Refusing such a row would let its writer keep tokens from being revoked.
         catch (InvalidDataException failure)
         {
             SecretLog.ForgedTokens(security.Logger, failure.Message);

@@ -23,6 +23,9 @@ internal static class CallRules
 {
     private static readonly Need s_read = new("a read", Access.Read);
 
+    private static readonly StoreLimits s_widestLimits =
+        new() { MaxKeyBytes = 1 << 16, MaxValueBytes = 64 << 20, MaxBatchBytes = 1 << 30 };
+
     public static CallRule Of(Type contract, string method) => new(
         new Need($"{contract.Name}.{method}",
             IsRead(contract, method) ? Access.Read : IsData(contract, method) ? Access.Data : Access.Administration),
@@ -130,8 +133,21 @@ internal static class CallRules
         {
             OperationKind? kind = Operation.KindOf(commands.Operation);
             if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : $"the command {kind}");
+            if (NamesTokens(commands.Operation)) return Privileged("a write of the row of the tokens");
         }
         return commands.IsMalformed ? Privileged("a batch in an unknown format") : new Need("a write", Access.Data);
+    }
+
+    /// <summary>An older copy of that row would revive a revoked token, if all silos stopped before they saw it.
+    /// </summary>
+    private static bool NamesTokens(ReadOnlySpan<byte> command)
+    {
+        if (command.IndexOf(StoredTokens.RowKey) < 0) return false;
+        ParsedOperation operation = ParsedOperation.Parse(command, s_widestLimits, out AnswerStatus status);
+        if (status != AnswerStatus.Ok) return true;
+        for (var keys = new OperationKeys(in operation); keys.MoveNext();)
+            if (keys.Key.SequenceEqual(StoredTokens.RowKey)) return true;
+        return false;
     }
 
     private static bool IsData(OperationKind? kind) => kind is OperationKind.Put or OperationKind.Append

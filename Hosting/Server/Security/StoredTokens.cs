@@ -12,8 +12,8 @@ internal sealed record StoredToken(TokenInfo Info, SharedKey Key);
 /// So an older copy of the row, or a deleted row, revives no token.
 /// </summary>
 /// <remarks>
-/// Every application can read and write the row, so it is encrypted and authenticated with the secret. It holds one
-/// copy of the table for each secret of the silo that wrote it.
+/// Every application can read the row, and anybody can write it while the cluster is open. So it is encrypted and
+/// authenticated with the secret. It holds one copy of the table for each secret of the silo that wrote it.
 /// </remarks>
 internal sealed record StoredTokens(
     ImmutableSortedDictionary<string, StoredToken> Valid, ImmutableSortedSet<string> Revoked)

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Runtime.Messaging;
@@ -54,6 +55,21 @@ public sealed class TokenTests(ClosedCluster cluster)
         await cluster.Log.WaitForAsync("The stored tokens are ignored");
         await cluster.Administration.ListTokensAsync();
         Assert.Contains(new SecretText(cluster.Tokens[Access.Read]).Id, (await ReadAsync(store)).Valid.Keys);
+    }
+
+    [Fact]
+    public async Task An_application_cannot_write_the_row_of_the_tokens()
+    {
+        IHost application = await cluster.ConnectAsync(cluster.Tokens[Access.Data]);
+        IKeyValueStore store = application.Services.GetStore();
+        VersionedValue row = (await store.ReadAsync(StoredTokens.RowKey))!;
+        await Assert.ThrowsAsync<AccessDeniedException>(() => store.PutAsync(StoredTokens.RowKey, row.Value));
+        await Assert.ThrowsAsync<AccessDeniedException>(() => store.Transaction()
+            .Put("~orleans/backup/other", "1").Put(StoredTokens.RowKey, row.Value).CommitAsync());
+        await Assert.ThrowsAsync<KvGrainException>(() =>
+            application.Get<IGrainFactory>().GetGrain<IKvGrain>(0).Put(StoredTokens.RowKey, row.Value.ToArray()));
+        Assert.Equal(row.Version, (await store.ReadAsync(StoredTokens.RowKey))!.Version);
+        await store.PutAsync("a value may name the row", StoredTokens.RowKey);
     }
 
     [Fact]
