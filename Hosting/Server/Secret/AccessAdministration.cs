@@ -58,11 +58,11 @@ internal sealed class AccessAdministration(
     {
         if (security.Secret.Current is not { Id: var current })
             return new SecretStatus(!security.Tls.AllowsPlain || security.Tls.ChecksAccounts, [], []);
-        SecretReport[] reports = await keeper.SurveyAsync();
-        bool isOpen = reports.Any(report => report.IsOpen || report.Secrets is []);
+        SecretSurvey survey = await keeper.SurveyAsync(findsAbsent: true);
+        (SecretReport[] reports, bool isOpen) = (survey.Reports, survey.IsOpen);
         List<string> obstacles =
         [
-            .. ClosingRules.FindSilosBehind(reports, current), .. await keeper.FindAbsentAsync(reports),
+            .. ClosingRules.FindSilosBehind(reports, current), .. survey.Absent!,
             .. ClosingRules.FindOldSecrets(reports, current), .. isOpen ? DescribeWait(reports) : [],
         ];
         await Tokens.SyncAsync();
@@ -76,7 +76,7 @@ internal sealed class AccessAdministration(
     public async Task CloseAsync()
     {
         string current = security.Secret.Current?.Id ?? throw NoSecret;
-        if (ClosingRules.FindSilosBehind(await keeper.SurveyAsync(), current).ToArray() is [_, ..] behind)
+        if (ClosingRules.FindSilosBehind((await keeper.SurveyAsync()).Reports, current).ToArray() is [_, ..] behind)
             throw new AdministrationRefusedException(
                 $"The cluster stays open, because {string.Join(", and ", behind)}.");
         await keeper.CloseAsync();

@@ -22,7 +22,7 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     private readonly IServiceProvider _services;
     private readonly SiloSecurity _security;
     private readonly TimeProvider _time;
-    private volatile Survey? _survey;
+    private volatile SecretSurvey? _survey;
     private long? _readSince, _readySince;
     private DateTimeOffset? _readyAt;
     private bool _wasOpen;
@@ -51,12 +51,12 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     public override bool ServesApplication => false;
 
     public bool IsEverywhere =>
-        _survey is { IsComplete: true } survey && survey.Version == Peers.Version && !Peers.IsChanging
-        && survey.Reports.Length > 0
+        _survey is { } survey && survey.Version == Peers.Version && !Peers.IsChanging
+        // A silo that is down could come back with only the old secret.
+        && (Own.Length == 1 || survey.Absent is []) && survey.Reports.Length > 0
         && survey.Reports.All(report => report is { IsOpen: false, Secrets: [var first, ..] } && first == Current);
 
-    public bool IsOpen =>
-        _survey is not { } survey || survey.Reports.Any(report => report.IsOpen || report.Secrets is []);
+    public bool IsOpen => _survey?.IsOpen ?? true;
 
     /// <summary>Whether the cluster still uses the formats of 0.7.0, or has not said which it uses.</summary>
     public bool MayRollBack =>
@@ -64,6 +64,8 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 
     /// <summary>When plain clients stop keeping the cluster open; null if something else does.</summary>
     public DateTimeOffset? ClosesAt => _readyAt + ClosingRules.Grace;
+
+    private bool IsSettled => _security.Tls.Closing.Value == Closing.Closed && IsEverywhere;
 
     private string Current => _security.Secret.Current!.Id;
 
@@ -83,7 +85,7 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     public override async Task RunAsync(CancellationToken token)
     {
         Pause = QuickPause;
-        if (_security.Tls.Closing.Value != Closing.Closed || !IsEverywhere) await DecideAsync(await SurveyAsync());
+        if (!IsSettled) await DecideAsync(await SurveyAsync());
         await RememberAsync();
         if (_services.GetService<SiloNodes>() is { Host.Gate.WhyHeldBack: not null }
             || _services.GetService<Router>() is { Routes: null }
@@ -91,22 +93,23 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
         bool isAlike = IsEverywhere && _survey!.Reports.All(report => report.Secrets!.SequenceEqual(Own));
         await Tokens!.SyncAsync(dropsOthers: isAlike, cancellationToken: token);
         _readSince = _time.GetTimestamp();
+        if (IsSettled) Pause = TokenPeriod;
     }
 
     public Task RefreshAsync() => IsNeeded ? SurveyAsync() : Task.CompletedTask;
 
     /// <summary>Asks all silos. If this one has closed, they close too.</summary>
-    public async Task<SecretReport[]> SurveyAsync()
+    /// <param name="findsAbsent">Whether to ask the controller for absent nodes even if no decision needs them.</param>
+    public async Task<SecretSurvey> SurveyAsync(bool findsAbsent = false)
     {
         MembershipVersion version = Peers.Version;
         SecretReport[] reports = await Peers.SurveyAsync(_security.Tls.Closing.Value == Closing.Closed ? Own : []);
-        // A silo that is down could come back with only the old secret.
-        _survey = new Survey(version, reports, IsComplete: Own.Length == 1 || await FindAbsentAsync(reports) is []);
-        return reports;
+        findsAbsent |= Own.Length > 1 || ClosingRules.IsReady(reports, Current, MayRollBack);
+        return _survey = new SecretSurvey(version, reports, findsAbsent ? await FindAbsentAsync(reports) : null);
     }
 
     /// <summary>Names the store's nodes that do not run. They could come back without the secret.</summary>
-    public async Task<string[]> FindAbsentAsync(SecretReport[] reports)
+    private async Task<string[]> FindAbsentAsync(SecretReport[] reports)
     {
         // A slot has no settings of its own.
         if (_services.GetService<SiloNodes>() is not { Options.Slots: null }) return [];
@@ -127,11 +130,11 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
         await SurveyAsync();
     }
 
-    private async Task DecideAsync(SecretReport[] reports)
+    private async Task DecideAsync(SecretSurvey survey)
     {
         if (_security.Tls.Closing.Value == Closing.Closed) return;
-        bool isReady = ClosingRules.IsReady(reports, Current, MayRollBack) && !Peers.IsChanging
-            && await FindAbsentAsync(reports) is [];
+        SecretReport[] reports = survey.Reports;
+        bool isReady = ClosingRules.IsReady(reports, Current, MayRollBack) && !Peers.IsChanging && survey.Absent is [];
         // A restart of some silo does not begin the day anew, but a silo without the secret does.
         if (isReady) _readyAt ??= _time.GetUtcNow();
         else if (reports.Any(report => report is { Secrets: [] } or { ListsNone: true })) _readyAt = null;
@@ -147,6 +150,11 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
         if (!isOpen && Interlocked.Exchange(ref _wasOpen, false)) SecretLog.Closed(_security.Logger);
         if (Memory is { } memory) await memory.RememberAsync(_security.Exposure, isOpen ? _readyAt : null);
     }
+}
 
-    private sealed record Survey(MembershipVersion Version, SecretReport[] Reports, bool IsComplete);
+/// <summary>What the silos of one version of the membership table have said about their secrets.</summary>
+/// <param name="Absent">Says which of the store's nodes do not run; null if the controller was not asked.</param>
+internal sealed record SecretSurvey(MembershipVersion Version, SecretReport[] Reports, string[]? Absent)
+{
+    public bool IsOpen => Reports.Any(report => report.IsOpen || report.Secrets is []);
 }
