@@ -91,7 +91,7 @@ internal sealed class SiloWeb(SiloSecurity security, IEnumerable<string> hosts) 
     {
         TlsHandshake? tls = context.Features.Get<TlsHandshake>();
         // Whatever protects the other ports of a silo without a secret does not cover a proxy on its machine.
-        bool isTrusted = tls is not null ? security.Trusts(tls, isStranger: () => true)
+        bool isTrusted = tls is not null ? security.Trusts(tls)
             : security.Tls.AllowsPlain && (security.Secret.Current is null || security.Tls.ChecksAccounts
                 ? IsOwnAccount(context)
                 : IsOnLoopback(context));

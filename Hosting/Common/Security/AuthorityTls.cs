@@ -36,7 +36,7 @@ internal sealed class AuthorityTls
 
     public TlsCertificates Certificates => _certificates.Value.Certificates;
 
-    /// <summary>When this process's certificate or one of its authorities expires; null without a certificate.</summary>
+    /// <summary>When this process's certificate or one of its authorities expires; null without one.</summary>
     public DateTimeOffset? CertificateEnd => _certificates.Value.End?.End;
 
     /// <summary>Names the authority that expires before this process's certificate; null if none does.</summary>

@@ -53,27 +53,39 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
         ChecksAccounts && LocalAccounts.IsStranger(local, caller);
 
     /// <summary>
-    /// Whether a connection to a silo uses TLS. While the cluster is open, a second connection finds out whether that
-    /// silo has the secret too. A silo that is merely slow does not cause plain traffic.
+    /// Whether a connection to a silo uses TLS. While the cluster is open, or may be, a second connection finds out
+    /// whether that silo has the secret too. A silo that is merely slow does not cause plain traffic.
     /// </summary>
     /// <exception cref="SocketException">The second connection cannot be made.</exception>
     /// <exception cref="OperationCanceledException">The silo has not answered in time.</exception>
     public async ValueTask<bool> UsesTlsTowardsAsync(EndPoint silo, CancellationToken cancellationToken)
     {
-        if (!HasCredentials || !AllowsPlain) return HasCredentials;
+        if (!HasCredentials || !(AllowsPlain || closing.TrustsPlainSilos)) return HasCredentials;
+        TlsHandshake? failed = await ProbeAsync(silo, cancellationToken).ConfigureAwait(false);
+        // A silo with certificates also ends a handshake early when it stops, but then it accepts no second connection.
+        if (failed is { HasMetOpenSilo: true } && closing.TrustsPlainSilos
+            && await ProbeAsync(silo, cancellationToken).ConfigureAwait(false) is { HasMetOpenSilo: true })
+            closing.Follow(Seeds.Closing.Open);
+        return failed is null || !AllowsPlain;
+    }
+
+    /// <returns>The handshake if it has failed; else null.</returns>
+    private async Task<TlsHandshake?> ProbeAsync(EndPoint silo, CancellationToken cancellationToken)
+    {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(ProbeTimeout);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(silo, limit.Token).ConfigureAwait(false);
+        TlsHandshake handshake = Begin(TlsPeer.Silo);
         try
         {
             using Stream secured =
-                await Begin(TlsPeer.Silo).ConnectAsync(new NetworkStream(socket), limit.Token).ConfigureAwait(false);
-            return true;
+                await handshake.ConnectAsync(new NetworkStream(socket), limit.Token).ConfigureAwait(false);
+            return null;
         }
         catch (AuthenticationException)
         {
-            return false;
+            return handshake;
         }
     }
 }

@@ -33,6 +33,9 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     /// <summary>Whether the handshake has failed for a reason that another attempt cannot change.</summary>
     public bool HasRefused => _refusal is not null && !_isTemporary;
 
+    /// <summary>Whether the silo that was called has shown no certificate, or has said that it has no secret.</summary>
+    public bool HasMetOpenSilo { get; private set; } = true;
+
     /// <summary>Why the handshake failed, if it did.</summary>
     private string Problem => _refusal ?? (_certificates is not null
         ? "the TLS handshake failed; check that both ends use TLS and trust each other's certificates"
@@ -61,6 +64,7 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
         await stream.AuthenticateAsClientAsync(AsClient(), token);
         if (Key is null) return;
         await stream.WriteAsync(ProofMessage, token);
+        await stream.FlushAsync(token);
         byte[] answer = new byte[1];
         await stream.ReadExactlyAsync(answer, token);
         TakeAnswer(answer[0]);
@@ -122,6 +126,7 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
 
     private bool AcceptsSilo(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
+        HasMetOpenSilo = shown?.Subject == $"CN={NoSecret}";
         Key = shown is X509Certificate2 silo ? _keys.FirstOrDefault(key => key.IsOf(silo)) : null;
         if (Key is not null) return true;
         if (_certificates is not null && (_keys.Count == 0 || shown?.Subject != $"CN={NotReady}"))

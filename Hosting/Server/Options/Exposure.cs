@@ -15,6 +15,9 @@ internal enum Exposure
     /// <summary>Nobody, but it had not learned yet whether its cluster is closed.</summary>
     Undecided,
 
+    /// <summary>Like <see cref="Undecided"/>, after a run of 0.7.0, which did not store whether it used TLS.</summary>
+    Unknown,
+
     Closed,
 }
 

@@ -13,7 +13,7 @@ namespace Orleans.Raft.Server;
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false)
 {
     /// <summary>
-    /// Null if 0.7.0 wrote the file. It drops this member, so a cluster is open again after a rollback.
+    /// Null if 0.7.0 wrote the file. It drops this member, so a cluster can open again after a rollback.
     /// </summary>
     public Exposure? Exposure { get; init; }
 
@@ -84,7 +84,7 @@ internal sealed class SiloFolder : IExposureMemory
     public SiloAddress? LastRun => _memory?.LastRun is { } run ? SiloAddress.FromParsableString(run) : null;
 
     public Exposure? LastExposure => !IsOfOldRelease ? _memory?.Exposure
-        : LastRun is { } run && IPAddress.IsLoopback(run.Endpoint.Address) ? Exposure.Loopback : Exposure.Open;
+        : LastRun is { } run && IPAddress.IsLoopback(run.Endpoint.Address) ? Exposure.Loopback : Exposure.Unknown;
 
     public bool IsOfOldRelease => _memory is { Exposure: null };
 

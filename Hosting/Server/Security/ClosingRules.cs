@@ -30,15 +30,19 @@ internal static class ClosingRules
     /// <summary>How long plain clients can keep a cluster open.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromDays(1);
 
-    /// <summary>A silo allows plain traffic only if it did so at the same kind of address in its last run.</summary>
+    /// <summary>
+    /// A silo allows plain traffic only if it did so at the same kind of address in its last run. After a run of 0.7.0,
+    /// it does so once it has met a silo without TLS.
+    /// </summary>
     /// <param name="before">Null for a silo with a new directory, or without one.</param>
-    public static Closing AtStart(Exposure? before, bool isLoopback) => before switch
+    public static ClosingState AtStart(Exposure? before, bool isLoopback, bool listsNone = false) => new(before switch
     {
         Exposure.Open => Closing.Open,
         Exposure.Loopback when isLoopback => Closing.Open,
         Exposure.Closed => Closing.Closed,
         _ => Closing.Undecided,
-    };
+    }, listsNone)
+    { TrustsPlainSilos = before == Exposure.Unknown };
 
     /// <summary>Names the silos that a closing would cut off, or that would not follow it.</summary>
     /// <param name="current">The id of the deciding silo's current secret.</param>

@@ -89,7 +89,7 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
     private async Task AdmitAsync(IPeerConnection connection, Func<Task> next)
     {
         string? token = await InTimeAsync(limit => ReadTokenAsync(connection, limit));
-        bool isTrusted = security.Trusts(connection.Handshake, () => IsStranger(connection));
+        bool isTrusted = connection.Handshake is { } tls ? security.Trusts(tls) : !IsStranger(connection);
         var caller =
             new GatewayCaller(security.Rules, connection.RemoteEndPoint, connection.Handshake, token, isTrusted);
         if (caller.Access == Access.None)

@@ -31,8 +31,8 @@ internal sealed class SiloSecurity : IDisposable
         if (options.UsesTls || options.TlsOptionalClientCert)
             Certificates = new AuthorityTls(options, isSilo: true, servesOnlyHttp);
         AuthorityTls? authority = servesOnlyHttp ? null : Certificates;
-        Closing first = authority is null ? ClosingRules.AtStart(before, isLoopback) : Closing.Closed;
-        Tls = new ClusterTls(authority, () => keys, new ClosingState(first, Secret.ListsNone && authority is null))
+        Tls = new ClusterTls(authority, () => keys,
+            authority is null ? ClosingRules.AtStart(before, isLoopback, Secret.ListsNone) : new(Closing.Closed))
         {
             Clients = options.TlsOptionalClientCert ? TlsPeer.Anybody : TlsPeer.Certified,
             ChecksAccounts = isLoopback && !Secret.ListsNone,
@@ -67,6 +67,7 @@ internal sealed class SiloSecurity : IDisposable
 
     /// <summary>What the silo's directory must say about this run.</summary>
     public Exposure Exposure => Tls.AllowsPlain ? Tls.ChecksAccounts ? Exposure.Loopback : Exposure.Open
+        : Tls.Closing.TrustsPlainSilos ? Exposure.Unknown
         : Tls.Closing.Value == Closing.Undecided ? Exposure.Undecided : Exposure.Closed;
 
     /// <summary>Why anybody who reaches the silo can use it; null if that is not so.</summary>
@@ -80,11 +81,8 @@ internal sealed class SiloSecurity : IDisposable
 
     public SiloProtection Protection => new(() => Certificates?.CertificateEnd, () => WhyOpen ?? Certificates?.Notice);
 
-    /// <summary>Whether a caller without a token gets <see cref="AccessRules.Everybody"/>.</summary>
-    /// <param name="tls">Null for a plain caller, which a port has admitted.</param>
-    public bool Trusts(TlsHandshake? tls, Func<bool> isStranger) => tls is null
-        ? !(Tls.ChecksAccounts && isStranger())
-        : tls.Peer is not null || (tls.Key is null && Secret.Current is null);
+    /// <summary>Whether a caller with TLS and without a token gets <see cref="AccessRules.Everybody"/>.</summary>
+    public bool Trusts(TlsHandshake tls) => tls.Peer is not null || (tls.Key is null && Secret.Current is null);
 
     public void Dispose() => _timer?.Dispose();
 }

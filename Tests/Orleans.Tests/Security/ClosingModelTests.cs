@@ -17,6 +17,7 @@ public sealed class ClosingModelTests
     public void A_cluster_closes_without_cutting_off_a_silo_and_stays_closed() => Assert.Null(FindFault(bug: null));
 
     [Theory]
+    [InlineData("takes a directory of 0.7.0 for open")]
     [InlineData("closes during the time for a rollback")]
     [InlineData("a new directory begins open")]
     [InlineData("forgets that it has closed")]
@@ -31,8 +32,8 @@ public sealed class ClosingModelTests
     {
         public bool IsOpen => Tls?.AllowsPlain ?? true;
 
-        public Exposure Exposure =>
-            IsOpen ? Exposure.Open : Tls!.Closing.Value == Closing.Closed ? Exposure.Closed : Exposure.Undecided;
+        public Exposure Exposure => Tls is null or { Closing.TrustsPlainSilos: true } ? Exposure.Unknown
+            : IsOpen ? Exposure.Open : Tls.Closing.Value == Closing.Closed ? Exposure.Closed : Exposure.Undecided;
     }
 
     private sealed class Model(Random random, string? bug)
@@ -42,7 +43,21 @@ public sealed class ClosingModelTests
         private bool _mayRollBack = true, _wasClosed;
         private TimeSpan _readyFor;
 
-        public string? Run()
+        public string? Run() => random.Next(10) == 0 ? ReplaceCertificates() : Close();
+
+        /// <summary>The silos of 0.7.0 use TLS, and so the cluster must never be open.</summary>
+        private string? ReplaceCertificates()
+        {
+            for (int step = 0; step < 10; step++)
+            {
+                int i = random.Next(_silos.Length);
+                Start(i, _silos[i].Exposure, meetsPlainSilos: false);
+                if (_silos[i].IsOpen) return "a cluster with certificates is open";
+            }
+            return null;
+        }
+
+        private string? Close()
         {
             for (int step = 0; step < 60; step++)
             {
@@ -75,16 +90,18 @@ public sealed class ClosingModelTests
                 ? "two silos cannot talk" : null;
         }
 
-        private void Start(int i, Exposure? before)
+        private void Start(int i, Exposure? before, bool meetsPlainSilos = true)
         {
             if ((bug, before) is ("a new directory begins open", null)
-                or ("forgets that it has closed", Exposure.Closed))
+                or ("forgets that it has closed", Exposure.Closed)
+                or ("takes a directory of 0.7.0 for open", Exposure.Unknown))
                 before = Exposure.Open;
-            var tls =
-                new ClusterTls(null, () => [s_key], new ClosingState(ClosingRules.AtStart(before, isLoopback: false)));
+            var tls = new ClusterTls(null, () => [s_key], ClosingRules.AtStart(before, isLoopback: false));
             _silos[i] = new Silo(tls);
             // Its ports are open before it has talked to the others.
             if (_wasClosed && tls.AllowsPlain) return;
+            if (meetsPlainSilos && tls.Closing.TrustsPlainSilos && _silos.Any(silo => silo.Tls is null))
+                tls.Closing.Follow(Closing.Open);
             foreach (ClusterTls other in _silos.Select(silo => silo.Tls).OfType<ClusterTls>())
             {
                 tls.Closing.Follow(other.Closing.Value);

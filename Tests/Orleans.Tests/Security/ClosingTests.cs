@@ -1,7 +1,10 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -71,9 +74,9 @@ public sealed class ClosingTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("10.0.0.1", "Open")]
+    [InlineData("10.0.0.1", "Unknown")]
     [InlineData("127.0.0.1", "Loopback")]
-    public async Task A_directory_of_the_last_release_was_open_at_its_address(string address, string expected)
+    public async Task A_directory_of_the_last_release_tells_only_whether_it_was_on_loopback(string address, string expected)
     {
         string folder = Directory.CreateDirectory(_hosts.DirectoryOf("old")).FullName;
         await File.WriteAllTextAsync(Path.Combine(folder, "silo.state"),
@@ -83,6 +86,24 @@ public sealed class ClosingTests : IAsyncLifetime
         await memory.RememberAsync(Exposure.Closed, closableSince: null);
         Assert.Contains("\"Exposure\":\"Closed\"", await File.ReadAllTextAsync(Path.Combine(folder, "silo.state")));
         Assert.Equal(Exposure.Closed, new SiloFolder(folder).LastExposure);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_upgraded_silo_allows_plain_traffic_only_beside_a_silo_without_TLS(bool otherUsesTls)
+    {
+        using var upgraded = new SiloSecurity(new() { Secret = Old }, NullLogger.Instance, false, Exposure.Unknown);
+        Assert.Equal((false, Exposure.Unknown), (upgraded.Tls.AllowsPlain, upgraded.Exposure));
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        using var ended = new CancellationTokenSource();
+        Task answering = AnswerAsync(other, otherUsesTls, ended.Token);
+
+        Assert.Equal(otherUsesTls, await upgraded.Tls.UsesTlsTowardsAsync(other.LocalEndpoint, default));
+        Assert.Equal(otherUsesTls ? Exposure.Unknown : Exposure.Open, upgraded.Exposure);
+        await ended.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answering);
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -102,12 +123,28 @@ public sealed class ClosingTests : IAsyncLifetime
             () => bare.Get<SiloSecurity>().Rules.FindToken(id).Key is null);
     }
 
+    /// <summary>Answers as 0.7.0 does: with a certificate of its own, or by closing the connection.</summary>
+    private static async Task AnswerAsync(TcpListener listener, bool usesTls, CancellationToken ended)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        SslStreamCertificateContext certificate = Seeds.SharedKey.SelfSign("silo", key);
+        while (true)
+        {
+            using TcpClient caller = await listener.AcceptTcpClientAsync(ended);
+            if (!usesTls) continue;
+            await using var secured = new SslStream(caller.GetStream());
+            // The caller refuses the certificate, which this end may or may not notice.
+            await Record.ExceptionAsync(() =>
+                secured.AuthenticateAsServerAsync(new() { ServerCertificateContext = certificate }, ended));
+        }
+    }
+
     /// <summary>Does what <c>kv</c> does if it is given the wrong port.</summary>
     private async Task CallSiloPortAsync()
     {
         using var client = new Client.ClientSecurity(
             Microsoft.Extensions.Options.Options.Create(new OrleansRaftClientSecurityOptions { Secret = Old }),
-            Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance);
+            NullLoggerFactory.Instance);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(_silos[0].Get<ILocalSiloDetails>().SiloAddress.Endpoint);
         using Seeds.SeedStream stream = await Seeds.SeedStream.CallAsync(socket, client.Tls, default);
