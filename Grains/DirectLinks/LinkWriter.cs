@@ -111,7 +111,11 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
     {
         try
         {
-            for (; TakeWaiting(); s_writes.Add(1)) await stream.WriteAsync(_writing.WrittenMemory);
+            for (; TakeWaiting(); s_writes.Add(1))
+            {
+                await stream.WriteAsync(_writing.WrittenMemory);
+                await stream.FlushAsync();
+            }
         }
         catch (Exception failure) when (DirectLink.IsBroken(failure))
         {

@@ -45,7 +45,7 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     // Not disposed of: writers that still wait must get their turn, and then fail on the closed stream.
     private readonly SemaphoreSlim _writing = new(1);
 
-    /// <summary>The bytes after the last message that was read.</summary>
+    /// <summary>The bytes after the last message that was read. An asynchronous write needs a flush.</summary>
     public Stream Rest => stream;
 
     /// <summary>The largest body that is read.</summary>
@@ -59,7 +59,7 @@ internal sealed class SeedStream(Stream stream) : IDisposable
         socket.NoDelay = true;
         var plain = new NetworkStream(socket, ownsSocket: true);
         return new SeedStream(tls is null ? plain
-            : isServer ? await tls.AcceptAsync(plain, cancellationToken)
+            : isServer ? await tls.AcceptAsync(RecordStream.Over(plain), cancellationToken)
             : await tls.ConnectAsync(plain, cancellationToken));
     }
 
@@ -119,6 +119,7 @@ internal sealed class SeedStream(Stream stream) : IDisposable
         try
         {
             await stream.WriteAsync(bytes);
+            await stream.FlushAsync();
         }
         catch (Exception failure) when (IsBroken(failure))
         {

@@ -65,6 +65,7 @@ internal sealed partial class TlsHandshake
             throw new AuthenticationException(_refusal = "it names a secret or a token that it does not have");
         if (Key.IsSecret && expected == TlsPeer.Silo) tls.Closing.Follow((Closing)message[0]);
         await stream.WriteAsync(new[] { (byte)tls.Closing.Value }, token);
+        await stream.FlushAsync(token);
     }
 
     private void TakeAnswer(byte closing)

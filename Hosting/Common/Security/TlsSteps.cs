@@ -8,7 +8,7 @@ namespace Orleans.Raft.Seeds;
 /// <summary>Runs the later steps of one of Orleans' connections inside TLS.</summary>
 internal static class TlsSteps
 {
-    /// <summary>Two of TLS's largest records. Each buffer is encrypted and handed to the socket on its own.</summary>
+    /// <summary>Two of TLS's largest records.</summary>
     private const int BufferBytes = 32 << 10;
 
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -38,7 +38,7 @@ internal static class TlsSteps
         try
         {
             using var limit = new CancellationTokenSource(HandshakeTimeout);
-            secured = await secure(new PipeStream(transport), limit.Token);
+            secured = await secure(RecordStream.Over(transport), limit.Token);
         }
         catch (Exception failure) when (failure is AuthenticationException or OperationCanceledException)
         {
@@ -59,52 +59,6 @@ internal static class TlsSteps
             // Orleans may have closed the connection already, and has then ended only the pipes of TLS.
             await transport.Input.CompleteAsync();
             await transport.Output.CompleteAsync();
-        }
-    }
-
-    /// <summary>Joins a connection's two pipes into the one stream that TLS needs.</summary>
-    private sealed class PipeStream(IDuplexPipe pipes) : Stream
-    {
-        private readonly Stream _input = pipes.Input.AsStream(leaveOpen: true);
-        private readonly Stream _output = pipes.Output.AsStream(leaveOpen: true);
-
-        public override bool CanRead => true;
-
-        public override bool CanWrite => true;
-
-        public override bool CanSeek => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position { get => Length; set => throw new NotSupportedException(); }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _input.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _output.WriteAsync(buffer, cancellationToken);
-
-        public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
-
-        public override void Write(byte[] buffer, int offset, int count) => _output.Write(buffer, offset, count);
-
-        /// <summary>A write to a pipe flushes it.</summary>
-        public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public override void Flush()
-        {
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        protected override void Dispose(bool disposing)
-        {
-            _input.Dispose();
-            _output.Dispose();
-            base.Dispose(disposing);
         }
     }
 }
