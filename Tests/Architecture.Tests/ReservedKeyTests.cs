@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orleans.Raft.Architecture.Tests;
 
-/// <summary>Keeps the table of reserved keys, the providers and the manual in agreement.</summary>
+/// <summary>Keeps the table of reserved keys, the providers and FORMATS.md in agreement.</summary>
 public sealed class ReservedKeyTests
 {
     private static readonly string[] Table = [.. Regex.Matches(
@@ -22,9 +22,9 @@ public sealed class ReservedKeyTests
     }
 
     [Fact]
-    public void The_manual_lists_the_keys_of_the_table()
+    public void The_formats_list_the_keys_of_the_table()
     {
-        IEnumerable<string> listed = File.ReadLines(Repository.PathOf("docs/internals/key-layout.md"))
+        IEnumerable<string> listed = File.ReadLines(Repository.PathOf("FORMATS.md"))
             .SkipWhile(line => !line.StartsWith("| below `~orleans/`", StringComparison.Ordinal)).Skip(2)
             .TakeWhile(line => line.StartsWith('|'))
             .SelectMany(line => Regex.Matches(line.Split('|')[1], "`([a-z-]+)[^`]*`"))

@@ -52,6 +52,13 @@ public sealed partial class LinkTests
     }
 
     [Theory]
+    [InlineData("See docs/operate/security.md#tokens.", "docs/operate/security.md#tokens")]
+    [InlineData("<c>PROTOCOLS.md#how-calls-queue</c>", "PROTOCOLS.md#how-calls-queue")]
+    [InlineData("https://example.org/docs/page.md", "")]
+    public void A_text_names_a_page_with_its_heading(string text, string page) =>
+        Assert.Equal(page, PagePath().Match(text).Value);
+
+    [Theory]
     [InlineData("../README.md#limits", true)]
     [InlineData("#the-manual", true)]
     [InlineData("../samples", true)]
@@ -81,6 +88,6 @@ public sealed partial class LinkTests
     }
 
     // The lookbehind skips the addresses of other projects' manuals.
-    [GeneratedRegex(@"(?<!\w/)\bdocs/[\w/-]+\.md(?:#[\w-]+)?")]
+    [GeneratedRegex(@"(?<!\w/)\b(?:docs/[\w/-]+|ARCHITECTURE|FORMATS|PROTOCOLS|TESTING|Bench/README)\.md(?:#[\w-]+)?")]
     private static partial Regex PagePath();
 }

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Architecture.Tests;
 /// <summary>Checks the log's event ids, and that the reference says what to do about each warning and error.</summary>
 public sealed class LogPageTests
 {
-    private const string Reference = "docs/reference/logs.md";
+    private const string Reference = "docs/reference/errors.md";
 
     private static readonly LogEvent[] Events =
     [

@@ -10,17 +10,19 @@ namespace Orleans.Raft.Architecture.Tests;
 /// <summary>Checks that the reference lists the code's commands, options, error codes and metrics, each once.</summary>
 public sealed partial class ReferencePageTests
 {
+    private const string Commands = "docs/reference/commands.md", Errors = "docs/reference/errors.md";
+
     [Fact]
     public void Every_command_is_listed_with_its_usage()
     {
         Type table = typeof(ShellSession).Assembly.GetType("Orleans.Raft.Shell.CommandTable", throwOnError: true)!;
         var commands = (IEnumerable)table.GetField("All", BindingFlags.Public | BindingFlags.Static)!.GetValue(null)!;
-        AssertListed("docs/reference/commands.md",
+        AssertListed(Commands, "command",
             commands.Cast<object>().Select(command => (string)command.GetType().GetProperty("Usage")!.GetValue(command)!));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
-    public void Every_error_code_is_listed() => AssertListed("docs/reference/errors.md",
+    public void Every_error_code_is_listed() => AssertListed(Errors, "code",
     [
         .. ProductCode.Texts().Where(IsErrorCode).Select(text => text.ValueText),
         .. ProductCode.Texts().Select(text => ErrorLine().Match(text.ValueText)).Where(line => line.Success)
@@ -28,21 +30,21 @@ public sealed partial class ReferencePageTests
     ]);
 
     [Fact, Trait(Tier.Name, Tier.All)]
-    public void Every_metric_is_listed() => AssertListed("docs/reference/metrics.md",
+    public void Every_metric_is_listed() => AssertListed(Errors, "metric",
         ProductCode.Texts().Select(text => text.ValueText).Where(text => Metric().IsMatch(text)));
 
     /// <summary>The options for TLS are made from their keys, and listed with them.</summary>
     [Theory]
-    [InlineData("Client", "kv")]
-    [InlineData("Embedded", "Embedded")]
+    [InlineData("Client", "Options of kv")]
+    [InlineData("Embedded", "Options of the embedded shell")]
     public void Every_option_of_a_program_is_listed(string project, string section) => Page.Table.AssertSame(
         ProductCode.Texts(project).Select(text => text.ValueText).Where(text => Option().IsMatch(text)),
-        new Page("docs/reference/programs.md").Tables.Where(table => table.Section == section)
-            .SelectMany(table => table.Names),
-        $"The section {section} of docs/reference/programs.md");
+        new Page(Commands).Tables.Where(table => table.Section == section).SelectMany(table => table.Names),
+        $"The section '{section}' of {Commands}");
 
-    private static void AssertListed(string page, IEnumerable<string> inCode) =>
-        Page.Table.AssertSame(inCode, new Page(page).Tables.SelectMany(table => table.Names), page);
+    /// <param name="column">The header of the first column, in all tables that list such names.</param>
+    private static void AssertListed(string page, string column, IEnumerable<string> inCode) => Page.Table.AssertSame(
+        inCode, new Page(page).Tables.Where(table => table.Header[0] == column).SelectMany(table => table.Names), page);
 
     /// <summary>
     /// Whether a text is passed to a parameter named <c>code</c>, or stands in a constant named <c>ErrorCode</c>, a

@@ -9,52 +9,38 @@ using Orleans.Raft.Silo;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Checks that the documented table of silo options and the file of defaults match the code.</summary>
+/// <summary>Checks that the manual's table of a silo's settings and the file of defaults match the code.</summary>
 public sealed partial class OptionsDocumentTests
 {
-    /// <summary>The text in the table's default column for an option without a default.</summary>
-    private const string None = "none";
-
-    private static readonly string[] s_units = ["text", "flag", "port", "MiB", "s", "groups", "replicas", "number"];
-
     private static string Folder => Path.Combine(ProgramFiles.Repository!, "deploy", "config");
 
     [Fact]
-    public void The_table_has_every_option_with_the_programs_own_description()
+    public void The_table_has_every_key_once_and_beside_it_the_programs_option()
     {
-        Option[] table = [.. Table()];
-        Setting[] own = [.. SharedSettings.All, .. ProgramOptions.All];
-        Assert.Equal(own.Select(option => (option.Option, option.Key)), table.Select(row => (row.Name, row.Key)));
-        foreach ((Option row, string description) in table.Zip(own.Select(option => option.Help!)))
-            Assert.Equal(row.What, DefaultText().Replace(description, ""));
-        Assert.All(table, row => Assert.Contains(row.Unit, s_units));
-    }
-
-    [Fact]
-    public void The_options_for_TLS_access_and_backups_stand_beside_their_keys_in_the_settings()
-    {
-        string settings = File.ReadAllText(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"));
-        Assert.All(BackupOptionsReader.All, option =>
-            Assert.Matches($@"`{option.Key.Split(':')[^1]}` .*`{option.Option}`", settings));
-        Assert.All(SecuritySettings.All.Where(option => !option.IsSecret),
-            option => Assert.Contains($"| `{option.Key}` | `{option.Option}` |", settings, StringComparison.Ordinal));
+        string[] ofApplications = ["Instance", "Recovering", "AcceptChanges", .. RehearsalSettings.Keys];
+        IEnumerable<string> inCode = SiloSettings.All
+            .Select(setting => $"{setting.Key} {(setting.IsSecret ? "" : setting.Option)}")
+            .Concat(ofApplications.Select(key => $"{key} "));
+        Assert.Equal(inCode.Order(StringComparer.Ordinal),
+            Table().Select(row => $"{row.Key} {row.Option}").Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public void The_defaults_in_the_table_are_the_programs_own()
     {
         string without = Print();
-        foreach (Option row in Table().Where(row => row.Default != None))
+        Assert.Contains(("Address", "127.0.0.1"), Defaults());
+        foreach ((string key, string value) in Defaults())
         {
             // These defaults depend on the node or on --data.
-            if (row.Key is "Groups") Assert.Equal($"{StoreNodeOptions.DefaultGroups}", row.Default);
-            else if (row.Key is "Membership") Assert.Equal("DATA/membership.json", row.Default);
-            else Assert.Equal((row.Key, without), (row.Key, Print((row.Key, row.Default == "off" ? "false" : row.Default))));
-            string? another = row.Default == "off" ? "true"
-                : int.TryParse(row.Default, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
+            if (key is "Groups") Assert.Equal($"{StoreNodeOptions.DefaultGroups}", value);
+            else if (key is "Membership") Assert.Equal("DATA/membership.json", value);
+            else Assert.Equal((key, without), (key, Print((key, value))));
+            string? another = value == "false" ? "true"
+                : int.TryParse(value, CultureInfo.InvariantCulture, out int number) ? $"{number + 1}" : null;
             // A non-default value must change the settings. Skip the options that are valid only together with others.
-            if (another is not null && row.Key is not ("Join" or "AutoJoin"))
-                Assert.NotEqual(without, Print((row.Key, another)));
+            if (another is not null && key is not ("Join" or "AutoJoin"))
+                Assert.NotEqual(without, Print((key, another)));
         }
     }
 
@@ -64,8 +50,8 @@ public sealed partial class OptionsDocumentTests
         IConfigurationRoot file = new ConfigurationBuilder().AddJsonFile(Path.Combine(Folder, "appsettings.json")).Build();
         Assert.Equal(Print(), Print([.. file.GetSection(SiloSettings.Section).GetChildren()
             .Select(setting => (setting.Key, setting.Value!))]));
-        Assert.Equal(Table().Where(row => row.Default != None && row.Key is not ("Nodes" or "Groups" or "Membership"))
-            .Select(row => row.Key).Append("Name").Append("TlsOptionalClientCert").Order(),
+        Assert.Equal(Defaults().Select(row => row.Key).Except(["Nodes", "Groups", "Membership"])
+            .Append("Name").Append("TlsOptionalClientCert").Order(),
             file.GetSection(SiloSettings.Section).GetChildren().Select(setting => setting.Key).Order());
     }
 
@@ -101,18 +87,30 @@ public sealed partial class OptionsDocumentTests
             .. ProgramOptions.All.Select(option => option.ValueIn(settings.Own))]);
     }
 
-    private static IEnumerable<Option> Table()
+    /// <summary>The program's defaults that the table states as values, except those of backups and security.</summary>
+    private static IEnumerable<(string Key, string Value)> Defaults()
     {
-        foreach (string line in File.ReadLines(Path.Combine(ProgramFiles.Repository!, "docs/reference/programs.md")))
-            if (Row().Match(line) is { Success: true, Groups: var cells })
-                yield return new Option(cells[1].Value, cells[2].Value, cells[3].Value, cells[4].Value, cells[5].Value);
+        Setting[] own = [.. SharedSettings.All, .. ProgramOptions.All];
+        // The default of DataDirectory is that of an application. The program has --data instead.
+        foreach (Line row in Table().Where(row => row.Key != "DataDirectory" && own.Any(one => one.Key == row.Key)))
+            if (Value().Match(row.Default) is { Success: true, Groups: var parts })
+                yield return (row.Key, parts[1].Value.Replace(",", "", StringComparison.Ordinal) + parts[2].Value);
     }
 
-    [GeneratedRegex(@"^\| `(--[a-z-]+)` \| `(\w+)` \| (\w+) \| `([^`]+)` \| (.+) \|$")]
+    private static IEnumerable<Line> Table()
+    {
+        foreach (string line in File.ReadLines(Path.Combine(ProgramFiles.Repository!, "docs/reference/settings.md"))
+            .SkipWhile(line => !line.StartsWith("| setting |", StringComparison.Ordinal)).TakeWhile(line => line != ""))
+            if (Row().Match(line) is { Success: true, Groups: var cells })
+                yield return new Line(cells[1].Value, cells[2].Value, cells[3].Value);
+    }
+
+    [GeneratedRegex(@"^\| `([\w:]+)` \| (?:`(--[a-z-]+)` )?\| ([^|]+) \| .+ \|$")]
     private static partial Regex Row();
 
-    [GeneratedRegex(@" ?\(default:? [^()]*\)")]
-    private static partial Regex DefaultText();
+    /// <summary>A flag, a number or a quoted text; or the quoted text that holds only for the program.</summary>
+    [GeneratedRegex(@"^(true|false|[\d,]+)$|^`(?<2>[^`]+)`$|`(?<2>[^`]+)` in `Silo`")]
+    private static partial Regex Value();
 
-    private sealed record Option(string Name, string Key, string Unit, string Default, string What);
+    private sealed record Line(string Key, string Option, string Default);
 }

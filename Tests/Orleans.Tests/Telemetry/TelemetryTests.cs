@@ -136,8 +136,8 @@ public sealed partial class TelemetryTests
     {
         DirectoryInfo? root = new(AppContext.BaseDirectory);
         while (root is not null && !File.Exists(Path.Combine(root.FullName, "Orleans.Raft.sln"))) root = root.Parent;
-        foreach (string line in File.ReadLines(Path.Combine(root!.FullName, "docs/reference/metrics.md"))
-            .TakeWhile(line => line != "## Streams"))
+        foreach (string line in File.ReadLines(Path.Combine(root!.FullName, "docs/reference/errors.md"))
+            .SkipWhile(line => line != "## Metrics").TakeWhile(line => line != "### Metrics of streams"))
             if (Row().Match(line) is { Success: true } row)
                 yield return (row.Groups[1].Value, row.Groups[2].Value, row.Groups[3].Value);
     }

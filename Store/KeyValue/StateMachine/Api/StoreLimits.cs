@@ -45,7 +45,9 @@ public sealed record StoreLimits
     /// </summary>
     public int ScanPageBytes { get; init; } = 1 << 20;
 
-    /// <summary>The timeout with which clients open sessions, and the longest allowed. Default 5 minutes.</summary>
+    /// <summary>
+    /// The timeout with which clients open sessions, and the longest allowed. Default 300,000, which is five minutes.
+    /// </summary>
     public long SessionTimeoutMilliseconds { get; init; } = 5 * 60 * 1000;
 
     /// <summary>Returns a message for each invalid limit; empty if all are valid.</summary>
