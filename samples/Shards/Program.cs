@@ -1,11 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 using Orleans.Raft.Grains.Interfaces;
 
 var builder = Host.CreateApplicationBuilder();
-builder.UseOrleansClient(client => client.UseGatewayHosts(args[0]).AddOrleansRaftClient()
-    .Configure<ClusterOptions>(cluster => cluster.ClusterId = "orleans-raft"));
+builder.UseOrleansClient(client => client.UseOrleansRaft(args[0]));
 using IHost host = builder.Build();
 await host.StartAsync();
 
