@@ -2,7 +2,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Api;
 
-/// <summary>Ordinary slips destroy no data. <c>ExampleTests</c> checks the compiler's warnings.</summary>
+/// <summary>Ordinary slips destroy no data. <c>CallPageTests</c> checks the compiler's errors.</summary>
 public sealed class SlipTests
 {
     private readonly StoreCluster _cluster = StoreCluster.Start();
