@@ -93,7 +93,7 @@ spec:
           lifecycle:
             preStop:
               httpGet: { path: /health/may-stop, port: health }
-          # The memory holds the cache of rows: see docs/operate/sizing.md. A CPU limit would delay heartbeats.
+          # The memory holds the cache of rows: see docs/operate/deploying.md#memory. A CPU limit would delay heartbeats.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }

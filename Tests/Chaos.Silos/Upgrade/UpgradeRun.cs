@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Orleans.Raft.Upgrade;
 
-/// <summary>Takes one cluster from a release to this build, as in <c>docs/operate/upgrading.md</c>.</summary>
+/// <summary>Takes one cluster from a release to this build, as in <c>docs/operate/scaling.md#upgrading</c>.</summary>
 /// <param name="database">The silos' options that name their databases.</param>
 internal sealed class UpgradeRun(UpgradeCase kind, ReleasedPrograms released, string directory, string[] database)
     : IDisposable

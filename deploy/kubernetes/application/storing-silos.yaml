@@ -68,7 +68,7 @@ spec:
           lifecycle:
             preStop:
               httpGet: { path: /health/may-stop, port: web }
-          # The memory holds the cache of rows: see docs/operate/sizing.md.
+          # The memory holds the cache of rows: see docs/operate/deploying.md#memory.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }

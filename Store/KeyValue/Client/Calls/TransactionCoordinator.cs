@@ -3,7 +3,7 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// Commits a client's transactions that span several groups. A transaction is divided into one part per group. All
 /// parts except the first are prepared. The group of the first part then decides whether the transaction commits.
-/// <c>docs/internals/protocols.md</c> explains the steps. Thread-safe.
+/// <c>PROTOCOLS.md</c> explains the steps. Thread-safe.
 /// </summary>
 internal sealed class TransactionCoordinator(KvClient client, TransactionFinisher finisher)
 {

@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Publishes a node's metrics on the meter <c>Orleans.Raft</c>. Values are read when a listener asks for them;
-/// <c>docs/reference/metrics.md</c> explains each.
+/// <c>docs/reference/errors.md#metrics</c> explains each.
 /// </summary>
 internal sealed class StoreMetrics : IDisposable
 {

@@ -3,7 +3,7 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The step that a <see cref="MaintenanceRequest"/> asks for; <c>docs/internals/protocols.md</c> explains the steps.
+/// The step that a <see cref="MaintenanceRequest"/> asks for; <c>PROTOCOLS.md</c> explains the steps.
 /// </summary>
 internal enum MaintenanceStep : byte
 {

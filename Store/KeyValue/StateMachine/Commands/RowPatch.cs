@@ -16,7 +16,7 @@ internal enum PatchVerdict : byte
 
 /// <summary>
 /// Stands for the value of a transaction's put, and says how to build it from its <i>base</i>: a row of the default
-/// family at one version. See <c>docs/internals/protocols.md</c>.
+/// family at one version. See <c>PROTOCOLS.md</c>.
 /// </summary>
 /// <remarks>
 /// Its bytes are the verdict, the base's version, and a block with the base's key, which is empty for the put's own key.

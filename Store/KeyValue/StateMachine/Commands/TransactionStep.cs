@@ -1,7 +1,7 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// The header of one step of a transaction over several groups; <c>docs/internals/protocols.md</c> explains the steps.
+/// The header of one step of a transaction over several groups; <c>PROTOCOLS.md</c> explains the steps.
 /// Every step starts with its kind, the transaction's id and a key. In Prepare and Decide steps, conditions and writes
 /// follow the header.
 /// </summary>

@@ -2,7 +2,7 @@ using Orleans.Raft.Core;
 
 namespace Orleans.Raft.KeyValue;
 
-/// <content>The steps of transactions over several groups. See <c>docs/internals/protocols.md</c>.</content>
+/// <content>The steps of transactions over several groups. See <c>PROTOCOLS.md</c>.</content>
 internal sealed partial class GroupState
 {
     internal OpenTransactions Transactions { get; private set; } = new();
