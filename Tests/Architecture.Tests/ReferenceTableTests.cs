@@ -38,12 +38,27 @@ public class ReferenceTableTests
             ["Extensions", "Grains.Interfaces", "Common", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
         ["Journaling"] = ["Server", "Microsoft.Orleans.Journaling", "Microsoft.Orleans.DurableJobs"],
         ["EventSourcing"] = ["Server", "Microsoft.Orleans.EventSourcing"],
-        ["Migration"] = ["Server", "StackExchange.Redis"],
+        ["Migration"] = ["Server"],
         ["Migration.Azure"] = ["Migration"],
+        ["Migration.Redis"] = ["Migration"],
         ["Aspire.Library"] = [],
         ["Client"] = ["Client.Library", "Shell", "Backups.S3", "Backups.Azure", "CommandLine",
             "Microsoft.Orleans.Clustering.AdoNet", "Npgsql"],
         ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Common", "Extensions", "Microsoft.Orleans.Client"],
+    };
+
+    /// <summary>What each package brings to all its users, besides Orleans and Microsoft.Extensions.</summary>
+    private static readonly Dictionary<string, string[]> Brought = new()
+    {
+        ["KeyValue.RocksDb"] = ["RocksDB"],
+        ["Backups"] = ["ZstdSharp.Port"],
+        ["Backups.S3"] = ["AWSSDK.S3", "AWSSDK.SecurityToken", "AWSSDK.SSO", "AWSSDK.SSOOIDC"],
+        ["Backups.Azure"] = ["Azure.Identity", "Azure.Storage.Blobs"],
+        ["Extensions"] = ["DistributedLock.Core"],
+        ["Web"] = ["OpenTelemetry.Exporter.Prometheus.AspNetCore"],
+        ["Migration.Azure"] = ["Azure.Data.Tables", "Azure.Storage.Blobs"],
+        ["Migration.Redis"] = ["StackExchange.Redis"],
+        ["Aspire.Library"] = ["Aspire.Hosting.Orleans"],
     };
 
     public static TheoryData<string> Projects => [.. Allowed.Keys];
@@ -73,6 +88,19 @@ public class ReferenceTableTests
             .Select(r => r.Name!).Where(r => r.StartsWith("Orleans", StringComparison.Ordinal))];
         Assert.All(references, reference => Assert.Contains(reference, allowed));
     }
+
+    [Fact]
+    public void A_package_brings_its_users_only_the_listed_libraries() => Assert.All(Allowed.Keys, project =>
+    {
+        XDocument file = XDocument.Load(Repository.FileOf(project));
+        // A tool contains its libraries, and so has no dependencies.
+        if (!file.Descendants("IsPackable").Any(one => one.Value == "true") || file.Descendants("PackAsTool").Any())
+            return;
+        Assert.Equal(Brought.GetValueOrDefault(project, []), file.Descendants("PackageReference")
+            .Where(reference => reference.Attribute("PrivateAssets")?.Value != "all")
+            .Select(reference => reference.Attribute("Include")!.Value)
+            .Where(name => name.Split('.') is not ["Microsoft", "Orleans" or "Extensions", ..]));
+    });
 
     [Fact]
     public void The_core_references_nothing_but_the_base_class_library()

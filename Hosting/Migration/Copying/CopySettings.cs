@@ -1,7 +1,6 @@
 using System.Data.Common;
 using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Server;
-using StackExchange.Redis;
 
 namespace Orleans.Raft.Migration;
 
@@ -26,7 +25,7 @@ internal sealed record CopySettings(string Path, StateSource Source, CopyOptions
             "System.Data.SqlClient.SqlClientFactory, System.Data.SqlClient"),
         new("MySql", null, "MySqlConnector.MySqlConnectorFactory, MySqlConnector",
             "MySql.Data.MySqlClient.MySqlClientFactory, MySql.Data"),
-        new("Redis", null, typeof(RedisFactory).AssemblyQualifiedName!),
+        new("Redis", null, "Orleans.Raft.Migration.RedisFactory, Orleans.Raft.Migration.Redis"),
         new("AzureTable", "TableName", $"Orleans.Raft.Migration.TableFactory, {Azure}"),
         new("AzureBlob", "ContainerName", $"Orleans.Raft.Migration.BlobFactory, {Azure}"),
     ];
@@ -110,17 +109,6 @@ internal sealed record CopySettings(string Path, StateSource Source, CopyOptions
             driver.CreateConnectionStringBuilder()!.ConnectionString = connectionString;
             return new ConnectingSource<DbDataSource>(
                 nameof(AdoNetSource), () => Task.FromResult(driver.CreateDataSource(connectionString)), StateSource.AdoNet);
-        }
-    }
-
-    private sealed class RedisFactory : ISourceFactory
-    {
-        public StateSource Create(string connectionString, string? name)
-        {
-            var options = ConfigurationOptions.Parse(connectionString);
-            if (options.EndPoints.Count == 0) throw new FormatException();
-            return new ConnectingSource<ConnectionMultiplexer>(
-                nameof(RedisSource), () => ConnectionMultiplexer.ConnectAsync(options), StateSource.Redis);
         }
     }
 }

@@ -1,7 +1,6 @@
 using System.Data.Common;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
-using StackExchange.Redis;
 
 namespace Orleans.Raft.Migration;
 
@@ -29,10 +28,6 @@ public abstract class StateSource
 
     /// <summary>The same as <see cref="AdoNet"/>.</summary>
     public static StateSource PostgreSql(DbDataSource database) => AdoNet(database);
-
-    /// <summary>The keys of Orleans' Redis storage, in their default form.</summary>
-    public static StateSource Redis(IConnectionMultiplexer redis) =>
-        new RedisSource(redis ?? throw new ArgumentNullException(nameof(redis)));
 
     /// <summary>For any other provider: all states of the given grains.</summary>
     /// <param name="grains">Is read twice.</param>

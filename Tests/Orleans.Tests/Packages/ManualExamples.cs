@@ -9,8 +9,8 @@ internal static partial class ManualExamples
 {
     private static readonly string[] s_ownPackages =
     [
-        "Server", "Client", "Embedded", "Streaming", "Journaling", "EventSourcing", "Migration.Azure", "Web", "Testing",
-        "Aspire.Hosting",
+        "Server", "Client", "Embedded", "Streaming", "Journaling", "EventSourcing", "Migration.Azure",
+        "Migration.Redis", "Web", "Testing", "Aspire.Hosting",
     ];
 
     private static readonly string[] s_otherPackages =

@@ -18,7 +18,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     public void Only_the_documented_packages_and_their_dependencies_are_packed()
     {
         string[] products = ["Server", "Client", "Embedded", "Testing", "Aspire.Hosting", "Backups.S3", "Backups.Azure", "Tool",
-            "Streaming", "Journaling", "EventSourcing", "Migration", "Migration.Azure", "Web", "Templates"];
+            "Streaming", "Journaling", "EventSourcing", "Migration", "Migration.Azure", "Migration.Redis", "Web",
+            "Templates"];
         IEnumerable<string> needed = products.SelectMany(name => WithDependencies($"Orleans.Raft.{name}")).Distinct();
         Assert.Equal(needed.Select(FileOf).Order(), PackageFiles().Order());
     }
