@@ -46,7 +46,8 @@ public sealed class ProxyTests : IDisposable
         string writes = $$"""{"writes":[{"key":"x","value":"{{large}}"},{"key":"y","value":"{{large}}"}]}""";
         Assert.Equal("200", (await api.SendAsync("POST /v1/txn", writes, Host, Token, origin)).Result);
         Assert.Equal("200", (await api.SendAsync("GET /", null, Host)).Result);
-        Assert.Equal(403, (await api.SendAsync("PUT /v1/kv/x", "1", Host, Token, "Origin: http://evil.example")).Status);
+        Assert.Equal(403,
+            (await api.SendAsync("PUT /v1/kv/x", "1", Host, Token, "Origin: http://evil.example")).Status);
 
         using HttpResponseMessage watch = await api.OpenAsync("GET /v1/watch?prefix=w", null, Host, Token);
         using var events = new StreamReader(await watch.Content.ReadAsStreamAsync());

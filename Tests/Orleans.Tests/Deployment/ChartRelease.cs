@@ -31,7 +31,9 @@ internal sealed class ChartRelease : IDisposable
     public Dictionary<string, string> Settings =>
         Silos!.Spec.Template.Spec.Containers[0].Env.ToDictionary(one => one.Name, one => one.Value);
 
-    /// <summary>Installs or upgrades the release with only these values, as <c>--set</c> does. All pods get ready.</summary>
+    /// <summary>
+    /// Installs or upgrades the release with only these values, as <c>--set</c> does. All pods get ready.
+    /// </summary>
     public async Task<object[]> ApplyAsync(string values = Image)
     {
         (int code, string output, string errors) = await RenderAsync("--set", $"{Image},{values}");

@@ -110,7 +110,8 @@ public sealed partial class DockerTests : IDisposable
         Assert.All(services, service =>
         {
             Dictionary<string, string> variables = service.Value.Environment;
-            Assert.Contains(service.Value.Build is null ? "POSTGRES_PASSWORD_FILE" : "OrleansRaftSecretFile", variables.Keys);
+            Assert.Contains(service.Value.Build is null ? "POSTGRES_PASSWORD_FILE" : "OrleansRaftSecretFile",
+                variables.Keys);
             Assert.Contains(SecretsVolume, service.Value.Volumes);
             Assert.All(variables.Where(one => one.Key.EndsWith("file", StringComparison.OrdinalIgnoreCase)),
                 one => Assert.True(File.Exists(OutsideContainer(one.Value)), one.Value));
@@ -178,7 +179,8 @@ public sealed partial class DockerTests : IDisposable
                 [.. kv, .. gateways, "--token-file", $"{Secrets}/data", "put", "greeting", "hello"], data));
             Assert.Equal("hello\n", await RunOrdinaryAsync(
                 [.. kv, .. gateways, "--secret-file", $"{Secrets}/cluster", "get", "greeting"], data));
-            Assert.Contains("closed", (await ProgramProcess.RunAsync("Client", [.. gateways, "get", "greeting"])).Errors);
+            Assert.Contains("closed",
+                (await ProgramProcess.RunAsync("Client", [.. gateways, "get", "greeting"])).Errors);
             // Without RocksDB's library, a new store would keep its rows in memory.
             Assert.True(File.Exists(Path.Combine(data, "silo-1", "rows", "CURRENT")));
             Assert.Contains("STOPSIGNAL SIGTERM", Dockerfile, StringComparison.Ordinal);
@@ -223,7 +225,8 @@ public sealed partial class DockerTests : IDisposable
         Directory.CreateDirectory(Secrets);
         MakeOrdinary(Secrets);
         File.Copy(Path.Combine(Folder, "make-secrets"), Path.Combine(_directory, "make-secrets"), overwrite: true);
-        string[] command = Installed(_directory, JsonSerializer.Serialize(Read("compose.yaml").Services["secrets"].Entrypoint));
+        string[] command = Installed(_directory,
+            JsonSerializer.Serialize(Read("compose.yaml").Services["secrets"].Entrypoint));
         Assert.Empty(await RunOrdinaryAsync([.. command[..^1], Secrets], _directory));
     }
 
