@@ -4,6 +4,8 @@ kind: StatefulSet
 metadata:
   name: orleans-raft
 spec:
+  # See the selector in statefulset.yaml.
+  selector: { matchExpressions: null }
   template:
     spec:
       containers:

@@ -5,7 +5,8 @@ resources:
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml
-# For certificates of your own authority. A cluster of 0.7.0 needs this for its upgrade.
+# For certificates of your own authority. A cluster that has them, as every cluster of 0.7.0 does, needs this patch.
+# Without it, Kubernetes refuses the update as "Forbidden". docs/operate/kubernetes.md shows how to drop them.
 # patches: [{ path: certificates.yaml }]
 images:
   - name: orleans-raft

@@ -15,6 +15,9 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: orleans-raft
+    # No pod has this label. Kubernetes refuses any change of a selector, and a StatefulSet with certificates lacks this
+    # line. So an update that forgets certificates.yaml is refused, and cannot take the certificates away.
+    matchExpressions: [{ key: orleans-raft/certificates, operator: DoesNotExist }]
   template:
     metadata:
       labels:

@@ -34,6 +34,8 @@ public sealed class ChartTests
         silos.Template.Spec.Containers[0].ImagePullPolicy = null;
         object[] plain = [.. new[] { "statefulset", "services", "disruption-budget" }
             .SelectMany(file => KubernetesYaml.LoadAllFromString(File.ReadAllText(PathOf($"kubernetes/{file}.yaml"))))];
+        // This selector guards the certificates of the plain manifests. The chart has its checks for that.
+        plain.OfType<V1StatefulSet>().Single().Spec.Selector.MatchExpressions = null;
         Assert.Equal(Describe(plain), Describe(chart.Where(one => one is not V1NetworkPolicy)));
 
         static string Describe(IEnumerable<object> objects) => string.Concat(objects.Select(one =>

@@ -23,13 +23,15 @@ public sealed class ChartUpgradeTests : IDisposable
         await _release.ApplyAsync();
         Assert.Equal(["shop-secret", "shop-tokens"], _release.Secrets.Keys.Order(StringComparer.Ordinal));
         // A hook is in no revision's manifest.
-        Assert.All(_release.Secrets.Values, one => Assert.Equal("pre-install,pre-upgrade", one.GetAnnotation("helm.sh/hook")));
+        Assert.All(_release.Secrets.Values,
+            one => Assert.Equal("pre-install,pre-upgrade", one.GetAnnotation("helm.sh/hook")));
         Assert.Matches("^[A-Za-z0-9]{48}$", TextOf("shop-secret", "secret"));
         string admin = TextOf("shop-tokens", "admin"), data = TextOf("shop-tokens", "data");
         Assert.All([admin, data], token => Assert.Matches("^ort1_[A-Za-z0-9]{48}$", token));
         Assert.NotEqual(admin, data);
         Dictionary<string, string> first = _release.Settings;
-        Assert.Empty(new[] { SecretFile, "OrleansRaft__AdminTokenFile", "OrleansRaft__DataTokenFile" }.Except(first.Keys));
+        Assert.Empty(
+            new[] { SecretFile, "OrleansRaft__AdminTokenFile", "OrleansRaft__DataTokenFile" }.Except(first.Keys));
         Assert.DoesNotContain(Certificate, first.Keys);
 
         Assert.Empty((await _release.ApplyAsync()).OfType<V1Secret>());
@@ -90,6 +92,35 @@ public sealed class ChartUpgradeTests : IDisposable
     }
 
     [ProgramFact("helm")]
+    public async Task Silos_that_still_run_0_7_0_with_this_chart_keep_their_certificates()
+    {
+        await InstallReleasedAsync(Image);
+        await _release.ApplyAsync("image.tag=0.7.0");
+        await _release.AssertRefusedAsync("tls.source=none", "also changes the image");
+        await _release.ApplyAsync();
+        await _release.ApplyAsync("tls.source=none");
+        Assert.DoesNotContain(Certificate, _release.Settings.Keys);
+    }
+
+    [ProgramFact("helm")]
+    public async Task The_advice_to_delete_the_StatefulSet_comes_only_after_all_other_checks()
+    {
+        const string Certificates = "tls.source=secret,tls.secretName=mine", Larger = "storage.size=20Gi";
+        await _release.ApplyAsync($"{Certificates},{Backups}");
+        await _release.AssertRefusedAsync($"{Larger},{Backups}", "would drop the certificates");
+        await _release.AssertRefusedAsync($"{Larger},{Certificates}", "would end the backups");
+        await _release.AssertRefusedAsync($"{Larger},{Certificates},{Backups}", "--cascade=orphan");
+    }
+
+    [ProgramFact("helm")]
+    public async Task Values_that_name_the_generated_certificates_keep_them_if_Helm_cannot_see_the_cluster()
+    {
+        object[] chart = await RenderAsync($"{Image},tls.source=generated");
+        Assert.Contains(chart.OfType<V1StatefulSet>().Single().Spec.Template.Spec.Containers[0].Env,
+            variable => variable.Name == Certificate);
+    }
+
+    [ProgramFact("helm")]
     public async Task A_StatefulSet_that_is_created_anew_keeps_the_certificates_of_0_7_0()
     {
         await InstallReleasedAsync(Image);
@@ -116,14 +147,16 @@ public sealed class ChartUpgradeTests : IDisposable
         await _release.ApplyAsync(Application);
         Assert.Equal(["OrleansRaft__SecretFile"], _release.Settings.Keys.Where(key => key.Contains("Secret")));
         // A silo that starts on a directory of 0.7.0 asks for the other name.
-        await _release.ApplyAsync($"{Application},env[0].name={SecretFile},env[0].value=/etc/orleans-raft/secret/secret");
+        await _release.ApplyAsync(
+            $"{Application},env[0].name={SecretFile},env[0].value=/etc/orleans-raft/secret/secret");
         Assert.Equal([SecretFile], _release.Settings.Keys.Where(key => key.Contains("Secret")));
     }
 
     [ProgramFact("helm")]
     public async Task The_dashboard_speaks_HTTPS_only_with_certificates()
     {
-        foreach ((string source, string scheme, int port) in new[] { ("", "http", 8081), ("cert-manager", "https", 8443) })
+        (string, string, int)[] cases = [("", "http", 8081), ("cert-manager", "https", 8443)];
+        foreach ((string source, string scheme, int port) in cases)
         {
             object[] chart = await _release.ApplyAsync($"tls.source={source},page.enabled=true,ingress.enabled=true,"
                 + "ingress.hosts[0].host=raft.example,ingress.hosts[0].paths[0].path=/");
@@ -131,14 +164,16 @@ public sealed class ChartUpgradeTests : IDisposable
             Assert.Equal(port, _release.Silos!.Spec.Template.Spec.Containers[0].Ports[^1].ContainerPort);
             Assert.Equal($"{port}", chart.OfType<V1NetworkPolicy>().Single().Spec.Ingress[1].Ports[^1].Port.Value);
             Assert.Equal(scheme, chart.OfType<V1Service>().Single(one => one.Name() == "shop-page").Spec.Ports[0].Name);
-            Assert.Equal(scheme, chart.OfType<V1Ingress>().Single().Spec.Rules[0].Http.Paths[0].Backend.Service.Port.Name);
+            Assert.Equal(scheme,
+                chart.OfType<V1Ingress>().Single().Spec.Rules[0].Http.Paths[0].Backend.Service.Port.Name);
         }
     }
 
     [ProgramFact("helm")]
     public async Task Backups_end_only_if_a_value_says_so()
     {
-        foreach (string values in new[] { Backups, "env[0].name=ORLEANSRAFT__BACKUP__TO,env[0].value=s3://bucket/shop" })
+        const string AsVariable = "env[0].name=ORLEANSRAFT__BACKUP__TO,env[0].value=s3://bucket/shop";
+        foreach (string values in new[] { Backups, AsVariable })
         {
             await _release.ApplyAsync(values);
             Assert.DoesNotContain("bucket", await _release.AssertRefusedAsync("silos=4", "would end the backups"));
@@ -189,5 +224,6 @@ public sealed class ChartUpgradeTests : IDisposable
         pod.Containers[0].Env.Remove(pod.Containers[0].Env.Single(variable => variable.Name == SecretFile));
     }
 
-    private V1Secret AddSecret(string name) => _release.Secrets[name] = new V1Secret { Metadata = new() { Name = name } };
+    private V1Secret AddSecret(string name) =>
+        _release.Secrets[name] = new V1Secret { Metadata = new() { Name = name } };
 }

@@ -12,9 +12,10 @@ no cluster, and so gets none of these checks.
 {{- fail "This release has the chart of 0.6.0. Upgrade it to the chart and the silos of 0.7.0 first." }}
 {{- end }}
 {{- include "raft.checkSilos" (dict "root" $root "live" .) }}
-{{- include "raft.checkClaims" (dict "root" $root "live" .) }}
 {{- include "raft.checkSecurity" (dict "root" $root "live" .) }}
 {{- include "raft.checkBackupsStay" (dict "root" $root "live" .) }}
+{{- /* This comes last. Its advice deletes the StatefulSet, without which the other checks see nothing. */}}
+{{- include "raft.checkClaims" (dict "root" $root "live" .) }}
 {{- else if and (hasKey (.spec.template.metadata.labels | default dict) "orleans-raft/cluster")
     (eq (get $facts "meta.helm.sh/release-name") $root.Release.Name)
     (eq (get $facts "orleans-raft/chart" | default "orleans-raft") $root.Chart.Name) }}

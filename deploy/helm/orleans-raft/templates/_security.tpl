@@ -19,28 +19,37 @@ What protects the silos besides the cluster's secret, as JSON:
 {{- $tls = not (hasKey (.annotations | default dict) "cert-manager.io/certificate-name") }}
 {{- end }}
 {{- end }}
+{{- if and (not $sets) (eq $v.tls.source "generated") }}{{ $tls = true }}{{ end }}
 {{- dict "seesCluster" (not (empty $sets)) "tls" $tls
     "tokens" (not (empty (or $sets $tls $v.tokens.secretName $v.tokens.data)))
     "dataToken" (not (empty (or $v.tokens.data (and $sets (not $tls) (not $v.tokens.secretName))))) | toJson }}
 {{- end }}
 
-{{/* A silo's variables by their names in small letters, and its Secrets by volume. Takes a StatefulSet's spec, or nil. */}}
+{{/*
+A silo's image, its variables by their names in small letters, and its Secrets by volume. Takes a StatefulSet's spec,
+or nil.
+*/}}
 {{- define "raft.podFacts" -}}
 {{- $env := dict }}
 {{- $secrets := dict }}
+{{- $image := "" }}
 {{- with . }}
 {{- range .template.spec.containers }}
-{{- if eq .name "silo" }}{{ range .env }}{{ $_ := set $env (lower .name) (.value | default "") }}{{ end }}{{ end }}
+{{- if eq .name "silo" }}
+{{- $image = .image }}
+{{- range .env }}{{ $_ := set $env (lower .name) (.value | default "") }}{{ end }}
+{{- end }}
 {{- end }}
 {{- range .template.spec.volumes }}{{ if .secret }}{{ $_ := set $secrets .name .secret.secretName }}{{ end }}{{ end }}
 {{- end }}
-{{- dict "env" $env "secrets" $secrets | toJson }}
+{{- dict "image" $image "env" $env "secrets" $secrets | toJson }}
 {{- end }}
 
 {{/* Refuses an upgrade after which new pods could not talk to the old ones. Takes "root" and the "live" StatefulSet. */}}
 {{- define "raft.checkSecurity" -}}
 {{- $v := .root.Values }}
-{{- $mounted := (include "raft.podFacts" .live.spec | fromJson).secrets }}
+{{- $pod := include "raft.podFacts" .live.spec | fromJson }}
+{{- $mounted := $pod.secrets }}
 {{- $secret := get $mounted "raft-secret" }}
 {{- $status := .live.status | default dict }}
 {{- $wanted := include "raft.clusterSecret" .root }}
@@ -62,6 +71,10 @@ What protects the silos besides the cluster's secret, as JSON:
 {{- else if not (and $secret (eq (int $status.observedGeneration) (int .live.metadata.generation))
     (eq (int $status.updatedReplicas) (int $status.replicas))) }}
 {{- fail (printf "The certificates can go only when every silo has the cluster's secret. %s"
+    "Upgrade without tls.source=none first, and wait until all pods are replaced.") }}
+{{- /* The pods may have the secret's file, and still run 0.7.0, which ignores it. */}}
+{{- else if ne $pod.image (include "raft.image" .root) }}
+{{- fail (printf "The certificates cannot go in an upgrade that also changes the image. %s"
     "Upgrade without tls.source=none first, and wait until all pods are replaced.") }}
 {{- end }}
 {{- end }}
