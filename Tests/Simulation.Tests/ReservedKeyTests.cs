@@ -70,6 +70,17 @@ public sealed class ReservedKeyTests
         Assert.Equal("1", _cluster.Run(() => _application.GetTextAsync(Row)));
     }
 
+    [Theory, InlineData(ColumnFamily.Write), InlineData(ColumnFamily.Lock)]
+    public void The_families_of_histories_and_expiry_timers_are_guarded_too(ColumnFamily family)
+    {
+        _cluster.Run(() => _provider.PutAsync(s_row, s_one, family));
+
+        Assert.Empty(_cluster.Run(() => KeysAsync(_application, KeyRange.All, new ScanOptions(family))));
+        Assert.Equal(0, _cluster.Run(() => _application.DeleteRangeAsync(KeyRange.All, family)));
+        Assert.Throws<KeyValueArgumentException>(() => _cluster.Run(() => _application.DeleteAsync(s_row, family)));
+        Assert.Equal([Row], _cluster.Run(() => KeysAsync(_provider, KeyRange.All, new ScanOptions(family))));
+    }
+
     [Theory]
     [InlineData(Row, false, null)]
     [InlineData(Row, true, 2)]

@@ -22,19 +22,17 @@ public sealed partial class KvClient
     private KvClient Twin() => Volatile.Read(ref _twin) ?? LazyInitializer.EnsureInitialized(ref _twin,
         () => new KvClient(this, Options) { IsForApplications = !IsForApplications, _twin = this });
 
-    private bool Skips(KeyRange range, ColumnFamily family) =>
-        IsForApplications && ReservedKeys.AreSkippedIn(range, family);
+    private bool Skips(KeyRange range) => IsForApplications && ReservedKeys.AreSkippedIn(range);
 
-    private bool Refuses(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default) =>
-        IsForApplications && ReservedKeys.Contains(key.Span, family) && !ProviderStore.IsCalling;
+    private bool Refuses(ReadOnlyMemory<byte> key) =>
+        IsForApplications && ReservedKeys.Contains(key.Span) && !ProviderStore.IsCalling;
 
-    private bool Refuses(KeyRange range, ColumnFamily family) =>
-        ReservedKeys.Contains(range, family) && Refuses(range.Start, family);
+    private bool Refuses(KeyRange range) => ReservedKeys.Contains(range) && Refuses(range.Start);
 
     private bool Refuses(IReadOnlyList<WriteOperation> writes)
     {
         for (int i = 0; IsForApplications && i < writes.Count; i++)
-            if (Refuses(writes[i].Key, writes[i].Family)) return true;
+            if (Refuses(writes[i].Key)) return true;
         return false;
     }
 

@@ -7,23 +7,23 @@ public sealed partial class KvClient
 {
     public Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
-        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        Refuses(key) ? RefuseReservedAsync<bool>()
         : EndWith(StartInTrace("Put"), PutCoreAsync(key, value, family, cancellationToken));
 
     public Task AppendAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> suffix,
         ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
-        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        Refuses(key) ? RefuseReservedAsync<bool>()
         : EndWith(StartInTrace("Append"), AppendCoreAsync(key, suffix, family, cancellationToken));
 
     public Task DeleteAsync(ReadOnlyMemory<byte> key, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
-        Refuses(key, family) ? RefuseReservedAsync<bool>()
+        Refuses(key) ? RefuseReservedAsync<bool>()
         : EndWith(StartInTrace("Delete"), DeleteCoreAsync(key, family, cancellationToken));
 
     public Task<CompareAndSetResult> CompareAndSetAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? expected,
         ReadOnlyMemory<byte>? replacement, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
-        Refuses(key, family) ? RefuseReservedAsync<CompareAndSetResult>()
+        Refuses(key) ? RefuseReservedAsync<CompareAndSetResult>()
         : EndWith(StartInTrace("CompareAndSet"),
             CompareAndSetCoreAsync(key, expected, replacement, family, cancellationToken));
 
@@ -70,20 +70,20 @@ public sealed partial class KvClient
     /// <inheritdoc/>
     public Task<long> CountAsync(
         KeyRange range, ReadOptions options = default, CancellationToken cancellationToken = default) =>
-        EndWith(StartInTrace("Count"), Skips(range, options.Family)
+        EndWith(StartInTrace("Count"), Skips(range)
             ? CountPartsAsync(range, options, cancellationToken)
             : CountCoreAsync(range, options, cancellationToken));
 
     /// <inheritdoc/>
     public Task<long> DeleteRangeAsync(KeyRange range, ColumnFamily family = ColumnFamily.Default,
         CancellationToken cancellationToken = default) =>
-        Refuses(range, family) ? RefuseReservedAsync<long>()
+        Refuses(range) ? RefuseReservedAsync<long>()
         : EndWith(StartInTrace("DeleteRange"), DeleteRangeCoreAsync(range, family, cancellationToken));
 
     public IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
         ScanOptions options = default, CancellationToken cancellationToken = default)
     {
-        IAsyncEnumerable<KeyValueEntry> rows = Skips(new KeyRange(start, end), options.Family)
+        IAsyncEnumerable<KeyValueEntry> rows = Skips(new KeyRange(start, end))
             ? ScanPartsAsync(new KeyRange(start, end), options, cancellationToken)
             : ScanCoreAsync(start, end, options, cancellationToken);
         return IsInTrace ? Around(static () => StartInTrace("Scan"), rows, CancellationToken.None) : rows;

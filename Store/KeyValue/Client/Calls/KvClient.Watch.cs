@@ -30,12 +30,12 @@ public sealed partial class KvClient
         WatchSender sender = LazyInitializer.EnsureInitialized(ref _watchSender, () => new WatchSender(this, _time));
         var watcher = new Watcher(this, sender, range, from);
         created?.Invoke(watcher);
-        bool skips = Skips(range, ColumnFamily.Default);
+        bool skips = Skips(range);
         sender.NoteStarted();
         try
         {
             await foreach (Change change in watcher.FollowAsync(cancellationToken))
-                if (!skips || !ReservedKeys.Contains(change.Key.Span, ColumnFamily.Default)) yield return change;
+                if (!skips || !ReservedKeys.Contains(change.Key.Span)) yield return change;
         }
         finally
         {

@@ -1,6 +1,6 @@
 namespace Orleans.Raft.KeyValue;
 
-/// <summary>The keys that hold grain state and the other providers' rows.</summary>
+/// <summary>The keys that hold grain state and the other providers' rows, in every column family.</summary>
 internal static class ReservedKeys
 {
     private static readonly KeyRange s_range = KeyRange.Prefix("~orleans/");
@@ -9,20 +9,18 @@ internal static class ReservedKeys
     public static bool IsOfRunningProcess(ReadOnlySpan<byte> key) => key.StartsWith("~orleans/directory/"u8)
         || key.StartsWith("~orleans/locks/"u8) || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/leases/"u8);
 
-    public static bool Contains(ReadOnlySpan<byte> key, ColumnFamily family) =>
-        family == ColumnFamily.Default && key.StartsWith(s_range.Start.Span);
+    public static bool Contains(ReadOnlySpan<byte> key) => key.StartsWith(s_range.Start.Span);
 
     /// <summary>Whether a range has reserved keys and no others.</summary>
-    public static bool Contains(KeyRange range, ColumnFamily family) =>
-        Contains(range.Start.Span, family) && !EndsAbove(range);
+    public static bool Contains(KeyRange range) => Contains(range.Start.Span) && !EndsAbove(range);
 
     /// <summary>Whether an application's read skips reserved keys, because the range also has others.</summary>
-    public static bool AreSkippedIn(KeyRange range, ColumnFamily family) => family == ColumnFamily.Default
-        && (Contains(range.Start.Span, family) ? EndsAbove(range) : range.Contains(s_range.Start.Span));
+    public static bool AreSkippedIn(KeyRange range) =>
+        Contains(range.Start.Span) ? EndsAbove(range) : range.Contains(s_range.Start.Span);
 
     /// <summary>The parts of a range that an application's scan reads, in the order in which it reads them.</summary>
     public static IEnumerable<KeyRange> PartsToRead(KeyRange range, ScanOptions options) =>
-        !AreSkippedIn(range, options.Family) ? [range] : options.Reverse ? Spare(range).Reverse() : Spare(range);
+        !AreSkippedIn(range) ? [range] : options.Reverse ? Spare(range).Reverse() : Spare(range);
 
     /// <summary>
     /// The parts of a range without the reserved keys, in order, or the whole range if it holds no other keys. The

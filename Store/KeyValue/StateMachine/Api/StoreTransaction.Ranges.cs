@@ -82,7 +82,7 @@ public sealed partial class StoreTransaction
                 .Select(part => (condition with { Key = part.Start, Range = condition.Range.CutTo(part) }, index));
 
         static bool SkipsReservedKeys(TransactionCondition condition) => condition.Range is { } read
-            && ReservedKeys.AreSkippedIn(new KeyRange(condition.Key, read.End), condition.Family);
+            && ReservedKeys.AreSkippedIn(new KeyRange(condition.Key, read.End));
     }
 
     /// <inheritdoc cref="KeyValueStoreExtensions.ScanWithStampAsync"/>
