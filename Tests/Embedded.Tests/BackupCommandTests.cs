@@ -67,10 +67,10 @@ public sealed class BackupCommandTests : ShellTests
     public async Task A_failed_backup_keeps_the_existing_file_and_a_successful_one_makes_it_owner_only()
     {
         await File.WriteAllTextAsync(PathOf("old"), "old");
-        await LinesAsync("put ~orleans/restore unfinished");
+        await LinesAsync("put ~orleans/restore unfinished --allow-reserved");
         await ExpectErrorAsync("RestoreUnfinished", $"backup {Quoted("old")}");
         Assert.Equal("old", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(Folder))));
-        await LinesAsync($"del ~orleans/restore\nbackup {Quoted("old")}");
+        await LinesAsync($"del ~orleans/restore --allow-reserved\nbackup {Quoted("old")}");
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(PathOf("old")));
     }

@@ -7,6 +7,25 @@ namespace Orleans.Raft.Embedded.Tests;
 public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
     : ShellFaultContract, IClassFixture<SharedEmbeddedCluster>
 {
+    [Theory, InlineData("default"), InlineData("write")]
+    public async Task Every_change_of_a_reserved_key_needs_its_flag(string family)
+    {
+        const string Key = "~orleans/test/a";
+        string[] changes =
+        [
+            $"put {Key} 2", $"append {Key} 2", $"cas {Key} 1 2", $"incr {Key}", $"renew {Key} --ttl 1h", $"del {Key}",
+            $"batch put own 2 del {Key}", $"txn put own 2 put {Key} 2", $"txn incr {Key} 1", $"txn del {Key}",
+            "del --prefix ~orleans/test/", "del --range ~orleans/test/ ~orleans/test0",
+        ];
+        foreach (string change in changes.Select(change => $"{change} --cf {family}"))
+        {
+            await ExpectAsync([$"put {Key} 1 --cf {family} --allow-reserved", $"del own --cf {family}"], "OK", "OK");
+            Assert.Matches("'state put'.*--allow-reserved", await ExpectErrorAsync("Reserved", change));
+            await ExpectAsync([$"txn if {Key} 1 if own (nil) --cf {family}"], "OK");
+            Assert.Equal(0, (await RunAsync($"{change} --allow-reserved")).ExitCode);
+        }
+    }
+
     protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();
 
     protected override Task StopHostAsync() => Task.CompletedTask;

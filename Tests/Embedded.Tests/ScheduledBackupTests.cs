@@ -234,9 +234,9 @@ public sealed class ScheduledBackupTests : ShellTests
     [Fact]
     public async Task A_prefix_is_restored_with_new_versions_after_it_was_shown()
     {
-        await LinesAsync("batch put p/a 1 put p/b 1 put p/c 1 put q 1 put ~orleans/x 1");
+        await LinesAsync("batch put p/a 1 put p/b 1 put p/c 1 put q 1 put ~orleans/x 1 --allow-reserved");
         await BackUpAsync();
-        await LinesAsync("batch put p/a 2 del p/b put p/d 2 put q 2 put ~orleans/x 2");
+        await LinesAsync("batch put p/a 2 del p/b put p/d 2 put q 2 put ~orleans/x 2 --allow-reserved");
         long before = (await Host.Store.ReadAsync("p/a"))!.Version;
         await using IAsyncEnumerator<Change> watch = Host.Store.WatchAsync(KeyRange.Prefix("p/b")).GetAsyncEnumerator();
         await watch.MoveNextAsync();

@@ -22,8 +22,10 @@ public abstract partial class ShellContract
 
     [Fact]
     public Task A_range_delete_spares_reserved_keys_unless_it_names_them() => ExpectAsync(
-        ["batch put ~a 1 put ~orleans/test/a 1 put ~z 1", "del --prefix ~", "count --prefix ~", "del --prefix ~orleans/test/"],
-        "OK", "(2 rows deleted)", "1", "(1 rows deleted)");
+        ["batch put ~a 1 put ~orleans/test/a 1 put ~z 1 --allow-reserved", "del --prefix ~",
+            "del --range ~orleans/ '' --allow-reserved", "del --range '' ''", "count --prefix ~",
+            "del --prefix ~orleans/test/ --allow-reserved"],
+        "OK", "(2 rows deleted)", "(0 rows deleted)", "(0 rows deleted)", "1", "(1 rows deleted)");
 
     [Fact]
     public Task Column_families_are_separate() => ExpectAsync(

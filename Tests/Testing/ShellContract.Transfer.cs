@@ -60,7 +60,8 @@ public abstract partial class ShellContract
     [InlineData("rows.ndjson")]
     public async Task An_expiring_key_keeps_its_time_to_live_and_a_held_lock_is_not_exported(string name)
     {
-        await RunAsync("put a 1 --ttl 86400", "put b 2", "put c 3 --ttl 7200 --cf lock", "put ~orleans/locks/s/l held");
+        await RunAsync("put a 1 --ttl 86400", "put b 2", "put c 3 --ttl 7200 --cf lock",
+            "put ~orleans/locks/s/l held --allow-reserved");
         Assert.StartsWith("exported 3 rows", (await RunAsync($"export {PathOf(name)}")).Output);
         await DeleteAllAsync();
         Assert.StartsWith("imported 3 rows", (await RunAsync($"import {PathOf(name)}")).Output);

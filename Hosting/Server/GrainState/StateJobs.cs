@@ -42,7 +42,7 @@ internal sealed partial class KeyMoveJob(SiloStates states, ILogger<KeyMoveJob> 
 
     [LoggerMessage(503, LogLevel.Warning, "The store has rows below '{Prefix}', where version 0.2.0 keeps grain states. "
         + "They were written after the states had moved to their new keys, so they are ignored. 'scan --prefix' shows "
-        + "them, and 'del --prefix' removes them.")]
+        + "them, and 'del --allow-reserved --prefix' removes them.")]
     private static partial void LogStrays(ILogger logger, string prefix);
 }
 

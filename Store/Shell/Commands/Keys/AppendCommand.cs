@@ -8,14 +8,15 @@ internal sealed class AppendCommand : ShellCommand
 
     public override string Summary => "Adds bytes at the end of a key's value; a missing key counts as empty.";
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.AllowReserved];
 
     public override (int Min, int Max) ArgumentCount => (2, 2);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
-        await context.Store.AppendAsync(arguments[0].Bytes, arguments[1].Bytes, arguments.Family, cancellationToken);
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
+        await context.Store.AppendAsync(key, arguments[1].Bytes, arguments.Family, cancellationToken);
         context.Output.Ok();
     }
 }

@@ -10,7 +10,7 @@ internal sealed class BatchCommand : ShellCommand
 
     public override string Summary => "Applies all of several writes or none, whatever groups own the keys.";
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.AllowReserved];
 
     public override (int Min, int Max) ArgumentCount => (2, int.MaxValue);
 
@@ -32,7 +32,7 @@ internal sealed class BatchCommand : ShellCommand
         {
             ReadOnlyMemory<byte>? value =
                 clause.Verb == Clause.Put ? clause.Value.Bytes : default(ReadOnlyMemory<byte>?);
-            operations.Add(new WriteOperation(clause.Key.Bytes, value, family));
+            operations.Add(new WriteOperation(arguments.KeyToChange(clause.Key), value, family));
         }
         return operations;
     }

@@ -13,14 +13,15 @@ internal sealed class CompareAndSetCommand : ShellCommand
     public override string Details =>
         "A bare (nil) as EXPECTED: the key must be missing; as NEW: the key is removed. Quoted, '(nil)' is data.";
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.AllowReserved];
 
     public override (int Min, int Max) ArgumentCount => (3, 3);
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments,
         CancellationToken cancellationToken)
     {
-        CompareAndSetResult result = await context.Store.CompareAndSetAsync(arguments[0].Bytes, ValueOf(arguments[1]),
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
+        CompareAndSetResult result = await context.Store.CompareAndSetAsync(key, ValueOf(arguments[1]),
             ValueOf(arguments[2]), arguments.Family, cancellationToken);
         if (result.Applied) context.Output.Ok();
         else if (context.Output.Json is { } json) json.Flag("ok", false).Found(result.Current);

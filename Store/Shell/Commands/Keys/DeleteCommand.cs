@@ -15,11 +15,15 @@ internal sealed class DeleteCommand : ShellCommand
     public override string Details => """
         --prefix removes the keys that begin with P, and --range those from START to before END; "" is unbounded.
         Both print (N rows deleted). Each group's keys go at their own moment.
-        Keys that begin with ~orleans/ stay, unless the whole range lies among them.
+        Keys that begin with ~orleans/ belong to the providers, and stay. A range of only such keys needs
+        --allow-reserved, as does any command that changes one of them.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [OptionSpec.Family, OptionSpec.IfVersion, OptionSpec.Prefix, new("range", TakesValue: false)];
+    [
+        OptionSpec.Family, OptionSpec.IfVersion, OptionSpec.Prefix, new("range", TakesValue: false),
+        OptionSpec.AllowReserved,
+    ];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
@@ -33,16 +37,15 @@ internal sealed class DeleteCommand : ShellCommand
         if (arguments.Count != 1)
         {
             KeyRange range = RangeOf(arguments);
-            context.WarnIfReserved(range.Start);
+            if (ReservedKeys.Contains(range)) arguments.RequireReservedAllowed();
             context.Audited = AuditOf(range, arguments);
             long count = await context.Store.DeleteRangeAsync(range, arguments.Family, cancellationToken);
             if (context.Output.Json is { } json) json.Flag("ok", true).Number("deleted", count);
             else context.Output.Line($"({count} rows deleted)");
             return;
         }
-        ReadOnlyMemory<byte> key = arguments[0].Bytes;
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
         ColumnFamily family = arguments.Family;
-        context.WarnIfReserved(key);
         if (arguments.IfVersion is not { } version)
         {
             await context.Store.DeleteAsync(key, family, cancellationToken);

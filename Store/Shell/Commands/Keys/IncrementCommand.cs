@@ -19,7 +19,10 @@ internal sealed class IncrementCommand : ShellCommand
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("min", TakesValue: true), new("max", TakesValue: true), OptionSpec.Family, OptionSpec.TimeToLive];
+    [
+        new("min", TakesValue: true), new("max", TakesValue: true), OptionSpec.Family, OptionSpec.TimeToLive,
+        OptionSpec.AllowReserved,
+    ];
 
     public override (int Min, int Max) ArgumentCount => (1, 2);
 
@@ -30,13 +33,13 @@ internal sealed class IncrementCommand : ShellCommand
 
     public override async Task ExecuteAsync(ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
-        (ReadOnlyMemory<byte> key, long by) = (arguments[0].Bytes, arguments.Count > 1 ? Amount(arguments[1]) : 1);
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
+        long by = arguments.Count > 1 ? Amount(arguments[1]) : 1;
         (long? min, long? max) = (Bound(arguments, "min"), Bound(arguments, "max"));
         bool hasBounds = min is not null || max is not null;
         StoreTransaction increment = hasBounds
             ? context.Store.Transaction().IncrementWithin(key, by, min, max, arguments.TimeToLive, arguments.Family)
             : context.Store.Transaction().Increment(key, by, arguments.TimeToLive, arguments.Family);
-        context.WarnIfReserved(arguments[0].Bytes);
         TransactionResult result = await increment.CommitAsync(cancellationToken);
         CounterResult counter = hasBounds ? result.ToCounter() : new(Applied: true, result.Counters[0], null);
         if (context.Output.Json is { } json)

@@ -20,7 +20,7 @@ internal sealed class PutCommand : ShellCommand
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
         [OptionSpec.Family, OptionSpec.IfVersion, new("file", TakesValue: true, IsPath: true), OptionSpec.TimeToLive,
-            new("keep-ttl", TakesValue: false)];
+            new("keep-ttl", TakesValue: false), OptionSpec.AllowReserved];
 
     public override (int Min, int Max) ArgumentCount => (1, 2);
 
@@ -37,11 +37,11 @@ internal sealed class PutCommand : ShellCommand
         ColumnFamily family = arguments.Family;
         long? version = arguments.IfVersion;
         (TimeSpan? timeToLive, bool keeps) = (arguments.TimeToLive, arguments.Has("keep-ttl"));
-        ReadOnlyMemory<byte> key = arguments[0].Bytes;
         ReadOnlyMemory<byte> value = file is { } word
             ? await ValueFile.ReadAsync(context, word, cancellationToken)
             : arguments[1].Bytes;
-        context.WarnIfReserved(key);
+        // The value is read first, because the rest of a script that is meant as a value must not run as commands.
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
         if (version is null && timeToLive is null && !keeps)
         {
             await context.Store.PutAsync(key, value, family, cancellationToken);

@@ -10,7 +10,8 @@ internal sealed class RenewCommand : ShellCommand
 
     public override string Summary => "Gives a key a new time to live, or none, and keeps its value: OK, or (nil).";
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.TimeToLive, new("forever", TakesValue: false)];
+    public override IReadOnlyList<OptionSpec> Options { get; } =
+        [OptionSpec.Family, OptionSpec.TimeToLive, new("forever", TakesValue: false), OptionSpec.AllowReserved];
 
     public override (int Min, int Max) ArgumentCount => (1, 1);
 
@@ -18,8 +19,8 @@ internal sealed class RenewCommand : ShellCommand
     {
         if (arguments.Has("ttl") == arguments.Has("forever"))
             throw new ShellException("BadOption", $"needs either --ttl or --forever; usage: {Usage}");
-        StoreTransaction renewal = context.Store.Transaction().Renew(arguments[0].Bytes, arguments.TimeToLive, arguments.Family);
-        context.WarnIfReserved(arguments[0].Bytes);
+        ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
+        StoreTransaction renewal = context.Store.Transaction().Renew(key, arguments.TimeToLive, arguments.Family);
         bool isFound = (await renewal.CommitAsync(cancellationToken)).Versions[0] != 0;
         if (context.Output.Json is { } json) json.Flag("found", isFound);
         else if (isFound) context.Output.Ok();

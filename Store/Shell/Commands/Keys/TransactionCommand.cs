@@ -23,7 +23,7 @@ internal sealed class TransactionCommand : ShellCommand
         Without writes, it only checks.
         """;
 
-    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family];
+    public override IReadOnlyList<OptionSpec> Options { get; } = [OptionSpec.Family, OptionSpec.AllowReserved];
 
     public override IReadOnlyList<string> Verbs => s_verbs;
 
@@ -40,14 +40,16 @@ internal sealed class TransactionCommand : ShellCommand
         foreach (Clause clause in Clause.ReadAll(arguments, s_verbs, "txn if A 1 put A 2 del B"))
         {
             if (clause.Verb == Clause.IfUnchanged) await transaction.RequireUnchangedAsync(clause.Key.ToText("the stamp"), cancellationToken);
-            else Add(transaction, clause, family);
+            else Add(transaction, clause, family, arguments);
         }
         await context.CommitAsync(transaction, conflict => ByteText.Escape(conflict.Key.Span), cancellationToken);
     }
 
-    private static void Add(StoreTransaction transaction, in Clause clause, ColumnFamily family)
+    private static void Add(StoreTransaction transaction, in Clause clause, ColumnFamily family,
+        CommandArguments arguments)
     {
-        ReadOnlyMemory<byte> key = clause.Key.Bytes;
+        ReadOnlyMemory<byte> key =
+            clause.Verb is Clause.If or Clause.IfVersion ? clause.Key.Bytes : arguments.KeyToChange(clause.Key);
         switch (clause.Verb)
         {
             case Clause.If when clause.Value.IsNil: transaction.RequireAbsent(key, family); break;

@@ -19,6 +19,7 @@ internal readonly record struct OptionSpec(string Name, bool TakesValue, Choices
     public static readonly OptionSpec TimeToLive = new("ttl", TakesValue: true);
     public static readonly OptionSpec KeyFile = new("key-file", TakesValue: true, IsPath: true);
     public static readonly OptionSpec Prefix = new("prefix", TakesValue: true);
+    public static readonly OptionSpec AllowReserved = new("allow-reserved", TakesValue: false);
 }
 
 /// <summary>The words after a command's name, divided into options and positional arguments.</summary>
@@ -88,6 +89,23 @@ internal sealed class CommandArguments
     public bool Has(string option) => _options.ContainsKey(option);
 
     public Word? Option(string option) => _options.TryGetValue(option, out Word word) ? word : null;
+
+    /// <summary>The bytes of a key that the command changes.</summary>
+    /// <exception cref="ShellException">The key is a provider's, and the user has not allowed that.</exception>
+    public ReadOnlyMemory<byte> KeyToChange(Word key)
+    {
+        if (ReservedKeys.Contains(key.Bytes.Span)) RequireReservedAllowed();
+        return key.Bytes;
+    }
+
+    /// <exception cref="ShellException">The user has not allowed changes of the providers' rows.</exception>
+    public void RequireReservedAllowed()
+    {
+        if (Has(OptionSpec.AllowReserved.Name)) return;
+        throw new ShellException("Reserved", "keys below ~orleans/ belong to the providers and depend on each other, "
+            + "so nothing was changed; change a grain's state with 'state put' or 'state del', or add --allow-reserved "
+            + "to change these rows anyway");
+    }
 
     /// <summary>A whole number, or the default if the option is absent.</summary>
     public long Integer(string option, long min, long max, long absent)

@@ -59,13 +59,6 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",
         "this command needs a cluster, and this shell has none; use the kv tool or the embedded host");
 
-    public void WarnIfReserved(ReadOnlyMemory<byte> key)
-    {
-        if (key.Span.StartsWith("~orleans/"u8))
-            Options.Log.WriteLine("Warning: keys below ~orleans/ are reserved for the providers, and a "
-                + "change can break them. The command state changes a grain's state safely.");
-    }
-
     /// <summary>Commits a transaction. Prints <c>OK</c>, or <c>MISMATCH</c> and a description of the first condition that
     /// did not hold.</summary>
     public async Task CommitAsync(StoreTransaction transaction, Func<TransactionConflict, string> describe,
