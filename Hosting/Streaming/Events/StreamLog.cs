@@ -60,7 +60,7 @@ internal static partial class StreamLog
         + "which events still hold.")]
     public static partial void DroppedRefused(ILogger logger, GrainId grain, int count);
 
-    [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates with {Count} staged events. If its next silo lacks their "
-        + "streams, that silo stores the grain's changes without them.")]
-    public static partial void MayLoseStaged(ILogger logger, GrainId grain, int count);
+    [LoggerMessage(556, LogLevel.Warning, "{Grain} migrates without its unsaved changes and their {Count} staged "
+        + "events, because a silo that can host it lacks their streams. Write the state in the call that stages them.")]
+    public static partial void LeavesStaged(ILogger logger, GrainId grain, int count);
 }

@@ -70,9 +70,13 @@ internal sealed class ActivationOutbox(IGrainContext grain) : IOutbox, IGrainMig
 
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
-        if (_outbox?.Staged is [var first, ..] staged
-            && grain.ActivationServices.GetKeyedService<Announcements>(first.Provider) is { Era: null })
-            StreamLog.MayLoseStaged(Outboxes.Logger, grain.GrainId, staged.Count);
+        // Orleans does not tell which silo it has chosen. One without the streams would store the changes alone.
+        if (_outbox?.Staged is [_, ..] staged && !Outboxes.AllHostsHave(grain.GrainId.Type, staged))
+        {
+            CarriedStates.Of(grain).LeaveBehind(dehydrationContext);
+            StreamLog.LeavesStaged(Outboxes.Logger, grain.GrainId, staged.Count);
+            _outbox = null;
+        }
         string[]? names = _statesAreUnknown ? null : Array.ConvertAll(_states, state => state.Name);
         if (dehydrationContext.TryAddValue(MigrationKey, new MovingOutbox(names, _outbox?.Staged ?? []))) _outbox = null;
     }

@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 
@@ -31,6 +33,19 @@ internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers
     public Publisher PublisherOf(string provider) => services.GetKeyedService<Publisher>(provider)
         ?? throw new InvalidOperationException($"The grain has migrated with events for the streams '{provider}', which "
             + "this silo lacks. Nothing was written.");
+
+    /// <summary>Whether each silo that can host a grain has the providers of its events.</summary>
+    public bool AllHostsHave(GrainType type, List<StagedEvent> events)
+    {
+        if (GenericGrainType.TryParse(type, out GenericGrainType generic))
+            type = generic.GetUnconstructedGrainType().GrainType;
+        string service = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+        string[] keys = [.. events.Select(staged => staged.Provider).Distinct()
+            .Select(provider => Announcement.KeyOf(service, provider))];
+        return services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values
+            .Where(silo => silo.Grains.ContainsKey(type))
+            .All(silo => !keys.Except(Announcement.In(silo).Select(named => named.Key)).Any());
+    }
 
     /// <summary>Warns if events are left when an activation has ended.</summary>
     public void AfterDeactivation(IGrainContext grain, Func<int> countStaged) => grain.Deactivated.ContinueWith(_ =>

@@ -10,6 +10,7 @@ using Orleans.Runtime.Placement;
 using Orleans.Serialization;
 using Orleans.Serialization.Configuration;
 using Orleans.Storage;
+using Orleans.Streams;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
@@ -129,6 +130,27 @@ public sealed class DeploymentTests : IAsyncLifetime
 
         await grain.DoAsync(own => own.WriteBothAsync("new"));
         Assert.Matches("\"new\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
+    }
+
+    [Theory, InlineData(true, "unsaved"), InlineData(false, "old")]
+    public async Task A_change_migrates_only_to_a_silo_that_can_publish_its_event(bool hasStreams, string text)
+    {
+        await _cluster.DeployAsync(silo => RecordingCluster.AddStreams(silo));
+        IServiceProvider first = _cluster.Silo;
+        var grain = _cluster.Grains.GetGrain<IPurchaseGrain>("a");
+        await grain.WriteAsync("old");
+        await grain.DoAsync(own =>
+        {
+            IAsyncStream<int> placed = own.GetStreamProvider(RecordingCluster.Streams).GetStream<int>("placed", "a");
+            own.StageEvent(placed, 1, own.Order);
+            return Task.CompletedTask;
+        });
+        await _cluster.AddSiloAsync(silo => _ = hasStreams ? RecordingCluster.AddStreams(silo) : silo);
+        // Outside tests, Orleans places a grain only on a silo whose manifest it knows.
+        await Wait.UntilAsync(() => Task.FromResult(
+            first.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count == 2));
+
+        Assert.Equal(text, await MigrateUnsavedAsync(grain, _cluster.Silo));
     }
 
     [Fact]
