@@ -26,6 +26,18 @@ public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
         }
     }
 
+    [Fact]
+    public async Task An_imported_queue_gets_new_rows_at_its_end_and_a_hash_is_not_taken_for_its_row()
+    {
+        long last = (await Host.Store.EnqueueAsync("other/"u8.ToArray(), "1"u8.ToArray())) + 1_000_000;
+        File.WriteAllText(PathOf("rows.tsv"), $"mail/{last:x16}\told\nmail-hash/1f3870be274f6c49\t1\n");
+        Assert.StartsWith("imported 2 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
+
+        var mail = new StoreQueue(Host.Store, "mail/");
+        Assert.InRange(await mail.EnqueueAsync("new"u8.ToArray()), last + 1, 1L << 44);
+        Assert.Equal(["old", "new"], await mail.ReadAsync().Select(item => item.Text).ToArrayAsync());
+    }
+
     protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();
 
     protected override Task StopHostAsync() => Task.CompletedTask;

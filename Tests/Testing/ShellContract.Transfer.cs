@@ -79,6 +79,36 @@ public abstract partial class ShellContract
         await ExpectAsync(["get a", "get ~orleans/locks/s/l"], "1", "(nil)");
     }
 
+    [Theory]
+    [InlineData("~orleans/streams/s/p/000/reader")]
+    [InlineData("~orleans/stream-providers/s/p")]
+    public async Task An_import_refuses_the_rows_of_streams_unless_it_may_leave_them_out(string key)
+    {
+        File.WriteAllText(PathOf("rows.tsv"), $"a\t1\n{key}\tx\n");
+        Assert.Matches("line 2.*--without-streams",
+            await ExpectErrorAsync("Reserved", $"import {PathOf("rows.tsv")} --allow-reserved"));
+        await ExpectAsync(["get a"], "(nil)");
+
+        Assert.StartsWith("imported 1 rows", (await RunAsync($"import {PathOf("rows.tsv")} --without-streams")).Output);
+        await ExpectAsync(["get a", $"get {key}"], "1", "(nil)");
+    }
+
+    [Fact]
+    public async Task An_import_can_be_repeated_but_replaces_no_newer_state_without_its_flag()
+    {
+        const string State = "~orleans/grains/s/p/cart/items/000/ann";
+        string import = $"import {PathOf("rows.tsv")}";
+        File.WriteAllText(PathOf("rows.tsv"), $"a\told\n{State}\told\n");
+        Assert.Equal(0, (await RunAsync(import, import)).ExitCode);
+        await ExpectAsync([$"batch put a new put {State} new --allow-reserved"], "OK");
+
+        Assert.Contains(State, await ExpectErrorAsync("Reserved", import));
+        await ExpectAsync(["get a", $"get {State}"], "new", "new");
+
+        Assert.Equal(0, (await RunAsync($"{import} --allow-reserved")).ExitCode);
+        await ExpectAsync([$"get {State}", $"del {State} --allow-reserved"], "old", "OK");
+    }
+
     [Fact]
     public async Task Exports_have_the_documented_form()
     {

@@ -3,11 +3,23 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Extensions;
 
 /// <summary>
-/// Prepares a running cluster for the rows of a <see cref="StoreQueue"/> from a backup. A new row's sequence number is
-/// its group's next version, so in a younger store new rows would come before the restored ones, where no reader looks.
+/// Prepares a running cluster for the rows of a <see cref="StoreQueue"/> from a backup or an export. A new row's
+/// sequence number is its group's next version, so in a younger store new rows would come before the restored ones,
+/// where no reader looks.
 /// </summary>
 internal static class RestoredQueues
 {
+    /// <summary>A group that takes 100,000 writes a second needs five years to get here. Hashes lie above.</summary>
+    private const long MaxImportedSequence = 1L << 44;
+
+    /// <summary>An export has no versions, so the form of its key must tell whether a row may be in a queue.</summary>
+    /// <returns>The row without its value, and with the version that it had in a queue; null for another row.</returns>
+    public static BackupRow? FromExport(ColumnFamily family, ReadOnlyMemory<byte> key) =>
+        SequenceOf(family, key.Span) is > 0 and <= MaxImportedSequence and var sequence
+        && !ReservedKeys.Contains(key.Span)
+            ? new BackupRow(family, key, Value: default, Version: sequence, TimeToLiveMilliseconds: 0)
+            : null;
+
     /// <summary>A queue's row never has a version below its sequence number.</summary>
     private static bool MayBeInQueue(BackupRow row) => SequenceOf(row) is > 0 and var sequence && sequence <= row.Version;
 
@@ -15,9 +27,9 @@ internal static class RestoredQueues
     /// <remarks>Any row counts, because it may hold the position of a reader whose queue is empty. Raising needs an
     /// administrator, so only a queue's own rows insist on it.</remarks>
     public static async Task PrepareAsync(
-        KvClient client, IBackup backup, IAsyncEnumerable<BackupRow> rows, CancellationToken token)
+        KvClient client, long highestVersion, IAsyncEnumerable<BackupRow> rows, CancellationToken token)
     {
-        (GroupDescriptor Group, long Version)? known = null;
+        Dictionary<GroupDescriptor, long> known = [];
         bool mayRaise = true;
         await foreach (BackupRow row in rows.WithCancellation(token))
         {
@@ -26,14 +38,14 @@ internal static class RestoredQueues
             (byte[] end, long needed) = isQueued
                 ? (QueueKeys.Last(row.Key.Span[..^QueueKeys.Digits]), SequenceOf(row))
                 : (row.Key.ToArray(), row.Version);
-            if (known is var (group, least) && group.Contains(end) && least >= needed) continue;
             GroupDescriptor owner = client.Ranges!.Find(end);
+            if (known.TryGetValue(owner, out long least) && least >= needed) continue;
             long version = await client.ReadLastVersionAsync(end, token);
             try
             {
                 if (version < needed)
                 {
-                    long raised = Math.Max(backup.HighestVersion, row.Version);
+                    long raised = Math.Max(highestVersion, row.Version);
                     await using var loader = new RowLoader(client, raised, token);
                     await loader.RaiseVersionsAsync(KeyRange.Of(end));
                     version = raised;
@@ -44,12 +56,14 @@ internal static class RestoredQueues
                 mayRaise = false;
             }
             // If the group has changed meanwhile, the version may hold for only a part of its former range.
-            known = client.Ranges.Find(end) == owner ? (owner, version) : null;
+            if (client.Ranges.Find(end) == owner) known[owner] = version;
         }
     }
 
-    private static long SequenceOf(BackupRow row) =>
-        row.Family == ColumnFamily.Default && row.Key.Length >= QueueKeys.Digits
-        ? QueueKeys.SequenceOf(row.Key.Span, row.Key.Length - QueueKeys.Digits)
-        : 0;
+    private static long SequenceOf(BackupRow row) => SequenceOf(row.Family, row.Key.Span);
+
+    private static long SequenceOf(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        family == ColumnFamily.Default && key.Length >= QueueKeys.Digits
+            ? QueueKeys.SequenceOf(key, key.Length - QueueKeys.Digits)
+            : 0;
 }

@@ -14,6 +14,7 @@ internal sealed class ExportCommand : ShellCommand
         A file is replaced once the new one is complete, and keeps its permissions; a new one is yours alone to read.
         A pipe or a device, such as /dev/stdout, is written to. import reads all of it back, byte for byte.
         Like a restore, it leaves out the locks, leases and registrations of running processes.
+        To copy streams, take a backup: import refuses their rows.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =

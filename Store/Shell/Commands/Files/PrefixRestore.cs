@@ -52,7 +52,8 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
     public async Task<long> WriteAsync(Action<long> progress, CancellationToken token)
     {
         if (store is KvClient client)
-            await RestoredQueues.PrepareAsync(client, backup, ReadBatchesAsync(token).SelectMany(rows => rows), token);
+            await RestoredQueues.PrepareAsync(
+                client, backup.HighestVersion, ReadBatchesAsync(token).SelectMany(rows => rows), token);
         long written = 0;
         await foreach (BackupRow[] rows in ReadBatchesAsync(token))
         {

@@ -18,6 +18,15 @@ internal sealed class Importer(
 
     private readonly ImportedStates _states = new(store);
 
+    private bool _hasRowsOfGrains;
+    private long _highestSequence;
+
+    /// <summary>Whether the rows of streams are left out. Otherwise a file that has some is refused.</summary>
+    public bool SkipsStreams { get; init; }
+
+    /// <summary>Whether the file may replace what grains have stored.</summary>
+    public bool OverwritesGrains { get; init; }
+
     /// <returns>How many rows were written: all rows of the file, except those that it leaves out.</returns>
     /// <exception cref="ShellException">A line is invalid, in which case nothing was written, or a write failed. The
     /// message names the file, the line, the reason, and how many rows were written.</exception>
@@ -46,8 +55,11 @@ internal sealed class Importer(
             if (found == ImportFormat.Csv && CsvHeader.Find(source.Head) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
                     + "above it is skipped.");
+            IAsyncEnumerable<TransferRow> again = ReadAgainAsync(source, found, rows, cancellationToken);
+            if (_hasRowsOfGrains && !OverwritesGrains) await RequireNoGrainChangesAsync(again, cancellationToken);
+            if (_highestSequence > 0) await PrepareQueuesAsync(again, cancellationToken);
             long written = await WriteAsync(source, found, rows, progress, cancellationToken);
-            if (_states.HasOldRows) await MoveStatesAsync(source, found, rows, cancellationToken);
+            if (_states.HasOldRows) await MoveStatesAsync(again, cancellationToken);
             if (_states.HasStates && await _states.RestartRecordersAsync(cancellationToken))
                 await log.WriteLineAsync("Note: an import gives grain states new versions, so it leaves out their histories. These begin "
                     + "again now, and feeds send all states again.");
@@ -55,19 +67,45 @@ internal sealed class Importer(
         }
     }
 
-    private async Task MoveStatesAsync(ImportSource source, ImportFormat found, long rows, CancellationToken token)
+    /// <summary>Each enumeration reads the checked rows from their start.</summary>
+    private static async IAsyncEnumerable<TransferRow> ReadAgainAsync(
+        ImportSource source, ImportFormat found, long rows, [EnumeratorCancellation] CancellationToken token)
     {
-        long leftOut = await _states.MoveAsync(ReadAgainAsync(token), token);
-        if (leftOut > 0)
-            await log.WriteLineAsync($"Note: the store already has {leftOut} of the grain states in '{path}', and keeps "
-                + $"its own. The file's rows for them stay below {StateKind.OldRoot}, where they are ignored.");
+        using IRowReader reader = ImportFormats.Open(found, source);
+        for (long count = 0; count < rows && await reader.ReadAsync(token) is { } row; count++) yield return row;
+    }
 
-        async IAsyncEnumerable<KeyValueEntry> ReadAgainAsync([EnumeratorCancellation] CancellationToken reading)
+    private async Task RequireNoGrainChangesAsync(IAsyncEnumerable<TransferRow> rows, CancellationToken token)
+    {
+        if (await ImportedProviderRows.FindOverwrittenAsync(store, rows, token) is not { } key) return;
+        throw new ShellException("Reserved", $"'{path}' would replace what grains have stored, such as {key}; nothing "
+            + "was written; import into a new cluster, change single states with 'state put', or stop the "
+            + "application's writes and add --allow-reserved");
+    }
+
+    private async Task PrepareQueuesAsync(IAsyncEnumerable<TransferRow> rows, CancellationToken token)
+    {
+        if (store is not KvClient client) return;
+        try
         {
-            using IRowReader reader = ImportFormats.Open(found, source);
-            for (long count = 0; count < rows && await reader.ReadAsync(reading) is { } row; count++)
-                if (row.Family == ColumnFamily.Default) yield return new KeyValueEntry(row.Key, row.Value);
+            await RestoredQueues.PrepareAsync(client, _highestSequence,
+                rows.Select(row => RestoredQueues.FromExport(row.Family, row.Key))
+                    .Where(row => row is not null).Select(row => row!.Value), token);
         }
+        catch (AccessDeniedException denied)
+        {
+            throw new ShellException(denied.Code, $"keys of '{path}' end in 16 hexadecimal digits, as those of a queue "
+                + "do, so this store must first skip their numbers; nothing was written; import as an administrator");
+        }
+    }
+
+    private async Task MoveStatesAsync(IAsyncEnumerable<TransferRow> rows, CancellationToken token)
+    {
+        long leftOut = await _states.MoveAsync(rows.Where(row => row.Family == ColumnFamily.Default)
+            .Select(row => new KeyValueEntry(row.Key, row.Value)), token);
+        if (leftOut > 0)
+            await log.WriteLineAsync($"Note: the store already has {leftOut} of the grain states in '{path}', and "
+                + $"keeps its own. The file's rows for them stay below {StateKind.OldRoot}, where they are ignored.");
     }
 
     /// <summary>Reads all rows without keeping them, because the file may be larger than the memory.</summary>
@@ -83,7 +121,7 @@ internal sealed class Importer(
             while (await reader.ReadAsync(cancellationToken) is { } row)
             {
                 limits?.Check(row.Key, row.Value);
-                _states.Note(row.Key.Span, row.Value.Span);
+                Note(row, reader.LineNumber);
                 if (IsOfOtherStore(row)) foreign++;
                 keys.Add(row, reader.LineNumber);
                 if (rows <= CsvHeader.MaxTitles && found == ImportFormat.Tsv)
@@ -105,6 +143,17 @@ internal sealed class Importer(
         {
             throw Refusal(reader.LineNumber, exception);
         }
+    }
+
+    private void Note(TransferRow row, long line)
+    {
+        if (!SkipsStreams && ImportedProviderRows.IsOfStreams(row))
+            throw new ShellException("Reserved", $"file '{path}', line {line}: this row belongs to a stream's queue, "
+                + "which would lose events after an import; nothing was written; copy streams with backup and restore, "
+                + "or add --without-streams to import the rest without their events");
+        _states.Note(row.Key.Span, row.Value.Span);
+        _hasRowsOfGrains = _hasRowsOfGrains || ImportedProviderRows.IsOfGrain(row);
+        _highestSequence = Math.Max(_highestSequence, RestoredQueues.FromExport(row.Family, row.Key)?.Version ?? 0);
     }
 
     /// <summary>Warns if one of the first rows has a spreadsheet's header, or the very first has its quotes. They are
@@ -136,7 +185,8 @@ internal sealed class Importer(
                 TransferRow next = await reader.ReadAsync(cancellationToken)
                     ?? throw new BadLineException("the file ends here");
                 // An import gives rows new versions, so those of a history would belong to no state.
-                if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span) && !IsOfOtherStore(next))
+                if (!HistoryKey.IsOfHistory(next.Family, next.Key.Span) && !IsOfOtherStore(next)
+                    && !ImportedProviderRows.IsOfStreams(next))
                     await window.AddAsync(reader.LineNumber, next);
             }
             catch (Exception exception)
