@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
 using Orleans.Metadata;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -48,7 +50,36 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
     {
         lifecycle.Subscribe("OrleansRaft.Directory", ServiceLifecycleStage.BecomeActive - 1, CheckAsync);
         // Two silos that start together see each other only once they are active.
-        lifecycle.Subscribe("OrleansRaft.DirectoryAgain", ServiceLifecycleStage.Active, CheckAsync);
+        lifecycle.Subscribe("OrleansRaft.DirectoryAgain", ServiceLifecycleStage.Active, async token =>
+        {
+            await CheckAsync(token);
+            if (_silent is not []) CheckLaterAsync().Ignore();
+        });
+    }
+
+    /// <summary>Checks the silent silos whenever a manifest arrives.</summary>
+    /// <returns>The first refusal; null once the updates have ended.</returns>
+    public static async Task<OrleansConfigurationException?> FindLateRefusalAsync(
+        GrainManifest local, IAsyncEnumerable<ClusterManifest> updates, SiloAddress[] silent, CancellationToken token)
+    {
+        try
+        {
+            await foreach (ClusterManifest cluster in updates.WithCancellation(token))
+                foreach (SiloAddress silo in silent.Where(cluster.Silos.ContainsKey))
+                    Check(local, silo, cluster.Silos[silo]);
+            return null;
+        }
+        catch (OrleansConfigurationException refusal)
+        {
+            return refusal;
+        }
+    }
+
+    private static void Check(GrainManifest local, SiloAddress silo, GrainManifest other)
+    {
+        ProgramSilos.Check(local, silo, other);
+        string there = StoreManifest.DirectoryOf(other) ?? StoreManifest.Other;
+        if (StoreManifest.DirectoryOf(local) is { } here && there != here) throw Refuse(silo, here);
     }
 
     private async Task CheckAsync(CancellationToken token)
@@ -56,22 +87,28 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
         var manifests = services.GetRequiredService<IClusterManifestProvider>();
         var silos = services.GetRequiredService<SiloAddresses>();
         SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        string? here = StoreManifest.DirectoryOf(manifests.LocalGrainManifest);
         // The active silos are alike, so one manifest is enough.
         if (!await ManifestArrival.TryWaitAsync(
             services, all => Others() is var others && (others is [] || others.Any(all.Silos.ContainsKey)), token))
         {
-            _silent = Others();
-            if (here is not null) LogNotChecked(logger);
+            _silent = [.. _silent, .. Others()];
+            LogNotChecked(logger);
         }
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
-        {
-            ProgramSilos.Check(manifests.LocalGrainManifest, silo, other);
-            string there = StoreManifest.DirectoryOf(other) ?? StoreManifest.Other;
-            if (here is not null && there != here) throw Refuse(silo, here);
-        }
+            Check(manifests.LocalGrainManifest, silo, other);
 
         SiloAddress[] Others() => [.. silos.Active.Values.Where(silo => !silo.Endpoint.Equals(self.Endpoint)).Except(_silent)];
+    }
+
+    /// <summary>The start cannot be refused for silent silos, because after a crash of all silos they never answer.
+    /// </summary>
+    private async Task CheckLaterAsync()
+    {
+        var manifests = services.GetRequiredService<IClusterManifestProvider>();
+        CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        GrainManifest local = manifests.LocalGrainManifest;
+        if (await FindLateRefusalAsync(local, manifests.Updates, _silent, stopping) is { } refusal)
+            services.GetRequiredService<ServingDriver>().Report(new Observation.Failed(refusal));
     }
 
     private static OrleansConfigurationException Refuse(SiloAddress silo, string here) => new(here == StoreManifest.Own
@@ -83,7 +120,7 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
             + "would be active twice. Add AddOrleansRaftGrainDirectoryAsDefault() here, or stop all silos to change "
             + "the directory.");
 
-    [LoggerMessage(562, LogLevel.Warning, "No active silo has said which grain directory it uses. If that is another than "
-        + "this silo's, grains can be active twice.")]
+    [LoggerMessage(562, LogLevel.Information, "No active silo has said which grain directory it uses. If one answers "
+        + "later, and has another directory, this silo stops.")]
     private static partial void LogNotChecked(ILogger logger);
 }

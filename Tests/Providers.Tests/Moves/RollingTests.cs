@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -58,16 +59,31 @@ public sealed class RollingTests : IDisposable
     [InlineData(true, StoreManifest.Other, false)]
     [InlineData(true, StoreManifest.Own, false)]
     public void A_silo_has_the_store_only_if_its_manifest_names_a_directory(
-        bool hasPackage, string? directory, bool lacksStore)
+        bool hasPackage, string? directory, bool lacksStore) =>
+        Assert.Equal(lacksStore, StoreManifest.LacksStore(ManifestOf(directory, hasPackage)));
+
+    [Theory, InlineData(StoreManifest.Own, false), InlineData(StoreManifest.Other, true), InlineData(null, true)]
+    public async Task A_silo_that_answers_only_after_the_start_is_still_checked(string? directory, bool isRefused)
+    {
+        SiloAddress late = SiloAddress.New(IPAddress.Loopback, 1, 1);
+        var none = ImmutableDictionary<SiloAddress, GrainManifest>.Empty;
+        ClusterManifest[] updates = [new(new(1, 0), none), new(new(1, 1), none.Add(late, ManifestOf(directory)))];
+
+        Exception? refusal = await DirectoryCheck.FindLateRefusalAsync(
+            ManifestOf(StoreManifest.Own), updates.ToAsyncEnumerable(), [late], CancellationToken.None);
+
+        Assert.Equal(isRefused, refusal is not null);
+    }
+
+    private static GrainManifest ManifestOf(string? directory, bool hasPackage = true)
     {
         var properties = new Dictionary<string, string?>
         {
             [WellKnownGrainTypeProperties.FullTypeName] = hasPackage ? typeof(KvGrain).FullName : "Application.KvGrain",
             ["orleans-raft-directory"] = directory,
         }.Where(one => one.Value is not null).ToImmutableDictionary(one => one.Key, one => one.Value!, StringComparer.Ordinal);
-        var manifest = new GrainManifest(
+        return new GrainManifest(
             ImmutableDictionary<GrainType, GrainProperties>.Empty.Add(GrainType.Create("kv"), new(properties)), []);
-        Assert.Equal(lacksStore, StoreManifest.LacksStore(manifest));
     }
 
     private async Task AssertAnotherDirectoryIsRefusedAsync(InProcessTestCluster cluster, string name)
