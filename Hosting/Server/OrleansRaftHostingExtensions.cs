@@ -65,6 +65,7 @@ public static class OrleansRaftHostingExtensions
     private static ISiloBuilder AddOptions(ISiloBuilder builder, Action<OrleansRaftSiloOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        StartRefusal.AddTo(builder.Services);
         builder.ReadSiloOptions();
         if (configure is not null) builder.Services.Configure(configure);
         return builder;

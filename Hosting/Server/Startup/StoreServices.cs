@@ -35,6 +35,7 @@ internal static class StoreServices
     {
         IServiceCollection services = builder.Services;
         if (services.Has<StoreFormation>()) return;
+        StartRefusal.AddTo(services);
         builder.ReadSiloOptions();
         builder.AddStore(PlaceInDataDirectory);
         services.KeepSiloName(provider => provider.GetService<ExplicitStore>() is null);

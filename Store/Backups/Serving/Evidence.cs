@@ -61,3 +61,6 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     private static string WaiverOf(string finding, Guid[] stores) =>
         $"{finding}-{stores.Aggregate(0, (all, store) => all ^ BitConverter.ToInt32(store.ToByteArray())):x8}";
 }
+
+/// <summary>A silo is refused because of <see cref="Evidence"/>.</summary>
+internal sealed class OtherDataException(string message) : IOException(message);

@@ -17,7 +17,7 @@ internal sealed partial class ServingDriver
         if (evidence is null) return true;
         string? refusal = ServingRules.WhyRefused(evidence, settings);
         if (refusal is null) LogWaived(logger, evidence.Finding, evidence.Waiver);
-        else Report(new Failed(new IOException(refusal)));
+        else Report(new Failed(new OtherDataException(refusal)));
         return refusal is null;
     }
 

@@ -51,8 +51,10 @@ public sealed class NewDirectoryTests : IDisposable
         {
             using ProgramProcess refused = Start("Production");
             (int code, string output, string errors) = await refused.EndAsync();
-            Assert.NotEqual(0, code);
-            Assert.Contains("Set OrleansRaft:DataDirectory", output + errors);
+            Assert.Equal(1, code);
+            Assert.Matches(@"crit: .*\[567\]\s+This silo does not start.*Set OrleansRaft:DataDirectory", output);
+            Assert.Matches(@"^This silo does not start.*Set OrleansRaft:DataDirectory.*\s*$", errors);
+            Assert.DoesNotContain("   at ", output);
         }
 
         foreach (string environment in (string[])["Development", "Production"])
@@ -88,7 +90,7 @@ public sealed class NewDirectoryTests : IDisposable
         string relative = Path.GetRelativePath(".", silos.DirectoryOf("a"));
         for (int start = 0; start < 2; start++)
         {
-            IOException refusal = await Assert.ThrowsAsync<IOException>(() => StartAsync(relative));
+            IOException refusal = await Assert.ThrowsAnyAsync<IOException>(() => StartAsync(relative));
             Assert.Contains("add 'relative-directory'", refusal.Message);
         }
 

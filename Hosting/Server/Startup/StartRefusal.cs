@@ -1,0 +1,101 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using Orleans.Raft.Backups;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Lets an application's refused start end with its reason. Otherwise Orleans and the host log the exception four times
+/// with its stack, the services complain while they are disposed of, and the runtime prints the stack once more.
+/// </summary>
+/// <remarks>A refusal may come from a constructor or from any step of the start, and only the log sees them all. So
+/// this is the first provider of the log, and the filters of the others ask it whether the start was refused.</remarks>
+internal sealed partial class StartRefusal : ILoggerProvider, ILogger
+{
+    private const string ReasonKey = "Orleans.Raft.Refusal";
+
+    /// <summary>The categories that log an error only if the start has failed, or after it.</summary>
+    private static readonly string[] s_starters =
+        ["Orleans.Runtime.SiloLifecycleSubject", "Orleans.Runtime.Silo", "Microsoft.Extensions.Hosting.Internal.Host"];
+
+    private static readonly string s_category = typeof(StartRefusal).FullName!;
+    private static int s_isSubscribed;
+
+    private IServiceProvider? _services;
+    private volatile bool _isRefused;
+
+    /// <summary>A second call does nothing.</summary>
+    public static void AddTo(IServiceCollection services)
+    {
+        if (services.Has<StartRefusal>()) return;
+        var refusal = new StartRefusal();
+        services.AddSingleton(refusal).PostConfigure<LoggerFilterOptions>(refusal.AddFilters);
+        services.Insert(0, ServiceDescriptor.Singleton<ILoggerProvider>(provider =>
+        {
+            refusal._services = provider;
+            return refusal;
+        }));
+    }
+
+    public ILogger CreateLogger(string categoryName) => s_starters.Contains(categoryName) ? this : NullLogger.Instance;
+
+    public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+    public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Error;
+
+    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+        Func<TState, Exception?, string> formatter)
+    {
+        if (!IsEnabled(logLevel) || exception is null || FindReason(exception) is not { } reason) return;
+        var lifetime = _services!.GetRequiredService<IHostApplicationLifetime>();
+        if (lifetime.ApplicationStarted.IsCancellationRequested) return;
+        exception.Data[ReasonKey] = reason;
+        if (_isRefused) return;
+        _isRefused = true;
+        LogRefused(_services!.GetRequiredService<ILogger<StartRefusal>>(), reason);
+        if (Interlocked.Exchange(ref s_isSubscribed, 1) == 0) AppDomain.CurrentDomain.UnhandledException += End;
+    }
+
+    public void Dispose()
+    {
+        // It holds nothing.
+    }
+
+    /// <returns>Null for a failure whose stack may help.</returns>
+    private static string? FindReason(Exception failure) => failure switch
+    {
+        OrleansConfigurationException or OptionsValidationException or OtherDataException => failure.Message,
+        AggregateException { InnerExceptions: [var only] } => FindReason(only),
+        _ => null,
+    };
+
+    /// <summary>The process ends in any case. The handlers that the application has added have run by now.</summary>
+    private static void End(object sender, UnhandledExceptionEventArgs crash)
+    {
+        if (crash.ExceptionObject is not Exception failure || failure.Data[ReasonKey] is not string reason) return;
+        Console.Error.WriteLine($"This silo does not start. {reason}");
+        Environment.Exit(1);
+    }
+
+    private void AddFilters(LoggerFilterOptions filters)
+    {
+        // Among equal rules the last one counts, so this one only stands for the level of categories without a rule.
+        filters.Rules.Insert(0, new(providerName: null, categoryName: null, filters.MinLevel, filter: null));
+        for (int i = 0; i < filters.Rules.Count; i++)
+        {
+            LoggerFilterRule rule = filters.Rules[i];
+            filters.Rules[i] = new(rule.ProviderName, rule.CategoryName, rule.LogLevel, (provider, category, level) =>
+                !IsMuted(category) && rule.Filter?.Invoke(provider, category, level) != false);
+        }
+        filters.Rules.Add(new(typeof(StartRefusal).FullName, categoryName: null, LogLevel.Error, filter: null));
+    }
+
+    private bool IsMuted(string? category) => _isRefused && category is not null && category != s_category
+        && (category.StartsWith("Orleans", StringComparison.Ordinal) || s_starters.Contains(category));
+
+    [LoggerMessage(567, LogLevel.Critical, "This silo does not start. {Reason}")]
+    private static partial void LogRefused(ILogger logger, string reason);
+}
