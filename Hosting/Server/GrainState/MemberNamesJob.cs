@@ -22,12 +22,18 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
     {
         if (await MayWriteAsync(token))
         {
-            if (!_hasRecorded) await services.GetRequiredService<ITypeCheck>().RecordAsync(token);
-            _hasRecorded = true;
+            if (!_hasRecorded) await RecordBuildAsync(token);
             await Codecs.Names.SaveAllAsync(token);
         }
         // A new store soon gets its first state, and its first build should be known even if it serves only briefly.
         Pause = _hasRecorded || Pause >= LongestPause / 2 ? LongestPause : 2 * Pause;
+    }
+
+    private async Task RecordBuildAsync(CancellationToken token)
+    {
+        await services.GetRequiredService<ITypeCheck>().RecordAsync(token);
+        if (services.GetService<DeclaredKinds>() is { } kinds) await kinds.RecordAsync(token);
+        _hasRecorded = true;
     }
 
     /// <summary>A restore needs an empty store, and must not meet rows that are newer than its own.</summary>

@@ -48,6 +48,7 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<IFeedDecoder, SiloFeedDecoder>();
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
+        builder.Services.TryAddSingleton<DeclaredKinds>();
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
         RehearsalGate.AddTo(builder.Services, builder.Configuration);

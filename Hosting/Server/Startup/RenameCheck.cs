@@ -7,8 +7,8 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Refuses a silo whose service id or provider has another name than its stored data. The keys contain these names, so
-/// all grains would begin empty, and write. Thread-safe.
+/// Refuses a silo whose service id, provider, grain type or state has another name than its stored data. The keys
+/// contain these names, so the grains would begin empty, and write. Thread-safe.
 /// </summary>
 internal sealed partial class RenameCheck(IServiceProvider services, ILogger<RenameCheck> logger)
 {

@@ -9,8 +9,8 @@ using Orleans.Transactions;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Looks for data that this silo would miss, because it lies under another service id or provider. A provider that was
-/// only added or removed is no such evidence, so neither is a rollback.
+/// Looks for data that this silo would miss, because it lies under another service id, provider, grain type or name of
+/// a state. One that was only added or removed is no such evidence, so neither is a rollback.
 /// </summary>
 internal sealed class RenameSearch(IServiceProvider services, Consistency consistency)
 {
@@ -31,7 +31,8 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
 
     /// <summary>Returns each finding with a name for the data that would be left behind.</summary>
     public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync() => FindServicesAsync()
-        .Concat(FindStatesAsync()).Concat(s_byGrain.ToAsyncEnumerable().SelectMany(FindByGrainAsync));
+        .Concat(FindStatesAsync()).Concat(FindRenamedStatesAsync())
+        .Concat(s_byGrain.ToAsyncEnumerable().SelectMany(FindByGrainAsync));
 
     private async IAsyncEnumerable<(Evidence, string)> FindServicesAsync()
     {
@@ -61,6 +62,29 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
                 yield return (Evidence.OtherProvider(state.Provider, TextOf(other.Provider), data), other.Prefix);
             }
         }
+    }
+
+    /// <summary>Finds a state that no build has had, beside stored states of its class that this build lacks.</summary>
+    private async IAsyncEnumerable<(Evidence, string)> FindRenamedStatesAsync()
+    {
+        var kinds = services.GetRequiredService<DeclaredKinds>();
+        List<DeclaredKind> served = await kinds.ReadAsync(consistency, default);
+        if (served is []) yield break;
+        // A state that has only changed its provider is another finding.
+        var ownNames = DeclaredState.FindAll(services)
+            .Select(state => NamesOf(_states.KindOf(state.Provider, state.GrainType, state.Name))).ToHashSet();
+        foreach (DeclaredKind own in kinds.Own)
+        {
+            if (served.Exists(known => NamesOf(known.Kind) == NamesOf(own.Kind))) continue;
+            foreach (StateKind other in served.Where(known => known.Class == own.Class).Select(known => known.Kind))
+            {
+                if (ownNames.Contains(NamesOf(other))) continue;
+                if (await HasStatesAsync(other) && !await HasStatesAsync(own.Kind))
+                    yield return (Evidence.OtherName(NamesOf(own.Kind), NamesOf(other)), other.Prefix);
+            }
+        }
+
+        static (string, string) NamesOf(StateKind kind) => (TextOf(kind.Type), TextOf(kind.Name));
     }
 
     /// <summary>Finds an empty provider beside a missing one that has rows which this silo looks for.</summary>

@@ -15,6 +15,7 @@ internal static class ReservedKeyTable
         ("classes/", Owner.Application),
         ("types/", Owner.Application),
         ("builds/", Owner.Application),
+        ("declared/", Owner.Application),
         ("state/", Owner.Application),
         ("layouts/", Owner.Application),
         ("indexes/", Owner.Application), // With the aliases of classes.

@@ -57,6 +57,14 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
         $"This silo looks for {data} in the provider '{own}', which has none, but the store has some under '{other}'",
         "If you have renamed the provider, give it its earlier name again", own);
 
+    /// <param name="own">The grain type and the name of a state that no earlier build had.</param>
+    /// <param name="other">Those of the stored states.</param>
+    public static Evidence OtherName((string Type, string Name) own, (string Type, string Name) other) => new(
+        $"This build adds the state '{own.Name}' of the grain type '{own.Type}', and lacks the stored states "
+        + $"'{other.Name}' of '{other.Type}', which have the same class",
+        $"If that is a rename, the grains would begin empty, so give the grain class [GrainType(\"{other.Type}\")] "
+        + $"and its state the name '{other.Name}'", $"grain:{own.Type}");
+
     /// <summary>The word changes with each further store, so a forgotten setting does not hide the next loss.</summary>
     private static string WaiverOf(string finding, Guid[] stores) =>
         $"{finding}-{stores.Aggregate(0, (all, store) => all ^ BitConverter.ToInt32(store.ToByteArray())):x8}";

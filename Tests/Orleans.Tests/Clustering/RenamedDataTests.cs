@@ -10,7 +10,7 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
 
-/// <summary>Deployments that change the service id, or a provider's name.</summary>
+/// <summary>Deployments that change the service id, or the name of a provider, a grain class or a state.</summary>
 [Trait(Tier.Name, Tier.All)]
 public sealed class RenamedDataTests : IAsyncLifetime
 {
@@ -53,6 +53,29 @@ public sealed class RenamedDataTests : IAsyncLifetime
 
         static Task WriteAsync(IHost silo, string state) => silo.Services.GetRequiredKeyedService<IGrainStorage>("Old")
             .WriteStateAsync(state, silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+    }
+
+    [Fact]
+    public async Task A_renamed_grain_class_is_refused_until_one_start_waives_its_states()
+    {
+        // Both classes have one state, which is a list of strings, so the one stands for the other with a new name.
+        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
+
+        for (int start = 0; start < 2; start++)
+            Assert.Matches(@"GrainType\(""draft""\).*add 'grain:alarm'", await RefusalAsync(Without<DraftGrain>));
+
+        await DeployAsync(Without<DraftGrain>, beginEmpty: "grain:alarm");
+        await DeployAsync(Without<DraftGrain>);
+        await DeployAsync(Without<AlarmGrain>, work: async silo => Assert.Equal("saved", await silo.Draft().Type("")));
+    }
+
+    [Fact]
+    public async Task A_rollback_from_a_build_that_added_a_grain_class_with_the_same_class_of_states_starts()
+    {
+        await DeployAsync(_ => { }, work: SaveDraftAndRecordBuildAsync);
+
+        await DeployAsync(Without<DraftGrain>, work: async silo => Assert.Null(
+            await silo.Get<RenameCheck>().FindRefusalAsync(default)));
     }
 
     [Fact]
@@ -102,6 +125,16 @@ public sealed class RenamedDataTests : IAsyncLifetime
 
             Assert.Contains("some under 'Old'", await check.FindRefusalAsync(default));
         });
+
+    private static void Without<TGrain>(ISiloBuilder silo) =>
+        silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.Remove(typeof(TGrain)));
+
+    private static async Task SaveDraftAndRecordBuildAsync(IHost silo)
+    {
+        await silo.Services.GetRequiredKeyedService<IGrainStorage>("Default")
+            .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+        await new MemberNamesJob(silo.Services).RunAsync(default);
+    }
 
     private static Action<ISiloBuilder> Transactional(string name) =>
         silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);
