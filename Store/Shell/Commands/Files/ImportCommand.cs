@@ -4,7 +4,7 @@ internal sealed class ImportCommand : ShellCommand
 {
     public override string Name => "import";
 
-    public override string Usage => "import FILE [--format tsv|csv|ndjson|json] [--encoding NAME]";
+    public override string Usage => "import FILE [--format tsv|csv|ndjson|json] [--encoding NAME] [--without-streams]";
 
     public override string Summary => "Writes all rows of a file, if every line of it can be read.";
 
