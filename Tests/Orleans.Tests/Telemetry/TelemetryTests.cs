@@ -5,6 +5,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 
@@ -35,8 +36,10 @@ public sealed partial class TelemetryTests
         // Only a silo with backups or a standby has their metrics.
         using var backups = new BackupHealth(
             BackupServices.SettingsOf(new OrleansRaftSiloOptions { Backup = { To = "any", Continuous = true }, Follow = "any" }));
-        // The first use of a grain storage creates the metrics of states.
-        RuntimeHelpers.RunClassConstructor(typeof(StateTelemetry).TypeHandle);
+        // These classes create their metrics at their first use. Two assemblies compile TransactionLoop.
+        Type loop = typeof(KvClient).Assembly.GetType("Orleans.Raft.KeyValue.TransactionLoop", throwOnError: true)!;
+        foreach (Type type in (Type[])[typeof(StateTelemetry), typeof(LinkWriter), loop])
+            RuntimeHelpers.RunClassConstructor(type.TypeHandle);
         var cluster = new RaftTestCluster();
         await cluster.InitializeAsync();
         try
