@@ -875,6 +875,9 @@ internal enum FaultPoint
     /// <summary>The last chunk is stored behind, like the others. Breaks: a snapshot is installed only after all its chunks are stored.</summary>
     LastChunkNotAwaited,
 
+    /// <summary>A late copy still yields to callers. Breaks: a copy ends in bounded time under any load.</summary>
+    CopyStarvedByCallers,
+
     /// <summary>A reader knows only running subscribers. Breaks: a feed waits for a subscriber it has had.</summary>
     FeedForgetsSubscriber,
 

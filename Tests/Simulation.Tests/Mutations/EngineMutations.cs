@@ -26,6 +26,10 @@ public sealed class EngineMutations
         FaultPoint.LastChunkNotAwaited, "the last chunk is taken before all are stored", TransferBufferTests.StoreAll);
 
     [Fact]
+    public void Detects_a_copy_that_callers_starve() => Mutation.IsFound(
+        FaultPoint.CopyStarvedByCallers, "the copy is late", CopyPaceTests.CopyBesideSlowCalls);
+
+    [Fact]
     public void Detects_rows_that_return_after_a_split() => Mutation.IsFound(
         FaultPoint.CutRowsKept, "a row that is gone has returned",
         faults => Task.Run(() => RowsPropertyTests.RunAsync(RowsKind.Model, seed: 1, faults)).GetAwaiter().GetResult());

@@ -12,6 +12,8 @@ internal sealed partial class OwnReplicas
 
     public SnapshotPace SnapshotPace { get; } = new(options.Replica.SnapshotBytesPerSecond);
 
+    public CopyPace CopyPace { get; } = new(options.Time, () => node.Now, () => node.CopyRoomBytes, options.Faults);
+
     public ElectionQueue Elections { get; } = new();
 
     /// <summary>Whether all replicas here together keep more of their logs in memory than

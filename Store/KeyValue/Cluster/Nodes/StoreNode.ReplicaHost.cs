@@ -22,6 +22,17 @@ internal sealed partial class StoreNode : IReplicaHost
 
     SnapshotPace IReplicaHost.SnapshotPace => _replicas.SnapshotPace;
 
+    CopyPace IReplicaHost.CopyPace => _replicas.CopyPace;
+
+    /// <summary>
+    /// How much log a paced copy may hold back. With 0, copies run at full speed. That is so while writes wait for
+    /// memory, and while a node is stopping or does not answer, because majorities may then depend on the copies.
+    /// </summary>
+    internal long CopyRoomBytes => Space.Memory.AreWritesAhead
+        || (Control?.Controller.Notices is { } notices && !Directory.Nodes.All(other => notices.Stays(other.Name)))
+            ? 0
+            : Space.Memory.LogLimitBytes / 4;
+
     ElectionQueue IReplicaHost.Elections => _replicas.Elections;
 
     NodeLiveness IReplicaHost.Liveness => Liveness;

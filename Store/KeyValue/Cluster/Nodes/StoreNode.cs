@@ -165,6 +165,7 @@ internal sealed partial class StoreNode : IAsyncDisposable
         {
             var node = new StoreNode(options, MakePlan(options, storage.Formation), storage, network);
             node.States = states = await EngineChoice.OpenAsync(options, storage, node.Space.Memory);
+            states.Engine?.CopyPace = node._replicas.CopyPace;
             node.Formed = node.WatchFormationAsync(isNewFolder);
             node._formation.Start();
             if (options.IsMeasured) node._metrics = new StoreMetrics(node, new(node.Name, options.Time, options.Seed));

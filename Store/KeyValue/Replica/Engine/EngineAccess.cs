@@ -34,6 +34,9 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
 
     public SpaceCatalog Spaces { get; } = new(faults);
 
+    /// <summary>Paces the copy that gives a split-off group its own space; null outside a node.</summary>
+    public CopyPace? CopyPace { get; set; }
+
     public RowOwners Owners => owners;
 
     public FaultPoints Faults => faults;

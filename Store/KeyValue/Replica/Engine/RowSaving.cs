@@ -88,13 +88,24 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
     private async Task CopyAsync(SavedRows from)
     {
-        using var filler = new SpaceFiller(access, Lease, Totals.Sum(family => family.Bytes));
+        long totalBytes = Totals.Sum(family => family.Bytes), doneBytes = 0;
+        using var filler = new SpaceFiller(access, Lease, totalBytes);
+        CopyStart start = access.CopyPace?.Begin() ?? default;
         for (var family = ColumnFamily.Default; (int)family < IRows.Families; family++)
         {
             using IRowCursor? cursor = from.Cursor(family);
             bool found = cursor is not null
                 && await access.Engine.RunAsync(() => cursor.SeekAtOrAfter([]), isUrgent: false);
-            while (found) found = await filler.RunAsync(() => CopySome(cursor!, family));
+            while (found)
+            {
+                found = await filler.RunAsync(() => CopySome(cursor!, family));
+                if (!found || access.CopyPace is not { } pace) continue;
+                pace.NoteCopied(CopiedBytes);
+                doneBytes += CopiedBytes;
+                await pace.WaitAsync(start, Math.Min(1, (double)doneBytes / totalBytes));
+                // A replica that is opened again waits for this copy to end.
+                Lease.Require();
+            }
         }
         await filler.FinishAsync();
 

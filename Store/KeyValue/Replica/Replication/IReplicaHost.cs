@@ -29,6 +29,8 @@ internal interface IReplicaHost
 
     SnapshotPace SnapshotPace { get; }
 
+    CopyPace CopyPace { get; }
+
     ElectionQueue Elections { get; }
 
     NodeLiveness Liveness { get; }

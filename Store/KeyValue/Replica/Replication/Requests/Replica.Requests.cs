@@ -5,6 +5,9 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Forwards requests to <see cref="RequestServer"/>, and replies to their callers.</content>
 internal sealed partial class Replica
 {
+    /// <summary>About what a changed row takes in memory, beyond its bytes in the log.</summary>
+    private const int ChangedRowOverheadBytes = 128;
+
     /// <summary>Whether this replica is the leader, has its state, and its storage is not stalled.</summary>
     internal bool CanPropose => Core.Role == Role.Leader && !IsStalled && !AwaitsBase;
 
@@ -35,6 +38,8 @@ internal sealed partial class Replica
         if (request.ArrivedAt is { } arrived && reply.Status == GroupReplyStatus.Answered && Now is var now)
         {
             Host.Activity!.NoteAnswered(request.Request, State.Limits, now - arrived, now);
+            // The other kinds of request may wait on purpose.
+            if (request.Request.Kind <= RequestKind.StaleRead) Host.CopyPace.NoteLatency(now - arrived, now);
             if (request.Request.Kind == RequestKind.Write && Conflicts.MayBeIn(reply.Answers.Span))
             {
                 Host.Counters.Add(StoreCount.ConflictingWrites,
@@ -71,6 +76,7 @@ internal sealed partial class Replica
     {
         _changes.NoteApplied(entry, effects);
         _report.Meter.CountWrites(effects.Commands, entry.Payload.Length);
+        Host.CopyPace.NoteWritten(entry.Payload.Length + ((long)effects.Commands * ChangedRowOverheadBytes));
         if (effects.SplitOff is { } splitOff) NoteSplit(entry.Index, splitOff);
         if (effects.MergeStep is { } step) NoteMerge(entry.Index, step);
         if (effects.Fill is { } fill) Maintenance.Fills.NoteApplied(fill, entry.Index);

@@ -14,6 +14,8 @@ internal sealed class ReplicaSnapshots(Replica replica, TaskScheduler scheduler,
 
     public SnapshotReceiver Receiver { get; } = new(replica);
 
+    public FlushTimer Flushes { get; } = new(replica);
+
     /// <summary>
     /// The replicas split off from this one. This replica takes no snapshot until each of them has its own.
     /// </summary>

@@ -17,6 +17,9 @@ internal sealed class SnapshotSender(Replica replica)
     /// <summary>The chunks in flight to one follower. Four transfers stay within what a link queues for one node.</summary>
     private const int WindowBytes = 6 << 18;
 
+    /// <summary>A group with fewer voters cannot lose one.</summary>
+    private const int MinSafeVoters = 3;
+
     private readonly Dictionary<ReplicaId, SnapshotSending> _sending = [];
 
     // Followers that wait for a snapshot which is still being taken.
@@ -50,7 +53,11 @@ internal sealed class SnapshotSender(Replica replica)
         ReplicaLog.SendingSnapshot(
             replica.Logger, replica.Host.Name, replica.Group, replica.Id, content.Last, follower);
         int chunks = Math.Clamp(WindowBytes / replica.Options.SnapshotChunkBytes, 1, SnapshotSending.MostChunks);
-        var sending = new SnapshotSending(follower, replica.Core.Term, content, chunks) { ProgressAt = replica.Now };
+        var sending = new SnapshotSending(follower, replica.Core.Term, content, chunks)
+        {
+            Start = replica.Host.CopyPace.Begin(),
+            ProgressAt = replica.Now,
+        };
         _sending[follower] = sending;
         Continue(sending);
     }
@@ -148,7 +155,7 @@ internal sealed class SnapshotSender(Replica replica)
         for (; sending.Sent < Math.Min(sending.Window, sending.Outstanding.Count); sending.Sent++)
         {
             SnapshotChunk chunk = sending.Outstanding[sending.Sent];
-            if (!replica.Host.SnapshotPace.TryTake(chunk.Data.Length, replica.Now))
+            if (!TryTakeRate(sending, chunk))
             {
                 if (sending.Sent == 0) sending.ProgressAt = replica.Now;
                 break;
@@ -161,6 +168,29 @@ internal sealed class SnapshotSender(Replica replica)
         if (sending.IsReading || isAllRead || sending.Outstanding.Count >= sending.Window) return;
         sending.IsReading = true;
         _ = ReadPartAsync(sending, sending.UnreadBytes);
+    }
+
+    private bool TryTakeRate(SnapshotSending sending, SnapshotChunk chunk)
+    {
+        CopyPace pace = replica.Host.CopyPace;
+        double doneShare = (double)chunk.OffsetBytes / chunk.TotalBytes;
+        if (!pace.Allows(sending.Start, doneShare) && !IsRepair(sending.To)) return false;
+        if (!replica.Host.SnapshotPace.TryTake(chunk.Data.Length, replica.Now)) return false;
+        pace.NoteCopied(chunk.Data.Length);
+        return true;
+    }
+
+    /// <summary>
+    /// Whether the group lacks a replica until this copy ends. Such a repair does not yield to callers, because they
+    /// would lose the group if another node stopped meanwhile.
+    /// </summary>
+    private bool IsRepair(ReplicaId follower)
+    {
+        IReadOnlyList<Member> voters = replica.Core.Configuration.Voters;
+        return replica.Core.Configuration.IsVoter(follower) || voters.Count < MinSafeVoters || !voters.All(IsPresent);
+
+        bool IsPresent(Member voter) => voter.Id == replica.Id || (!_sending.ContainsKey(voter.Id)
+            && replica.Now - replica.Core.GetProgress(voter.Id)?.LastHeard < replica.Options.ElectionTimeout);
     }
 
     private async Task ReadPartAsync(SnapshotSending sending, long offset)

@@ -15,6 +15,8 @@ internal sealed class SnapshotSending(ReplicaId to, Term term, IStateTransfer co
 
     public IStateTransfer Content { get; } = content;
 
+    public required CopyStart Start { get; init; }
+
     /// <summary>Everything before this offset is acknowledged.</summary>
     public long OffsetBytes { get; private set; }
 

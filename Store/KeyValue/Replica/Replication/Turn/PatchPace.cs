@@ -36,6 +36,7 @@ internal sealed class PatchPace(Replica replica, LoadMeter meter)
         _hasBuilt = true;
         meter.CountWrites(count: 0, (int)(built / BuiltBytesPerWrittenByte));
         replica.Snapshots.Taking.NoteBuilt(built);
+        replica.Host.CopyPace.NoteWritten(built);
         if (!MustWait) return true;
         replica.Post(NextTurn);
         return false;

@@ -66,6 +66,7 @@ internal sealed partial class Replica
         _requests.Fetcher.EndTurn(_requests.Pace.HoldsEntries);
         _requests.Pace.EndTurn();
         Snapshots.Taking.NoteLogBytes();
+        Snapshots.Flushes.EndTurn();
         _duties.Clock.NoteApplied();
         Silence.Update();
         Maintenance.EndTurn();
