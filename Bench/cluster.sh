@@ -46,6 +46,7 @@ pid_of() {
 remove_files() {
     local node
     for node in "${nodes[@]}"; do rm -rf "${dir:?}/$node.data" "$dir/$node.log" "$dir/$node.pid"; done
+    rm -f "$dir/tls.crt" "$dir/tls.key"
     rmdir "$dir" 2>/dev/null || true
 }
 
@@ -90,11 +91,24 @@ stop_nodes() {
     done
 }
 
+# signal N SIGNAL: waits until the member has ended.
+signal() {
+    local pid deadline=$((SECONDS + start_seconds))
+    pid=$(pid_of "$1") || fail "node $1 is not running."
+    kill "-$2" "$pid"
+    while pid_of "$1" >/dev/null; do
+        ((SECONDS < deadline)) || fail "node $1 has not ended after $start_seconds s."
+        sleep 0.05
+    done
+}
+
 main() {
     case "${1:-}" in
         start) start ;;
         stop) stop_nodes; remove_files ;;
         endpoints) endpoints ;;
+        signal) signal "$2" "$3" ;;
+        resume) start_node "$2"; wait_for "$2" ;;
         *) sed -n '2,/^set /s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
     esac
 }

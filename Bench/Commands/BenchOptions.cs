@@ -9,6 +9,7 @@ namespace Orleans.Raft.Bench;
 internal sealed class BenchOptions
 {
     private const double MaxSeconds = 86_400;
+    private const int MaxRate = 100_000;
 
     public Option<double> Seconds { get; } = Positive("--seconds", 10, "How long each run is measured, at most a day.");
 
@@ -71,6 +72,22 @@ internal sealed class BenchOptions
                 int.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out int value)
                     && value >= min && value <= max ? value : null, $"{min} to {max}"),
         };
+    }
+
+    public static Option<int[]> Rates(string description, params int[] absent)
+    {
+        var rates = new Option<int[]>("--rates")
+        {
+            Description = $"Calls a second, which start whether or not earlier ones were answered. {description}",
+            AllowMultipleArgumentsPerToken = true,
+            DefaultValueFactory = _ => absent,
+        };
+        rates.Validators.Add(result =>
+        {
+            if (result.Tokens.Any(token => !int.TryParse(token.Value, out int rate) || rate is < 1 or > MaxRate))
+                result.AddError($"--rates must be 1 to {MaxRate}.");
+        });
+        return rates;
     }
 
     /// <summary>The load plan that the options describe, with this number of clients.</summary>

@@ -19,11 +19,14 @@ internal static class OverloadCommand
         var puts = new Option<bool>("--puts") { Description = "Calls IKvGrain.Put instead of writing states." };
         var command = new Command("overload", "Writes of 256, 4,000 and 20,000 callers at once, who repeat a failed call immediately.")
         {
-            storage, puts, bytes, grains, warmUp, options.Data,
+            storage, puts, bytes, grains, warmUp, options.Open, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
-            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, connections: 12);
+            await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, connections: 12)
+            {
+                IsClosed = !parsed.GetValue(options.Open),
+            };
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
             await cluster.StartAsync([parsed.GetValue(storage)], sharesJson: true, token);
             var usual = new CartLoad(parsed.GetValue(storage), UsualCallers, Activates: false, Seconds: 6)
@@ -40,7 +43,7 @@ internal static class OverloadCommand
     private static async Task MeasureAsync(CartCluster cluster, CartLoad usual, CancellationToken token)
     {
         var table = new MarkdownTable("callers", "writes/s", "against 256", "failed calls", "elections", "dead silos",
-            "a silo's peak MB", "normal after s");
+            "a silo's peak MB", "collections, s", "normal after s");
         CartLoad probe = usual with { Callers = 1, Grains = 0, Seconds = 0.25 };
         double normal = (await cluster.RunAsync(probe with { Seconds = 2 }, token)).P99Milliseconds;
         CartLoad[] loads = [usual with { Fills = true }, usual, usual with { Callers = usual.Grains / 5, Seconds = 8 },
@@ -48,7 +51,7 @@ internal static class OverloadCommand
         List<(CartLoad Load, double Rate, string[] Cells)> rows = [];
         foreach (CartLoad load in loads)
         {
-            double elections = Elections(await cluster.CountAsync(token));
+            Dictionary<string, double>[] before = await cluster.CountAsync(token);
             CartRun run = await cluster.TryRunAsync(load, token);
             var clock = Stopwatch.StartNew();
             TimeSpan recovery;
@@ -59,9 +62,11 @@ internal static class OverloadCommand
             if (load.Fills) await cluster.WaitForQuietDisksAsync(TimeSpan.FromSeconds(2), token);
             Dictionary<string, double>[] counts = await cluster.CountAsync(token);
             rows.Add((load, run.PerSecond,
-                [run.Failures.Count == 0 ? "none" : string.Join(", ", run.Failures.Select(kind => $"{kind.Value:N0} {kind.Key}")),
-                $"{Elections(counts) - elections}", $"{counts.Max(silo => silo[SiloCounts.DeadSilos])}",
-                $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0}", $"{recovery.TotalSeconds:0.0}"]));
+                [CallTimes.Describe(run.Failures),
+                $"{Added(before, counts, "raft.timeout_elections")}",
+                $"{counts.Max(silo => silo[SiloCounts.DeadSilos])}",
+                $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0}",
+                $"{Added(before, counts, SiloCounts.PausedSeconds):0.0}", $"{recovery.TotalSeconds:0.0}"]));
         }
         // A compaction can lower one such row, which would flatter the others.
         double best = rows.Where(row => row.Load == usual).Max(row => row.Rate);
@@ -70,5 +75,7 @@ internal static class OverloadCommand
         table.Write(Console.Out);
     }
 
-    private static double Elections(Dictionary<string, double>[] silos) => silos.Sum(silo => silo["raft.timeout_elections"]);
+    /// <summary>By how much a counter has grown on all silos together.</summary>
+    private static double Added(Dictionary<string, double>[] before, Dictionary<string, double>[] after, string name) =>
+        after.Sum(silo => silo[name]) - before.Sum(silo => silo[name]);
 }

@@ -19,6 +19,8 @@ internal static class RealSizeCommand
         Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "The longest warm-up, in seconds.", 30);
         Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "The length of a turn.", 20);
         Option<int> runs = BenchOptions.Count("--runs", 2, 1000, "Turns of each storage.", 6);
+        Option<int[]> rates = BenchOptions.Rates("Their turns follow those of the 256 callers.");
+        Option<int> rateSeconds = BenchOptions.Count("--rate-seconds", 1, 600, "The length of a turn at a rate.", 20);
         var storages = new Option<CartStorage[]>("--storages")
         {
             Description = "The last one is what the others are compared with.",
@@ -29,7 +31,7 @@ internal static class RealSizeCommand
         var command = new Command("real-size", "Writes to 100,000 grain states of 4 KB on three silos, for two minutes "
             + "with each storage, and then the restart of a killed silo.")
         {
-            storages, bytes, grains, warmUp, seconds, runs, options.Open, options.Data,
+            storages, bytes, grains, warmUp, seconds, runs, rates, rateSeconds, options.Open, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
@@ -48,6 +50,9 @@ internal static class RealSizeCommand
                 TimeSpan.FromSeconds(parsed.GetValue(warmUp)), token);
             var comparison = new CartComparison(cluster, chosen);
             await comparison.AddAsync(writes, parsed.GetValue(runs), token);
+            CartLoad steady = writes with { Seconds = parsed.GetValue(rateSeconds) };
+            foreach (int rate in parsed.GetValue(rates)!)
+                await comparison.AddAsync(steady with { Rate = rate }, parsed.GetValue(runs), token);
             comparison.Write(Console.Out);
             Dictionary<string, double>[] counts = await cluster.CountAsync(token);
             Console.WriteLine("A silo's peak memory, with the grains of all storages: "

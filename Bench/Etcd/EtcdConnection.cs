@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>One HTTP/2 connection to one etcd member, without TLS. May be used by any number of callers at
-/// once.</summary>
+/// <summary>One HTTP/2 connection to one etcd member. May be used by any number of callers at once.</summary>
 internal sealed class EtcdConnection : IDisposable
 {
     private const int WindowBytes = 1 << 20;
@@ -17,16 +17,18 @@ internal sealed class EtcdConnection : IDisposable
     private readonly Uri _range;
     private readonly Uri _status;
 
-    public EtcdConnection(string endpoint)
-        : this(endpoint, CreateHandler())
+    /// <param name="certificate">The only one that the member may show; null for a connection without TLS.</param>
+    public EtcdConnection(string endpoint, X509Certificate2? certificate = null)
+        : this(endpoint, CreateHandler(certificate), usesTls: certificate is not null)
     {
     }
 
     /// <param name="handler">Disposed of with this connection.</param>
-    internal EtcdConnection(string endpoint, HttpMessageHandler handler)
+    internal EtcdConnection(string endpoint, HttpMessageHandler handler, bool usesTls = false)
     {
         Endpoint = endpoint;
         Uri address = AddressOf(endpoint);
+        if (usesTls) address = new UriBuilder(address) { Scheme = Uri.UriSchemeHttps }.Uri;
         _put = new Uri(address, "/etcdserverpb.KV/Put");
         _range = new Uri(address, "/etcdserverpb.KV/Range");
         _status = new Uri(address, "/etcdserverpb.Maintenance/Status");
@@ -62,8 +64,13 @@ internal sealed class EtcdConnection : IDisposable
 
     public void Dispose() => _invoker.Dispose();
 
-    private static SocketsHttpHandler CreateHandler() => new()
+    private static SocketsHttpHandler CreateHandler(X509Certificate2? certificate) => new()
     {
+        SslOptions =
+        {
+            RemoteCertificateValidationCallback = (_, shown, _, _) =>
+                certificate is not null && certificate.RawDataMemory.Span.SequenceEqual(shown?.GetRawCertData()),
+        },
         ConnectTimeout = s_connectTimeout,
         EnableMultipleHttp2Connections = false, // For more connections, callers create more instances.
         InitialHttp2StreamWindowSize = WindowBytes,

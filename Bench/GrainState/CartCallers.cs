@@ -5,6 +5,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Bench;
 
@@ -22,6 +23,7 @@ internal sealed class CartCallers(IServiceProvider services)
     {
         if (load is { Fills: true, Groups: > 1 } && _divided.Add(load.Storage)) await DivideAsync(load);
         if (load.Puts) Random.Shared.NextBytes(_value = new byte[load.Bytes]);
+        if (load.Rate > 0) return await RunAtRateAsync(load);
         var failures = new ConcurrentDictionary<string, int>();
         var clock = Stopwatch.StartNew();
         List<double>[] byCaller = await Task.WhenAll(
@@ -29,15 +31,18 @@ internal sealed class CartCallers(IServiceProvider services)
         double seconds = clock.Elapsed.TotalSeconds;
         double[] all = [.. byCaller.SelectMany(milliseconds => milliseconds).Order()];
         return new CartRun(all.Length, seconds, all.ElementAtOrDefault(all.Length / 2), all.ElementAtOrDefault((int)(all.Length * 0.99)),
-            JitInfo.GetCompiledMethodCount()) { Failures = new(failures), SlowestMilliseconds = all.LastOrDefault() };
+            JitInfo.GetCompiledMethodCount())
+        {
+            Failures = new(failures),
+            P999Milliseconds = all.ElementAtOrDefault((int)(all.Length * 0.999)),
+            SlowestMilliseconds = all.LastOrDefault(),
+        };
     }
 
     private async Task<List<double>> CallAsync(CartLoad load, int caller, Stopwatch clock, ConcurrentDictionary<string, int> failures)
     {
         var type = GrainType.Create($"{load.Storage}");
-        int sets = Math.Max(1, load.Grains / Silos / load.Callers);
-        // Each size has its own grains.
-        long firstKey = (long)Silos * load.Lines << 32;
+        (int sets, long firstKey) = (SetsOf(load), FirstKeyOf(load));
         List<double> milliseconds = [];
         for (int calls = 0; load.Fills ? calls < Silos * sets : calls == 0 || clock.Elapsed.TotalSeconds < load.Seconds; calls++)
         {
@@ -47,21 +52,42 @@ internal sealed class CartCallers(IServiceProvider services)
                 : load.HasOneGrainEach ? firstKey + caller
                 : firstKey + (Silos * (caller + (set * load.Callers))) + (load.UsesOneSilo ? 1 : (caller + calls) % Silos);
             long start = Stopwatch.GetTimestamp();
-            Task call = load.Puts
-                ? _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value)
-                : _grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key))).Write(load.Lines, load.Change);
+            Task call = WriteAsync(load, type, key);
             await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompletedSuccessfully) milliseconds.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
-            else failures.AddOrUpdate(NameOf(call.Exception?.GetBaseException()), 1, (_, count) => count + 1);
+            else failures.AddOrUpdate(CallTimes.NameOfFailure(call), 1, (_, count) => count + 1);
         }
         return milliseconds;
     }
 
-    private static string NameOf(Exception? failure) =>
-        failure is KvGrainException { Code: var code } ? code
-        // Orleans wraps a storage's exception, and keeps only its text.
-        : Array.Find(["OutcomeUnknown", "Unavailable"], kind => $"{failure?.GetType().Name} {failure?.Message}".Contains($"{kind}Exception", StringComparison.Ordinal))
-            ?? failure?.GetType().Name ?? "Cancelled";
+    /// <summary>Calls the grains that the callers of the same load share out, at random.</summary>
+    private async Task<CartRun> RunAtRateAsync(CartLoad load)
+    {
+        var type = GrainType.Create($"{load.Storage}");
+        int grains = Silos * SetsOf(load) * load.Callers;
+        var calls = new FixedRate(
+            load.Rate, kinds: 1, _ => WriteAsync(load, type, FirstKeyOf(load) + Random.Shared.Next(grains)));
+        CallTimes times = await calls.RunAsync(TimeSpan.FromSeconds(load.Seconds), CancellationToken.None);
+        (LatencyHistogram all, Dictionary<string, int> failures) = (times.Latency(), times.Failures());
+        return new CartRun((int)all.Count - failures.Values.Sum(), load.Seconds, all.QuantileMilliseconds(0.5),
+            all.QuantileMilliseconds(0.99), JitInfo.GetCompiledMethodCount())
+        {
+            Failures = failures,
+            P999Milliseconds = all.QuantileMilliseconds(0.999),
+            SlowestMilliseconds = all.QuantileMilliseconds(1),
+        };
+    }
+
+    private Task WriteAsync(CartLoad load, GrainType type, long key) => load.Puts
+        ? _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value)
+        : _grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key)))
+            .Write(load.Lines, load.Change);
+
+    /// <summary>How many grains each caller has on each silo.</summary>
+    private static int SetsOf(CartLoad load) => Math.Max(1, load.Grains / Silos / load.Callers);
+
+    /// <summary>Each size has its own grains.</summary>
+    private static long FirstKeyOf(CartLoad load) => (long)Silos * load.Lines << 32;
 
     /// <summary>Splits the states of a storage evenly, before its grains are placed.</summary>
     private async Task DivideAsync(CartLoad load)

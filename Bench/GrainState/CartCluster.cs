@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.NetworkInformation;
 using System.Security.Cryptography;
@@ -21,19 +20,19 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     private static readonly TimeSpan SilenceTime = TimeSpan.FromSeconds(1.2);
 
     private readonly ScratchDirectory _data = ScratchDirectory.Create(parentDirectory, "grain-state");
-    private readonly List<Process> _redis = [];
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
     private ApplicationProcesses? _silos;
+    private RedisServers? _redis;
     private PostgresServer? _database;
 
     /// <summary>Whether the silos get a secret, so that their traffic is encrypted.</summary>
     public bool IsClosed { get; init; }
 
     private TimeSpan ProcessorTime =>
-        _silos!.ProcessorTime + TimeSpan.FromTicks(_redis.Sum(process => process.TotalProcessorTime.Ticks));
+        _silos!.ProcessorTime + TimeSpan.FromTicks(_redis!.Processes.Sum(one => one.TotalProcessorTime.Ticks));
 
     private IEnumerable<int> ProcessIds =>
-        [.. _silos!.Running.Select(silo => silo.Id), .. _redis.Select(one => one.Id)];
+        [.. _silos!.Running.Select(silo => silo.Id), .. _redis!.Processes.Select(one => one.Id)];
 
     private long DiskBytes => OperatingSystem.IsLinux() ? ProcessIds.Sum(id => ProcessUse.Of(id).WrittenBytes) : 0;
 
@@ -43,11 +42,11 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     public async Task StartAsync(CartStorage[] storages, bool sharesJson, CancellationToken token)
     {
         if (storages.Contains(CartStorage.AdoNet)) _database = await ApplicationCluster.StartDatabaseAsync(_data.Path);
-        var servers = new CartServers(
-            storages.Contains(CartStorage.Redis) || storages.Contains(CartStorage.RedisBinary)
-                ? $"127.0.0.1:{await StartRedisAsync(primary: null, token)}"
-                : null,
-            storages.Contains(CartStorage.RedisReplicated) ? await StartReplicatedRedisAsync(token) : null,
+        _redis = new RedisServers(_data.Path);
+        Dictionary<CartStorage, string> endpoints = [];
+        foreach (CartStorage storage in storages.Intersect(RedisServers.Storages))
+            endpoints[storage] = await _redis.StartAsync(storage, token);
+        var servers = new CartServers(endpoints,
             _database is null ? null : ApplicationSilo.Tune(_database.ConnectionString(), $"Maximum Pool Size={connections}"));
         _silos = new(_data.Path, Timeout.InfiniteTimeSpan, number => CommandOf(
             new(number, [.. _silos!.SiloPorts, .. _silos.SeedPorts], _data.Path, servers) { SharesJson = sharesJson }));
@@ -102,7 +101,7 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     public async ValueTask DisposeAsync()
     {
         _silos?.Dispose();
-        await ChildProcess.KillAllAsync(_redis);
+        if (_redis is not null) await _redis.DisposeAsync();
         if (_database is not null) await _database.DisposeAsync();
         _data.Dispose();
     }
@@ -119,42 +118,5 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
         if (IsClosed) info.Environment[CartSilo.SecretVariable] = _secret;
         else info.Environment.Remove(CartSilo.SecretVariable);
         return info;
-    }
-
-    private Process Start(ProcessStartInfo info)
-    {
-        info.RedirectStandardInput = info.RedirectStandardOutput = true;
-        _redis.Add(Process.Start(info)!);
-        return _redis[^1];
-    }
-
-    private async Task<string> StartReplicatedRedisAsync(CancellationToken token)
-    {
-        int primary = await StartRedisAsync(primary: null, token);
-        for (int replica = 0; replica < 2; replica++) await StartRedisAsync(primary, token);
-        return $"127.0.0.1:{primary}";
-    }
-
-    /// <param name="primary">The port of the server to replicate; null for a primary.</param>
-    /// <returns>The server's port.</returns>
-    private async Task<int> StartRedisAsync(int? primary, CancellationToken token)
-    {
-        int port = Ports.FreePort();
-        string[] role = primary is null ? ["--repl-diskless-sync-delay", "0"] : ["--replicaof", "127.0.0.1", $"{primary}"];
-        try
-        {
-            Process redis = Start(new ProcessStartInfo("redis-server", ["--bind", "127.0.0.1", "--port", $"{port}",
-                "--dir", Directory.CreateDirectory(Path.Combine(_data.Path, $"redis-{port}")).FullName, "--save", "",
-                "--appendonly", "yes", "--appendfsync", "always", .. role]));
-            string ready = primary is null ? "Ready to accept connections" : "sync: Finished with success";
-            while (!(await redis.StandardOutput.ReadLineAsync(token) ?? throw new BenchException("Redis did not start."))
-                .Contains(ready, StringComparison.Ordinal)) continue;
-            _ = redis.StandardOutput.BaseStream.CopyToAsync(Stream.Null, token);
-            return port;
-        }
-        catch (Win32Exception)
-        {
-            throw new BenchException("redis-server is not on the PATH. Install it, or leave Redis out of --storages.");
-        }
     }
 }

@@ -3,13 +3,14 @@ namespace Orleans.Raft.Bench;
 /// <summary>Lets storages take turns with a load, and compares each with the last one.</summary>
 internal sealed class CartComparison(CartCluster cluster, CartStorage[] storages)
 {
-    private readonly MarkdownTable _table = new("work", "storage", "calls/s", "p50 ms", "p99 ms", "slowest ms",
-        "processor us a call", "KB to disks", "KB on loopback", $"rate, times {storages[^1]}");
+    private readonly MarkdownTable _table = new("work", "storage", "calls/s", "p50 ms", "p99 ms", "p99.9 ms",
+        "slowest ms", "processor us a call", "KB to disks", "KB on loopback", $"times {storages[^1]}");
 
+    /// <summary>A load at a fixed rate must follow the same load without one, which fills the store.</summary>
     public async Task AddAsync(CartLoad load, int rounds, CancellationToken token)
     {
         var runs = storages.ToDictionary(storage => storage, _ => new List<CartRun>());
-        foreach (CartStorage storage in load.Activates ? [] : storages)
+        foreach (CartStorage storage in load.Activates || load.Rate > 0 ? [] : storages)
             await cluster.RunAsync(load with { Storage = storage, Fills = true }, token);
         string work = load.Activates ? "activate"
             : load.Bytes == 0 ? "write"
@@ -22,15 +23,18 @@ internal sealed class CartComparison(CartCluster cluster, CartStorage[] storages
             double calls = own.Sum(run => run.Calls);
             // PostgreSQL's processes are not counted.
             bool isCounted = storage != CartStorage.AdoNet;
-            _table.Add([$"{load.Callers} {work}", $"{storage}", $"{calls / own.Sum(run => run.Seconds):N0}",
+            _table.Add([load.Rate > 0 ? $"{load.Rate}/s {work}" : $"{load.Callers} {work}", $"{storage}",
+                $"{calls / own.Sum(run => run.Seconds):N0}",
                 $"{Median(own, run => run.P50Milliseconds):0.00}", $"{Median(own, run => run.P99Milliseconds):0.0}",
-                $"{own.Max(run => run.SlowestMilliseconds):0}",
+                $"{Median(own, run => run.P999Milliseconds):0.0}", $"{own.Max(run => run.SlowestMilliseconds):0}",
                 isCounted ? $"{own.Sum(run => run.ProcessorTime.TotalMicroseconds) / calls:N0}" : "",
                 isCounted && OperatingSystem.IsLinux() ? $"{own.Sum(run => run.DiskBytes) / calls / 1000:0.0}" : "",
                 $"{own.Sum(run => run.NetworkBytes) / calls / 1000:0.0}",
-                DescribeRatio(
-                    [.. own.Zip(runs[storages[^1]], (ours, theirs) => Math.Log(ours.PerSecond / theirs.PerSecond))])]);
+                (load.Rate > 0 ? "p99 " : "rate ") + DescribeRatio(
+                    [.. own.Zip(runs[storages[^1]], (ours, theirs) => Math.Log(Compared(ours) / Compared(theirs)))])]);
         }
+
+        double Compared(CartRun run) => load.Rate > 0 ? run.P99Milliseconds : run.PerSecond;
     }
 
     public void Write(TextWriter output) => _table.Write(output);

@@ -33,6 +33,8 @@ internal enum CartStorage
     AdoNet,
     RedisBinary,
     RedisReplicated,
+    Valkey,
+    Garnet,
     Redis,
 }
 
@@ -128,6 +130,14 @@ internal sealed class RedisReplicatedCart(
 [GrainType(nameof(CartStorage.Redis)), ByKeyPlacement]
 internal sealed class RedisCart(
     [PersistentState("cart", nameof(CartStorage.Redis))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Valkey)), ByKeyPlacement]
+internal sealed class ValkeyCart(
+    [PersistentState("cart", nameof(CartStorage.Valkey))] IPersistentState<Cart> cart) : CartGrain(cart);
+
+[GrainType(nameof(CartStorage.Garnet)), ByKeyPlacement]
+internal sealed class GarnetCart(
+    [PersistentState("cart", nameof(CartStorage.Garnet))] IPersistentState<Cart> cart) : CartGrain(cart);
 
 /// <summary>Puts a third of the grains on each silo.</summary>
 [GenerateSerializer]

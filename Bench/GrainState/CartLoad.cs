@@ -15,6 +15,9 @@ internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates
     /// <summary>Whether each caller has only one grain instead.</summary>
     public bool HasOneGrainEach { get; init; }
 
+    /// <summary>How many calls start each second, answered or not. With 0, each caller waits for its answer.</summary>
+    public int Rate { get; init; }
+
     /// <summary>Whether the run writes each grain once, however long that takes.</summary>
     public bool Fills { get; init; }
 
@@ -44,6 +47,8 @@ internal sealed record CartLoad(CartStorage Storage, int Callers, bool Activates
 internal sealed record CartRun(
     int Calls, double Seconds, double P50Milliseconds, double P99Milliseconds, long CompiledMethods)
 {
+    public double P999Milliseconds { get; init; }
+
     public double SlowestMilliseconds { get; init; }
 
     /// <summary>How many calls have failed, by the name of their innermost exception.</summary>

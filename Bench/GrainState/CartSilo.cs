@@ -10,8 +10,9 @@ using StackExchange.Redis;
 
 namespace Orleans.Raft.Bench;
 
-/// <summary>The connection strings of the rivals; null for one that is not measured.</summary>
-internal sealed record CartServers(string? Redis, string? ReplicatedRedis, string? Database);
+/// <summary>The connection strings of the rivals that are measured.</summary>
+/// <param name="Redis">Those of the storages that use Orleans' provider for Redis.</param>
+internal sealed record CartServers(Dictionary<CartStorage, string> Redis, string? Database);
 
 /// <summary>One of three silos of an application with default settings. The first also makes the load.</summary>
 /// <param name="Ports">The silos' ports, and then the seeds'.</param>
@@ -64,22 +65,23 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
         if (Servers.Database is { } database)
             silo.AddAdoNetGrainStorage(nameof(CartStorage.AdoNet),
                 options => (options.Invariant, options.ConnectionString) = ("Npgsql", database));
-        if (Servers.Redis is { } redis) AddRedis(silo, redis);
-        if (Servers.ReplicatedRedis is { } primary) AddReplicatedRedis(silo, primary);
+        foreach ((CartStorage storage, string server) in Servers.Redis)
+        {
+            if (storage == CartStorage.RedisReplicated) AddReplicatedRedis(silo, server);
+            else AddRedis(silo, storage, server);
+        }
+        UseBinary<RedisStorageOptions>(silo, CartStorage.RedisBinary);
         if (!SharesJson) return;
-        foreach (string storage in (string[])[nameof(CartStorage.Redis), Primary])
+        foreach (string storage in
+            (string[])[nameof(CartStorage.Redis), nameof(CartStorage.Valkey), nameof(CartStorage.Garnet), Primary])
         {
             silo.Services.AddOptions<RedisStorageOptions>(storage).Configure<IServiceProvider>((options, services) => options.GrainStorageSerializer =
                 services.GetRequiredKeyedService<IGrainStorageSerializer>(Configuration.OrleansRaftStateOptions.JsonSerializerKey));
         }
     }
 
-    private static void AddRedis(ISiloBuilder silo, string server)
-    {
-        foreach (CartStorage storage in (CartStorage[])[CartStorage.Redis, CartStorage.RedisBinary])
-            silo.AddRedisGrainStorage($"{storage}", options => options.ConfigurationOptions = ConfigurationOptions.Parse(server));
-        UseBinary<RedisStorageOptions>(silo, CartStorage.RedisBinary);
-    }
+    private static void AddRedis(ISiloBuilder silo, CartStorage storage, string server) => silo.AddRedisGrainStorage(
+        $"{storage}", options => options.ConfigurationOptions = ConfigurationOptions.Parse(server));
 
     private static void AddReplicatedRedis(ISiloBuilder silo, string server)
     {

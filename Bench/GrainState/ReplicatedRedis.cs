@@ -12,8 +12,7 @@ internal sealed class ReplicatedRedis(IGrainStorage primary, IConnectionMultiple
     private readonly Lock _lock = new();
 
     // Redis 7.2 acknowledges replication before the replica's flush, and has a command that waits for that flush.
-    private readonly (string Name, object[] Arguments) _wait =
-        redis.GetServers()[0].Version >= new Version(7, 2) ? ("WAITAOF", [1, 1, 0]) : ("WAIT", [1, 0]);
+    private readonly bool _hasWaitAof = redis.GetServers()[0].Version >= new Version(7, 2);
 
     private TaskCompletionSource? _nextWait;
     private bool _isWaiting;
@@ -44,10 +43,23 @@ internal sealed class ReplicatedRedis(IGrainStorage primary, IConnectionMultiple
     {
         while (TakeNext() is { } covered)
         {
-            Task waiting = redis.GetDatabase().ExecuteAsync(_wait.Name, _wait.Arguments);
+            Task waiting = WaitAsync();
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             covered.SetFromTask(waiting);
         }
+    }
+
+    /// <summary>
+    /// A replica that gets writes together with the question of <c>WAITAOF</c> answers before it has flushed them, and
+    /// reports again only after a second. So <c>WAIT</c> comes first, and a batch keeps later writes behind both.
+    /// </summary>
+    private Task WaitAsync()
+    {
+        IBatch batch = redis.GetDatabase().CreateBatch();
+        Task received = batch.ExecuteAsync("WAIT", 1, 0);
+        Task flushed = _hasWaitAof ? batch.ExecuteAsync("WAITAOF", 1, 1, 0) : Task.CompletedTask;
+        batch.Execute();
+        return Task.WhenAll(received, flushed);
     }
 
     private TaskCompletionSource? TakeNext()

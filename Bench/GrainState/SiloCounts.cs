@@ -10,6 +10,7 @@ internal sealed class SiloCounts : IDisposable
 {
     public const string Microseconds = "microseconds", PeakBytes = "peak bytes", DeadSilos = "dead silos", LinkWrites = "raft.link_writes";
     public const string Flushes = "raft.flush_bytes", FlushMicroseconds = "flush microseconds";
+    public const string PausedSeconds = "paused seconds";
 
     private readonly MeterListener _listener = new();
     private readonly Dictionary<string, double> _counts = [];
@@ -43,6 +44,7 @@ internal sealed class SiloCounts : IDisposable
             [Flushes] = Interlocked.Read(ref _flushes),
             [FlushMicroseconds] = ThreadMicroseconds("raft-log"),
             [Microseconds] = Environment.CpuUsage.TotalTime.TotalMicroseconds - ThreadMicroseconds(".NET Tiered Com"),
+            [PausedSeconds] = GC.GetTotalPauseDuration().TotalSeconds,
             [PeakBytes] = process.PeakWorkingSet64,
             [DeadSilos] = membership.CurrentSnapshot.Members.Values.Count(silo => silo.Status == SiloStatus.Dead),
         };

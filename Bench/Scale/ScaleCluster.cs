@@ -42,18 +42,9 @@ internal sealed class ScaleCluster : IAsyncDisposable
         // These folders list the ports of an earlier run.
         foreach (string folder in Directory.CreateDirectory(Path.Combine(directory, "data")).GetDirectories($"*{Clustering}").Select(one => one.FullName))
             Directory.Delete(folder, recursive: true);
-        var silos = new SiloCluster(directory, options);
+        SiloCluster silos = CreateSilos(directory, plan.Silo, options);
         try
         {
-            // As in production. Only silos with seeds have direct links.
-            int[] seeds = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
-            // One more may join later.
-            for (int silo = 0; silo <= SiloCluster.Count; silo++)
-            {
-                silos.UseArguments(silo, "--seeds", string.Join(',', seeds.Select(port => $"127.0.0.1:{port}")),
-                    "--seed-port", $"{(silo < seeds.Length ? seeds[silo] : Ports.FreePort())}");
-                if (plan.Silo is not null) silos.UseProgram(silo, plan.Silo);
-            }
             silos.StartMissing();
             await silos.ReadyAsync(s_patience, cancellationToken);
             return new ScaleCluster(
@@ -64,6 +55,22 @@ internal sealed class ScaleCluster : IAsyncDisposable
             silos.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Prepares silos with seeds, as in production. Only such silos have direct links.</summary>
+    /// <param name="program">The assembly of the silo program; null for the one that is built beside this.</param>
+    public static SiloCluster CreateSilos(string directory, string? program, string[] options)
+    {
+        var silos = new SiloCluster(directory, options);
+        int[] seeds = [.. Enumerable.Range(0, SiloCluster.Count).Select(_ => Ports.FreePort())];
+        // One more may join later.
+        for (int silo = 0; silo <= SiloCluster.Count; silo++)
+        {
+            silos.UseArguments(silo, "--seeds", string.Join(',', seeds.Select(port => $"127.0.0.1:{port}")),
+                "--seed-port", $"{(silo < seeds.Length ? seeds[silo] : Ports.FreePort())}");
+            if (program is not null) silos.UseProgram(silo, program);
+        }
+        return silos;
     }
 
     /// <summary>Removes all files of the victim, which must have been killed.</summary>
