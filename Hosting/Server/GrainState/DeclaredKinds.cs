@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -8,10 +9,12 @@ namespace Orleans.Raft.Server;
 /// Remembers the kinds of states that the serving builds have declared, each with the class of its states. That tells a
 /// renamed grain class or state from a rollback, and from a state that a grain makes itself. Thread-safe.
 /// </summary>
-/// <remarks>Each pair is an empty row with the key <c>declared/SERVICE/PROVIDER/TYPE/STATE/CLASS</c>.</remarks>
+/// <remarks>Each pair is an empty row with the key <c>declared/SERVICE/APPLICATION/PROVIDER/TYPE/STATE/CLASS</c>. An
+/// application sees only its own rows, because the other silos of its cluster may host other grains.</remarks>
 internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services)
 {
-    private readonly string _prefix = ProviderKeys.Prefix("declared", services.GetCluster().ServiceId);
+    private readonly string _prefix = ProviderKeys.Prefix(
+        "declared", services.GetCluster().ServiceId, services.GetService<IHostEnvironment>()?.ApplicationName ?? "");
 
     /// <summary>The states that this build's own grain classes keep in the store's grain storages.</summary>
     public DeclaredKind[] Own => field ??=
@@ -29,7 +32,7 @@ internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services
         await foreach (KeyValueEntry row in services.GetStore().ScanAsync(KeyRange.Prefix(_prefix), options, token))
         {
             if (ProviderKeys.Describe(row.Key).Split('/')
-                is [_, _, var service, var provider, var type, var name, var @class])
+                is [_, _, var service, _, var provider, var type, var name, var @class])
                 stored.Add(new(new(service, provider, type, name), @class));
         }
         return stored;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
@@ -67,6 +68,19 @@ public sealed class RenamedDataTests : IAsyncLifetime
         await DeployAsync(Without<DraftGrain>, beginEmpty: "grain:alarm");
         await DeployAsync(Without<DraftGrain>);
         await DeployAsync(Without<AlarmGrain>, work: async silo => Assert.Equal("saved", await silo.Draft().Type("")));
+    }
+
+    [Fact]
+    public async Task Another_application_with_other_grains_and_the_same_class_of_states_starts()
+    {
+        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
+        var other = new HostingEnvironment { ApplicationName = "Other", EnvironmentName = Environments.Production };
+
+        await DeployAsync(silo =>
+        {
+            Without<DraftGrain>(silo);
+            silo.Services.AddSingleton<IHostEnvironment>(other);
+        }, work: async silo => Assert.Null(await silo.Get<RenameCheck>().FindRefusalAsync(default)));
     }
 
     [Fact]
