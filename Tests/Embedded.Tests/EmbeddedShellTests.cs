@@ -29,13 +29,23 @@ public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
     [Fact]
     public async Task An_imported_queue_gets_new_rows_at_its_end_and_a_hash_is_not_taken_for_its_row()
     {
-        long last = (await Host.Store.EnqueueAsync("other/"u8.ToArray(), "1"u8.ToArray())) + 1_000_000;
+        long last = (await Host.Store.EnqueueAsync("other/"u8.ToArray(), "1"u8.ToArray()) + 1_000_000) | 0xf;
         File.WriteAllText(PathOf("rows.tsv"), $"mail/{last:x16}\told\nmail-hash/1f3870be274f6c49\t1\n");
         Assert.StartsWith("imported 2 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
 
         var mail = new StoreQueue(Host.Store, "mail/");
         Assert.InRange(await mail.EnqueueAsync("new"u8.ToArray()), last + 1, 1L << 44);
         Assert.Equal(["old", "new"], await mail.ReadAsync().Select(item => item.Text).ToArrayAsync());
+    }
+
+    [Fact]
+    public async Task An_import_of_decimal_numbers_with_leading_zeros_raises_no_version()
+    {
+        const string Key = "order/0000009000000000";
+        File.WriteAllText(PathOf("rows.tsv"), $"{Key}\tpaid\n");
+        Assert.StartsWith("imported 1 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
+
+        Assert.InRange((await Host.Store.ReadAsync(Key))!.Version, 1, 0x9000000000 - 1);
     }
 
     protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();

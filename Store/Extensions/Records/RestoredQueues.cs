@@ -20,6 +20,10 @@ internal static class RestoredQueues
             ? new BackupRow(family, key, Value: default, Version: sequence, TimeToLiveMilliseconds: 0)
             : null;
 
+    /// <summary>Whether a number cannot be a decimal one with leading zeros, as ordinary keys often have.</summary>
+    public static bool HasLetter(BackupRow row) =>
+        row.Key.Span[^QueueKeys.Digits..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
+
     /// <summary>A queue's row never has a version below its sequence number.</summary>
     private static bool MayBeInQueue(BackupRow row) => SequenceOf(row) is > 0 and var sequence && sequence <= row.Version;
 

@@ -18,7 +18,7 @@ internal sealed class Importer(
 
     private readonly ImportedStates _states = new(store);
 
-    private bool _hasRowsOfGrains;
+    private bool _hasRowsOfGrains, _hasQueue;
     private long _highestSequence;
 
     /// <summary>Whether the rows of streams are left out. Otherwise a file that has some is refused.</summary>
@@ -57,7 +57,7 @@ internal sealed class Importer(
                     + "above it is skipped.");
             IAsyncEnumerable<TransferRow> again = ReadAgainAsync(source, found, rows, cancellationToken);
             if (_hasRowsOfGrains && !OverwritesGrains) await RequireNoGrainChangesAsync(again, cancellationToken);
-            if (_highestSequence > 0) await PrepareQueuesAsync(again, cancellationToken);
+            if (_hasQueue) await PrepareQueuesAsync(again, cancellationToken);
             long written = await WriteAsync(source, found, rows, progress, cancellationToken);
             if (_states.HasOldRows) await MoveStatesAsync(again, cancellationToken);
             if (_states.HasStates && await _states.RestartRecordersAsync(cancellationToken))
@@ -153,7 +153,9 @@ internal sealed class Importer(
                 + "or add --without-streams to import the rest without their events");
         _states.Note(row.Key.Span, row.Value.Span);
         _hasRowsOfGrains = _hasRowsOfGrains || ImportedProviderRows.IsOfGrain(row);
-        _highestSequence = Math.Max(_highestSequence, RestoredQueues.FromExport(row.Family, row.Key)?.Version ?? 0);
+        if (RestoredQueues.FromExport(row.Family, row.Key) is not { } numbered) return;
+        _highestSequence = Math.Max(_highestSequence, numbered.Version);
+        _hasQueue |= RestoredQueues.HasLetter(numbered);
     }
 
     /// <summary>Warns if one of the first rows has a spreadsheet's header, or the very first has its quotes. They are
