@@ -55,6 +55,8 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
         exception.Data[ReasonKey] = reason;
         if (_isRefused) return;
         _isRefused = true;
+        // A host may be set to ignore the failure of a background service.
+        lifetime.ApplicationStarted.Register(() => _isRefused = false);
         LogRefused(_services!.GetRequiredService<ILogger<StartRefusal>>(), reason);
         if (Interlocked.Exchange(ref s_isSubscribed, 1) == 0) AppDomain.CurrentDomain.UnhandledException += End;
     }

@@ -1,0 +1,31 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Server;
+
+namespace Orleans.Raft.Orleans.Tests;
+
+public sealed class StartRefusalTests
+{
+    [Fact]
+    public async Task The_log_is_muted_after_a_refusal_only_until_the_host_starts_anyway()
+    {
+        using var lines = new LoggedLines();
+        using IHost host = new HostBuilder().ConfigureLogging(log => log.AddProvider(lines))
+            .ConfigureServices(StartRefusal.AddTo).Build();
+        ILogger silo = host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Runtime.Silo");
+
+        Log("first", new OrleansConfigurationException("Set a secret."));
+        Log("second", failure: null);
+        await host.StartAsync();
+        Log("third", failure: null);
+        await host.StopAsync();
+
+        Assert.Single(lines.With("Set a secret."));
+        Assert.Empty(lines.With("second"));
+        Assert.Single(lines.With("third"));
+
+        void Log(string text, Exception? failure) =>
+            silo.Log(LogLevel.Error, default, text, failure, (line, _) => line);
+    }
+}
