@@ -32,13 +32,14 @@ internal sealed class GatewayLoad(long capacityBytes, TimeProvider time)
     public async Task CountReplyAsync(IIncomingGrainCallContext call)
     {
         await call.Invoke();
-        // The client library needs no count here, because it has only a few batches in flight.
+        // The client library has only a few batches in flight, and SiloStore counts the replies to its watches.
         NoteAnswered(call.Result switch
         {
             byte[] value => value.Length,
             KvVersionedValue row => row.Value.Length,
             KvVersionedValue?[] rows => rows.Sum(row => row?.Value.LongLength ?? 0),
             KvPage page => page.Rows.Sum(row => row.Key.LongLength + row.Value.Length),
+            KvChangePage page => page.Changes.Sum(change => change.Key.LongLength + change.Value.Length),
             KvCompareAndSetResult { Current: { } current } => current.Length,
             _ => 0,
         });

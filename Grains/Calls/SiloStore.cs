@@ -62,6 +62,7 @@ internal sealed class SiloStore : IAsyncDisposable
             RequestMetrics.AreOn
                 ? MeasureAsync(group, request, leader: null)
                 : _connection.ExecuteAsync(group, request);
+        if (request.Kind == RequestKind.Watch) return CountChangesAsync(reply);
         return HasTooManyReplies
             && request.Kind is RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead
             ? WithoutLargeAnswersAsync(reply)
@@ -75,6 +76,15 @@ internal sealed class SiloStore : IAsyncDisposable
 
     private static async Task<GroupReply> WithoutLargeAnswersAsync(Task<GroupReply> reading) =>
         await reading is { Answers.Length: <= CallMemory.SmallBytes } small ? small : CallMemory.Busy;
+
+    /// <summary>One write can answer all watchers at once. A watcher that is refused asks again.</summary>
+    private async Task<GroupReply> CountChangesAsync(Task<GroupReply> waiting)
+    {
+        GroupReply reply = await waiting;
+        if (reply.Answers.Length > CallMemory.SmallBytes && HasTooManyReplies) return CallMemory.Busy;
+        Gateway?.NoteAnswered(reply.Answers.Length);
+        return reply;
+    }
 
     private KvClient CreateClient(SiloConnection connection, KvClientOptions options) => new(connection, TimeProvider.System,
         TaskScheduler.Default, options, BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -11,6 +10,12 @@ namespace Orleans.Raft.Grains;
 /// <param name="stopping">Ends waiting calls, which would otherwise delay the silo's stop.</param>
 internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stopping)
 {
+    /// <summary>
+    /// How many watches may wait for their next call, and how many of those may hold changes, which can be a megabyte
+    /// each. The oldest is closed to make room, and its next call opens it again from its token.
+    /// </summary>
+    internal const int MaxKept = 1024, MaxKeptWithChanges = 32;
+
     private const int MaxPageChanges = 1000;
     private const int MaxPageBytes = 1 << 20;
 
@@ -22,7 +27,8 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
 
     // Each cursor is valid for one call. A call that is retried after a lost reply does not find its cursor, and opens
     // a new watch from its token.
-    private readonly ConcurrentDictionary<Guid, (OpenWatch Watch, Timer Expiry)> _kept = new();
+    private readonly OrderedDictionary<Guid, (OpenWatch Watch, Timer Expiry)> _kept = [];
+    private readonly Lock _lock = new();
 
     public async Task<KvChangePage> GetChangesAsync(KvWatch asked)
     {
@@ -48,17 +54,27 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
     private Guid Keep(OpenWatch watch)
     {
         var cursor = Guid.NewGuid();
-        var expiry = new Timer(_ => Take(cursor)?.Dispose());
-        _kept[cursor] = (watch, expiry);
-        expiry.Change(s_keptFor, Timeout.InfiniteTimeSpan);
+        OpenWatch? closed;
+        lock (_lock)
+        {
+            _kept[cursor] = (watch, new Timer(_ => Take(cursor)?.Dispose(), null, s_keptFor, Timeout.InfiniteTimeSpan));
+            closed = _kept.Count > MaxKept ? Take(_kept.GetAt(0).Key)
+                : _kept.Values.Count(kept => kept.Watch.HasChanges) > MaxKeptWithChanges
+                ? Take(_kept.First(kept => kept.Value.Watch.HasChanges).Key)
+                : null;
+        }
+        closed?.Dispose();
         return cursor;
     }
 
     private OpenWatch? Take(Guid cursor)
     {
-        if (!_kept.TryRemove(cursor, out (OpenWatch Watch, Timer Expiry) kept)) return null;
-        kept.Expiry.Dispose();
-        return kept.Watch;
+        lock (_lock)
+        {
+            if (!_kept.Remove(cursor, out (OpenWatch Watch, Timer Expiry) kept)) return null;
+            kept.Expiry.Dispose();
+            return kept.Watch;
+        }
     }
 
     /// <summary>One watch, for one call at a time.</summary>
@@ -80,6 +96,8 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
 
         /// <summary>The range, and the token of the last change that was read.</summary>
         public KvWatch Position { get; private set; }
+
+        public bool HasChanges => _next.IsCompleted;
 
         public bool IsAt(KvWatch asked) => asked.Token == Position.Token
             && asked.Start.AsSpan().SequenceEqual(Position.Start) && asked.End.AsSpan().SequenceEqual(Position.End);

@@ -72,7 +72,8 @@ internal static class SharedSettings
         },
         Number("MemoryLimit", "The most memory that the store may use, in MiB (default: three quarters of the heap's "
             + "limit; with rows on disk an eighth, or a quarter up to 256).", 16, int.MaxValue,
-            (store, mebibytes) => store.Replica = store.Replica with { MemoryLimitBytes = (long)mebibytes << 20 }),
+            (store, mebibytes) => store.Replica = store.Replica with { MemoryLimitBytes = (long)mebibytes << 20 })
+            with { Check = CheckMemoryLimit },
         Number("LogSegment", "The size of one file of the silo's write-ahead log, in MiB (default 32).", 1, 1024,
             (store, mebibytes) => store.LogSegmentBytes = mebibytes << 20),
         Number("SnapshotAfter", "How much a group's log grows until the next snapshot, in MiB (default 32).",
@@ -182,6 +183,13 @@ internal static class SharedSettings
         silo.SplitAt is null || silo.SplitAt.Split(',').Length + 1 == silo.Groups
             ? null
             : "left out with SplitAt (--split-at), or one more than its keys";
+
+    /// <summary>A silo without data may share its settings with larger ones.</summary>
+    private static string? CheckMemoryLimit(OrleansRaftSiloOptions silo) =>
+        new ProcessHeap().MachineBytes >> 20 is var machine && silo.StoresData && silo.MemoryLimit > machine
+            ? $"at most {machine}, because this machine or container has {machine} MiB of memory. Lower it, leave it "
+                + "out to get a limit that fits, or add memory"
+            : null;
 
     private static string? CheckMergeSize(OrleansRaftSiloOptions silo) =>
         (long)silo.MergeSize! << 21 <= ((long?)silo.SplitSize << 20 ?? new PlacementOptions().SplitBytes)

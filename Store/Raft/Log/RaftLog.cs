@@ -14,7 +14,9 @@ internal sealed class RaftLog
     private const int ChunkSize = 1 << ChunkBits;
     private const int SlotMask = ChunkSize - 1;
     private const int FirstCapacity = 32;
-    private const long DeadBytesMax = 1 << 20;
+
+    /// <summary>No limit counts these bytes, so they may be only a fraction of what a chunk takes.</summary>
+    private const long DeadBytesMax = 8 << 10;
 
     private readonly List<LogEntry[]> _chunks = [];
     private ulong _firstChunk;

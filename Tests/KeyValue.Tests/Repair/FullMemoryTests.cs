@@ -151,6 +151,50 @@ public sealed class FullMemoryTests
     }
 
     [Fact]
+    public void The_sessions_of_clients_that_have_left_make_room_without_further_writes()
+    {
+        string large = new('v', 100_000);
+        _cluster.Put(_client, "A", large);
+        // A session keeps the value of a mismatch until its client sends another write.
+        Assert.Throws<MemoryFullException>(() =>
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                KvClient client = _cluster.CreateClient();
+                _cluster.Run(() => client.CompareAndSetAsync(Bytes.Of("A"), Bytes.Of("x"), Bytes.Of("y")));
+                _cluster.RunFor(Seconds(0.1));
+            }
+        });
+
+        _cluster.RunUntil(() => Status.Problem is null, Seconds(400), "the sessions have expired");
+    }
+
+    [Fact]
+    public void The_requests_of_all_groups_wait_within_one_share_and_small_ones_still_pass()
+    {
+        const int Limit = 10 << 20, ValueBytes = 200_000;
+        StoreCluster cluster = StoreCluster.Start(
+            new StoreClusterOptions { Nodes = 1, Groups = 32, Replica = new() { MemoryLimitBytes = Limit } });
+        StoreNode node = cluster.Nodes.Values.Single();
+        (Replica Leader, SessionId Session)[] groups =
+            [.. node.Replicas.Select(leader => (leader, cluster.OpenSession(leader, 60_000)))];
+
+        GroupReply[] replies = cluster.Run(() =>
+        {
+            Task<GroupReply>[] large = [.. groups.Select(group => Write(group, sequence: 1, ValueBytes))];
+            Assert.InRange(node.Replicas.Sum(replica => replica.WaitingBytes), Limit / 10, (Limit / 10) + ValueBytes);
+            return Task.WhenAll([.. large, Write(groups[^1], sequence: 1, bytes: 100)]);
+        });
+
+        Assert.Equal((GroupReplyStatus.Busy, GroupReplyStatus.Answered), (replies[^2].Status, replies[^1].Status));
+        Assert.Equal(GroupReplyStatus.Answered, cluster.Run(() => Write(groups[^1], sequence: 2, ValueBytes)).Status);
+
+        static Task<GroupReply> Write((Replica Leader, SessionId Session) group, ulong sequence, int bytes) =>
+            group.Leader.ExecuteAsync(WriteOf(group.Session, sequence,
+                Operation.Put(ColumnFamily.Default, [.. group.Leader.Descriptor.Start, 1], new byte[bytes])));
+    }
+
+    [Fact]
     public void The_logs_in_memory_stay_in_their_bound_although_the_data_is_much_larger()
     {
         const int BoundBytes = 256 << 10;

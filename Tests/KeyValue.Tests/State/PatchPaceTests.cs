@@ -18,7 +18,8 @@ public sealed class PatchPaceTests
     private readonly StoreCluster _cluster = StoreCluster.Start(new StoreClusterOptions
     {
         Engine = _ => StoreEngine.Disk,
-        PerNode = options => options.Name == s_late ? options with { Replica = new() { NodeLogBytes = 4 << 20 } } : options,
+        PerNode = options =>
+            options.Name == s_late ? options with { Replica = new() { MemoryLimitBytes = 16 << 20 } } : options,
     });
 
     private readonly KvClient _client;

@@ -83,12 +83,15 @@ public sealed class RangeDeleteStateTests
     [Fact]
     public void After_many_large_deletes_a_watcher_that_missed_one_still_starts_again()
     {
-        var ring = new ChangeRing(0);
+        var ring = new ChangeRing(0, new ChangeBudget(long.MaxValue));
         for (int version = 1; version <= 200; version++)
             ring.NoteUnknown([(byte)(version * 7), 1], [(byte)(version * 7), 2], version);
         for (int version = 1; version <= 200; version++)
-            Assert.False(ring.ReachesBack([(byte)(version * 7), 1], [(byte)(version * 7), 2], version - 1));
-        Assert.True(ring.ReachesBack([7], [8], 199));
+            Assert.False(ReachesBack([(byte)(version * 7), 1], [(byte)(version * 7), 2], version - 1));
+        Assert.True(ReachesBack([7], [8], 199));
+
+        bool ReachesBack(byte[] start, byte[] end, long version) =>
+            ring.Find(new WatchedRanges([new KeyRange(start, end)]), version, long.MaxValue, out _) is not null;
     }
 
     private static byte[] Delete(string start, string end) =>

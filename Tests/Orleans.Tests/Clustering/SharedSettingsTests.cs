@@ -30,6 +30,8 @@ public sealed class SharedSettingsTests
     [InlineData("Nodes=silo 1,", false)]
     [InlineData("Address=0.0.0.0", false)]
     [InlineData("Replicas=+3", true)]
+    [InlineData("MemoryLimit=100", true)]
+    [InlineData("MemoryLimit=2000000000", false)]
     public void Both_hosts_accept_the_same_values(string setting, bool isValid)
     {
         IConfiguration configuration = Configure("Name=silo 1", "Nodes=silo 1", "SiloPort=11111", setting);

@@ -138,6 +138,31 @@ public sealed class LargeCallTests : IDisposable
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task While_many_replies_are_unread_a_large_change_waits_for_its_watcher()
+    {
+        await using var silos = new ApplicationSilos();
+        int[] seeds = [FreePort()];
+        IHost silo = await silos.StartAsync("a", seeds[0], seeds), client = await silos.ConnectAsync(seeds);
+        var store = client.Get<IKeyValueStore>();
+        byte[] key = [1];
+        await using IAsyncEnumerator<Change> changes = store.WatchAsync(KeyRange.Of(key)).GetAsyncEnumerator();
+        Assert.True(await changes.MoveNextAsync());
+        silo.Get<GatewayLoad>().AddUnsent(CallMemory.HeapBytes);
+        Task<bool> next = changes.MoveNextAsync().AsTask();
+        await store.PutAsync(key, Value);
+
+        long version = (await silo.Get<SiloStore>().Client.ReadAsync(key))!.Version;
+        Core.GroupId group = silo.Get<SiloStore>().Client.Ranges!.Find(key).Group;
+        var watch = new WatchRequest(new WatchedRanges([KeyRange.Of(key)]), version - 1);
+        GroupReply reply =
+            await silo.Get<SiloStore>().ExecuteAsync(group, new GroupRequest(RequestKind.Watch, watch.Encode()));
+        Assert.Equal((CallMemory.Busy.Reason, false), (reply.Reason, next.IsCompleted));
+        silo.Get<GatewayLoad>().AddUnsent(-CallMemory.HeapBytes);
+        Assert.True(await next.WaitAsync(RaftTestCluster.Deadline));
+        Assert.Equal(Value.Length, changes.Current.Value.Length);
+    }
+
+    [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Large_and_many_calls_do_not_exhaust_a_small_heap()
     {
         int port = FreePort();

@@ -5,7 +5,6 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Batches a client's reads for one group and one consistency level.</summary>
 internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind) : GroupLane(client, group, kind)
 {
-    private readonly ReadBatchWriter _writer = new();
     private PendingOperation[] _sent = [];
     private int _lastReplyBytes;
     private bool _hasScan;
@@ -18,9 +17,10 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
         _sent = [.. batch];
         // Among reads, only a scan cannot move.
         _hasScan = Array.Exists(_sent, static operation => !operation.CanMove);
-        _writer.Reset();
-        foreach (PendingOperation operation in _sent) _writer.AddAll(operation.Encoded);
-        return new GroupRequest(Kind, _writer.ToArray());
+        // A writer that the lane kept would hold the memory of its largest batch, for every group.
+        var writer = new ReadBatchWriter();
+        foreach (PendingOperation operation in _sent) writer.AddAll(operation.Encoded);
+        return new GroupRequest(Kind, writer.ToArray());
     }
 
     protected override Retry? Distribute(in GroupReply reply)

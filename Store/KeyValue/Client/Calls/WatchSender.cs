@@ -12,6 +12,9 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
     /// <summary>Requests are shared once there are at least this many watchers.</summary>
     internal const int SharedFrom = 20;
 
+    /// <summary>Beyond this size of all unread replies, each watcher keeps only one.</summary>
+    internal const long MaxUnreadBytes = 16 << 20;
+
     private const int MaxRanges = 500;
 
     private static readonly TimeSpan PausePerWatcher = TimeSpan.FromMicroseconds(50);
@@ -27,6 +30,12 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
     // Guarded by the lock. Invariant: a group has an entry if and only if PumpAsync is running for it.
     private readonly Dictionary<GroupId, List<Question>> _unsent = [];
     private int _watchers;
+    private long _unreadBytes;
+
+    /// <summary>The size of the replies whose changes the callers of all watchers have not taken yet.</summary>
+    public long UnreadBytes => Interlocked.Read(ref _unreadBytes);
+
+    public void CountUnread(long bytes) => Interlocked.Add(ref _unreadBytes, bytes);
 
     public void NoteStarted() => Interlocked.Increment(ref _watchers);
 

@@ -10,19 +10,32 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRange range, WatchToken? from)
 {
+    /// <summary>What a change takes beside its key and value.</summary>
+    private const int ChangeOverheadBytes = 128;
+
     private readonly WatchPositions _positions = new(range, from);
     private readonly Channel<Answer> _answers = Channel.CreateUnbounded<Answer>();
+
+    // The positions whose replies were dropped for lack of room. They count as asked until their turn comes.
+    private readonly Queue<WatchPosition> _postponed = new();
+    private readonly Lock _lock = new();
+    private long _unreadBytes;
     private volatile bool _hasEnded;
 
-    /// <summary>Stops retrying failed requests.</summary>
-    public void End() => _hasEnded = true;
+    /// <summary>Stops retrying failed requests, and returns the memory of unread replies.</summary>
+    public void End()
+    {
+        _hasEnded = true;
+        Release(long.MaxValue);
+    }
 
     public async IAsyncEnumerable<Change> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         bool begins = from is null;
         int clustersReplaced = client.ClustersReplaced, starts = 0;
-        while (true)
+        for (Answer answer = default; ;)
         {
+            Release(answer.Bytes);
             ObjectDisposedException.ThrowIf(client.IsDisposed, client);
             // The versions of one cluster mean nothing in another.
             if (clustersReplaced != client.ClustersReplaced)
@@ -37,10 +50,11 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
                 starts++;
             }
             if (!begins) RecordProgress(starts, clustersReplaced);
-            Ask(begins);
-            Answer answer = await _answers.Reader.ReadAsync(cancellationToken);
+            Ask(begins, mayResume: !answer.IsDropped || !_answers.Reader.TryPeek(out _));
+            answer = await _answers.Reader.ReadAsync(cancellationToken);
             if (answer.Failure is { } failure) throw failure;
-            answer.Position.IsAsked = false;
+            if (answer.IsDropped) _postponed.Enqueue(answer.Position);
+            else answer.Position.IsAsked = false;
             if (answer.Reply is not { Group: null } reply || !_positions.All.Contains(answer.Position)) continue;
             if (reply.UpTo is not { } upTo)
             {
@@ -57,10 +71,13 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
     /// <param name="onlyUnknown">
     /// True until the starting version of every part is known. No change may be reported before then.
     /// </param>
-    private void Ask(bool onlyUnknown)
+    /// <param name="mayResume">Whether one postponed position is asked again.</param>
+    private void Ask(bool onlyUnknown, bool mayResume)
     {
         RangeMap groups = client.Ranges!;
         _positions.Arrange(groups);
+        while ((mayResume || onlyUnknown) && _postponed.TryDequeue(out WatchPosition? next))
+            (next.IsAsked, mayResume) = (false, !_positions.All.Contains(next));
         foreach (WatchPosition position in _positions.All)
         {
             if (position.IsAsked || (onlyUnknown && position.Version is not null)) continue;
@@ -96,7 +113,7 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
                     await sender.AskAsync(group, new KeyRange(position.Start, position.End), position.Version);
                 if (answer is { Group: null })
                 {
-                    _answers.Writer.TryWrite(new Answer(position, answer));
+                    _answers.Writer.TryWrite(Keep(position, answer));
                     return;
                 }
                 if (answer is not null) client.Learn(answer.Group!);
@@ -116,5 +133,38 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
         }
     }
 
-    private readonly record struct Answer(WatchPosition Position, WatchReply? Reply, Exception? Failure = null);
+    /// <summary>
+    /// Every group may answer with a megabyte, so a slow caller would otherwise hold that much for each group. A reply
+    /// that is dropped loses nothing, because its position has not advanced.
+    /// </summary>
+    private Answer Keep(WatchPosition position, WatchReply reply)
+    {
+        long bytes =
+            reply.Changes.Sum(change => ChangeOverheadBytes + change.Key.Length + (change.Value?.Length ?? 0L));
+        lock (_lock)
+        {
+            if (_hasEnded || (bytes > 0 && _unreadBytes > 0 && sender.UnreadBytes + bytes > WatchSender.MaxUnreadBytes))
+                return new Answer(position, null) { IsDropped = true };
+            _unreadBytes += bytes;
+            sender.CountUnread(bytes);
+        }
+        return new Answer(position, reply) { Bytes = bytes };
+    }
+
+    private void Release(long bytes)
+    {
+        lock (_lock)
+        {
+            bytes = Math.Min(bytes, _unreadBytes);
+            _unreadBytes -= bytes;
+            sender.CountUnread(-bytes);
+        }
+    }
+
+    private readonly record struct Answer(WatchPosition Position, WatchReply? Reply, Exception? Failure = null)
+    {
+        public long Bytes { get; init; }
+
+        public bool IsDropped { get; init; }
+    }
 }

@@ -19,16 +19,16 @@ internal sealed class EngineCaches(StoreNodeOptions options)
     public string? Notice => _notice;
 
     /// <param name="nodes">How many nodes share the process.</param>
-    /// <param name="takenBytes">What the replicas hold in any case, and what was borrowed from the caches.</param>
-    public void Limit(EngineAccess engine, EngineBudget budget, int nodes, long takenBytes, TimeSpan now)
+    /// <param name="takenBytes">See <see cref="MemoryShares.CacheBytes"/>.</param>
+    public void Limit(EngineAccess engine, MemoryShares shares, int nodes, long takenBytes, TimeSpan now)
     {
-        (long rows, long blocks) = budget.CacheBytes(options.Replica, takenBytes, engine.Engine.Status.DiskBytes);
+        (long rows, long blocks) = shares.CacheBytes(takenBytes, engine.Engine.Status.DiskBytes);
         engine.Cache.Limit(options.RowCacheBytes ?? rows);
         engine.Engine.LimitCache(blocks);
         if (now - _start.At < Period) return;
 
-        long mebibytes = (nodes * budget.BoundBytes) >> 20;
-        string advice = budget == EngineBudget.Of(options.Replica, options.Memory, nodes)
+        long mebibytes = (nodes * shares.BoundBytes) >> 20;
+        string advice = shares == MemoryShares.OnDisk(options.Replica, options.Memory?.HeapBytes, nodes)
             ? $"raise MemoryLimit, which is now {mebibytes} MiB"
             : $"add memory, because the application leaves the store only {mebibytes} MiB of its MemoryLimit";
         _notice = EndPeriod(engine, now) is { } percent ? $"{percent} % of its reads miss the cache; {advice}" : null;

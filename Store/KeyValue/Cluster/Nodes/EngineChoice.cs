@@ -31,10 +31,10 @@ internal static partial class EngineChoice
         }
 
         int nodes = options.NodesOnDisk is { } count ? Math.Max(1, Math.Max(count(), options.Nodes.Count)) : 1;
-        var budget = EngineBudget.Of(options.Replica, options.Memory, nodes);
-        (long rows, long blocks) = budget.CacheBytes(options.Replica, dataBytes: 0, diskBytes: 0);
+        var shares = MemoryShares.OnDisk(options.Replica, options.Memory?.HeapBytes, nodes);
+        (long rows, long blocks) = shares.CacheBytes(takenBytes: 0, diskBytes: 0);
         var setup = new EngineSetup(
-            options.DiskEngine!, disk, target, budget.WriteBufferBytes, options.RowCacheBytes ?? rows, blocks);
+            options.DiskEngine!, disk, target, shares.WriteBufferBytes, options.RowCacheBytes ?? rows, blocks);
         EngineAccess access = await EngineKeeper.OpenAsync(setup, storage, files.Owners, options.Faults);
         if (!isMarked) await MarkAsync(disk, access);
         if (hasEngine != (target == StoreEngine.Disk) && storage.Formation is not null)

@@ -4,8 +4,8 @@ using Orleans.Raft.Core;
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Keeps a node's data and logs within the memory that its process has. It starts snapshots so that the logs shrink,
-/// and decides when writes must wait or fail. Thread-safe.
+/// Measures a node's memory, and keeps each part within its <see cref="MemoryShares"/>. It starts snapshots so that the
+/// logs shrink, and decides when writes must wait or fail. Thread-safe.
 /// </summary>
 internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions options, SpaceGuard space) : IMemoryGuard
 {
@@ -17,22 +17,23 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     /// <summary>The file and the flushes of a snapshot cost about as much as this many bytes.</summary>
     private const long SnapshotOverheadBytes = 1 << 20;
 
+    /// <summary>What an idle replica takes beside its state and its log.</summary>
+    private const long ReplicaOverheadBytes = 32 << 10;
+
     private static readonly TimeSpan RemeasurePeriod = TimeSpan.FromSeconds(20);
 
     private readonly MemoryPool _pool = options.Memory ?? new MemoryPool(heap: null);
     private readonly StartingMemory _starting = new(node);
     private volatile MemoryBudget? _budget;
+    private volatile Limits _limits = new(FirstShares(options));
     private volatile SpaceState _state;
     private volatile bool _isStopped;
-    private long _logLimitBytes = options.Replica.NodeLogBytes;
-    private long _lendableBytes;
     private double _bytesPerStoredByte = 1;
 
     // Invariant: at most one measurement runs at a time, and only that measurement changes the fields below it.
     private bool _isMeasuring;
     private readonly WriteReserve _reserve = new();
     private readonly CopyLoan _loan = new();
-    private readonly ChangeAllowance _changes = new();
     private readonly EngineCaches _caches = new(options);
     private TimeSpan _measureAt;
     private TimeSpan _remeasureAt;
@@ -44,15 +45,19 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     public SpaceState State => _state;
 
     /// <summary>The last measurement; null if there is no limit.</summary>
-    public MemoryBudget? Budget => _budget;
+    public MemoryBudget? Budget => _budget is { IsLimited: true } budget ? budget : null;
 
-    public long LogLimitBytes => Volatile.Read(ref _logLimitBytes);
+    public ChangeBudget Changes { get; } = new(FirstShares(options).WatchBytes);
 
-    public long ChangedRowBytes => _changes.Bytes;
+    public RequestBudget Requests { get; } = new(FirstShares(options).RequestBytes);
 
-    public long UnsavedLimitBytes => LogLimitBytes + _changes.Bytes + _changes.GraceBytes;
+    public long LogLimitBytes => _limits.Shares.LogBytes;
 
-    public long LendableBytes => Volatile.Read(ref _lendableBytes);
+    public long ChangedRowBytes => _limits.Shares.ChangedRowBytes;
+
+    public long UnsavedLimitBytes => _limits.Shares.PoolBytes + _limits.GraceBytes;
+
+    public long LendableBytes => _limits.LendableBytes;
 
     public bool AreWritesAhead => _state == SpaceState.Shrinking;
 
@@ -73,12 +78,6 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     /// <inheritdoc cref="EngineCaches.Notice"/>
     public string? CacheNotice => _caches.Notice;
-
-    private EngineBudget EngineBudget =>
-        EngineBudget.Of(options.Replica, options.Memory, _budget?.Nodes ?? 1, _budget?.LimitBytes ?? long.MaxValue);
-
-    private long MaxLogBytes =>
-        node.States.Engine is null ? options.Replica.NodeLogBytes : EngineBudget.LogBytes(options.Replica);
 
     public void Tick(TimeSpan now)
     {
@@ -107,7 +106,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     public IDisposable? TryHoldForSnapshot(long lengthBytes, bool replacesState)
     {
         long bytes = (long)(lengthBytes * Volatile.Read(ref _bytesPerStoredByte));
-        long free = _budget is { } budget ? budget.LimitBytes - budget.HeldBytes : long.MaxValue;
+        long free = _budget is { } budget ? budget.FreeBytes - budget.HeldBytes : long.MaxValue;
         // A replica that has a state must be able to catch up even if the node is over its limit.
         return _pool.TryHold(bytes, free, fitsAlone: replacesState || bytes <= free);
     }
@@ -116,48 +115,33 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         $"the data takes {budget.DataBytes >> 20} MiB of the {budget.LimitBytes >> 20} MiB that the store may use, " +
         "and the rest is for logs and repairs; delete keys, or add memory or silos";
 
+    /// <summary>The shares until the first measurement, and of a node that does not guard its space.</summary>
+    private static MemoryShares FirstShares(StoreNodeOptions options) => MemoryShares
+        .OnDisk(options.Replica, options.Memory?.HeapBytes, nodes: 1)
+        .ForRowsInMemory(options.Replica.NodeLogBytes, roomBytes: long.MaxValue);
+
+    private static long PooledBytesOf(Replica replica) => replica.LogBytes + (replica.UnsavedBytes ?? 0);
+
+    private static long ShortenedBytesOf(Replica replica) =>
+        PooledBytesOf(replica) - (replica.Snapshots.Taking.KeepsLog ? replica.LogBytes : 0);
+
+    /// <summary>What a replica takes beside its state, its log and the requests that wait.</summary>
+    private static long OverheadBytesOf(Replica replica) =>
+        ReplicaOverheadBytes + replica.Maintenance.Changed.MemoryBytes + replica.Maintenance.Unshipped.MemoryBytes;
+
+    /// <returns>Null once the node has stopped.</returns>
     private MemoryBudget? Measure(MemoryUse use)
     {
-        lock (_starting) return _isStopped ? null : _pool.Measure(this, use, options.Replica.MemoryLimitBytes);
+        lock (_starting) return _isStopped ? null : _pool.Measure(this, use, options.Replica);
     }
 
     private MemoryUse Use(Replica[] replicas)
     {
-        // Unsaved changes count as log, because a checkpoint frees both.
         long[] data = Array.ConvertAll(replicas, replica => replica.LastingBytes);
-        var use = new MemoryUse(data.Sum(), replicas.Sum(FreedBytesOf), data.DefaultIfEmpty().Max(), MaxLogBytes,
-            node.States.Engine?.Cache.Bytes ?? 0, IsOnDisk: node.States.Engine is not null);
+        EngineAccess? engine = node.States.Engine;
+        var use = new MemoryUse(data.Sum(), replicas.Sum(PooledBytesOf), data.DefaultIfEmpty().Max(),
+            Changes.Bytes + (engine?.Cache.Bytes ?? 0), _loan.Bytes, IsOnDisk: engine is not null);
         return _starting.IsOver ? use : _starting.Include(use);
-    }
-
-    private static long FreedBytesOf(Replica replica) => replica.LogBytes + (replica.UnsavedBytes ?? 0);
-
-    private static long ShortenedBytesOf(Replica replica) =>
-        FreedBytesOf(replica) - (replica.Snapshots.Taking.KeepsLog ? replica.LogBytes : 0);
-
-    /// <summary>Sets the limits of the changed rows, the caches and the logs.</summary>
-    /// <param name="logLimit">What the logs get without borrowing.</param>
-    private void SetLimits(MemoryUse use, long logLimit, TimeSpan now)
-    {
-        long changeLimit = node.States.Engine is null ? 0 : EngineBudget.ChangedRowBytes(options.Replica);
-        _changes.Update(now, changeLimit, logLimit, use.LogBytes);
-        LimitCaches(use, _budget, now);
-        // The logs borrow half of what the cache of rows leaves unused. Checkpoints then come less often, so that
-        // a row that is written again and again reaches the engine fewer times.
-        long spare = node.States.Engine?.Cache.SpareBytes ?? 0;
-        Volatile.Write(ref _logLimitBytes, Math.Min(logLimit + (spare / 2), options.Replica.NodeLogBytes));
-    }
-
-    private void LimitCaches(MemoryUse use, MemoryBudget? budget, TimeSpan now)
-    {
-        int nodes = budget?.Nodes ?? 1;
-        _pool.Borrower?.LimitBorrowing(Math.Clamp(budget?.RoomBytes ?? 0, 0, nodes * EngineBudget.PatchBytes));
-        if (node.States.Engine is not { } engine) return;
-        long borrowed = (_pool.Borrower?.BorrowedBytes ?? 0) / nodes;
-        // A limit that is set holds during a copy too, so the caches give what the logs borrow.
-        if (options.Replica.MemoryLimitBytes is not null)
-            borrowed += Math.Clamp(use.LogBytes - (2 * use.MostLogBytes) - _changes.Bytes, 0, _loan.Bytes);
-        _caches.Limit(engine, EngineBudget, nodes, use.DataBytes + borrowed, now);
     }
 
     private async Task MeasureAsync(TimeSpan now)
@@ -168,17 +152,14 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
             Replica[] replicas = [.. node.Replicas.Where(replica => replica.StopReason is null)];
             _starting.EndIfServing(now);
             MemoryUse use = Use(replicas);
-            MemoryBudget? budget = _budget = Measure(use);
-            long logLimit = budget?.LogLimitOf(use) ?? use.MostLogBytes;
-            SetLimits(use, logLimit, now);
+            if ((_budget = Measure(use)) is not { } budget) return;
             long stored = replicas.Sum(replica => replica.SnapshotBytes);
-            if (stored > SnapshotOverheadBytes && node.States.Engine is null)
+            if (stored > SnapshotOverheadBytes && !use.IsOnDisk)
                 Volatile.Write(ref _bytesPerStoredByte, (double)use.DataBytes / stored);
 
-            long room = budget?.RoomBytes ?? long.MaxValue;
-            (long logRoom, bool areOutrun) = await KeepLogsShortAsync(replicas, use, logLimit, now);
-            _measureAt = now + SpaceGuard.PauseFor(Math.Min(room, logRoom), replicas.Length);
-            Change(areOutrun && room >= 0 ? SpaceState.Shrinking : Judge(budget, now));
+            (long logRoom, bool areOutrun) = await KeepSharesAsync(replicas, use, budget, now);
+            _measureAt = now + SpaceGuard.PauseFor(Math.Min(budget.RoomBytes, logRoom), replicas.Length);
+            Change(areOutrun && budget.RoomBytes >= 0 ? SpaceState.Shrinking : Judge(budget, now));
             bool mayRest = _state == SpaceState.Enough && logRoom >= 0;
             _idle = (appliedEntries, mayRest ? now + SpaceGuard.LongestPause(replicas.Length) : now);
         }
@@ -188,40 +169,56 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         }
     }
 
-    /// <summary>Begins snapshots once the logs come near the limit that <see cref="SetLimits"/> has set.</summary>
-    /// <param name="logLimit">What the logs get without borrowing.</param>
-    /// <returns>How much the logs may grow until snapshots begin, and whether writes must wait for them.</returns>
-    private async Task<(long RoomBytes, bool AreOutrun)> KeepLogsShortAsync(
-        Replica[] replicas, MemoryUse use, long logLimit, TimeSpan now)
+    /// <summary>Sets all limits, and begins snapshots if the pool has reached its own.</summary>
+    /// <returns>How much the pool may grow until snapshots begin, and whether writes must wait for them.</returns>
+    private async Task<(long RoomBytes, bool AreOutrun)> KeepSharesAsync(
+        Replica[] replicas, MemoryUse use, MemoryBudget budget, TimeSpan now)
     {
-        long room = _budget?.RoomBytes ?? long.MaxValue, lent = LogLimitBytes - logLimit;
-        // Changed rows count as log only beyond their own allowance.
-        long logBytes = use.LogBytes - Math.Min(_changes.Bytes, replicas.Sum(replica => replica.UnsavedBytes ?? 0));
-        long free = ((room - (_pool.Borrower?.BorrowedBytes ?? 0)) / (_budget?.Nodes ?? 1)) - _changes.Bytes;
-        long kept = Lend(replicas, logBytes, free, now);
-        long logRoom = (logLimit * 3 / 4) + lent + kept - logBytes;
-        bool shrinks = logRoom < 0 && await ShortenLogsAsync(replicas, -logRoom);
-        // While snapshots shorten the logs, writes may go on beyond the limit by as much as there is room for.
-        long allowedExcess = Math.Clamp(room, logLimit / 4, logLimit) + _loan.Bytes + _changes.GraceBytes;
-        return (logRoom, shrinks && logBytes > LogLimitBytes + allowedExcess);
-    }
-
-    /// <returns>How much of the loan the logs take that are kept for followers. Checkpoints cannot shorten those.</returns>
-    private long Lend(Replica[] replicas, long logBytes, long roomBytes, TimeSpan now)
-    {
-        if (node.States.Engine is null) return 0;
+        MemoryShares shares = budget.SharesOf(use);
+        long logs = use.PooledBytes - replicas.Sum(replica => replica.UnsavedBytes ?? 0);
+        // Checkpoints cannot shorten the logs that are kept for followers.
         Replica[] keepers = Array.FindAll(replicas, replica => replica.Snapshots.Taking.KeepsLog);
-        long copied = replicas.Where(replica => replica.Snapshots.Taking.IsSplitOff).Concat(keepers).Sum(replica => replica.SnapshotBytes);
-        _loan.NoteArrived(space.ArrivedBytes, now);
-        _loan.Update(now, copied, logBytes, isWithinLimit: logBytes <= LogLimitBytes, roomBytes);
-        Volatile.Write(ref _lendableBytes, _loan.MaxBytes / Math.Max(1, keepers.Length));
-        return Math.Min(keepers.Sum(replica => replica.LogBytes), _loan.Bytes);
+        bool isWithinLimit = logs <= shares.LogBytes && use.PooledBytes <= shares.PoolBytes;
+        if (use.IsOnDisk) Lend(replicas, use.PooledBytes, isWithinLimit, budget, now);
+        Limits limits = _limits = (use.IsOnDisk ? _limits.FadeTo(shares, use.PooledBytes, now) : new Limits(shares))
+            with { LendableBytes = _loan.MaxBytes / Math.Max(1, keepers.Length) };
+        long excess = -shares.RoomUntilWritesWait(logs, use.PooledBytes);
+        LimitCaches(replicas, use, excess, budget, now);
+
+        long kept = Math.Min(keepers.Sum(replica => replica.LogBytes), _loan.Bytes);
+        long room = shares.RoomUntilCheckpoints(logs, use.PooledBytes) + kept;
+        bool shrinks = room < 0 && await ShortenLogsAsync(replicas, -room);
+        return (room, shrinks && excess > _loan.Bytes + limits.GraceBytes);
     }
 
-    private SpaceState Judge(MemoryBudget? budget, TimeSpan now)
+    private void Lend(Replica[] replicas, long pooledBytes, bool isWithinLimit, MemoryBudget budget, TimeSpan now)
     {
-        if (budget is not { RoomBytes: < 0 } || space.AreReplicasArriving) _reserve.Refill();
-        if (budget is not { RoomBytes: < 0 }) return budget is { IsTight: true } ? SpaceState.Tight : SpaceState.Enough;
+        long copied = replicas.Where(replica => replica.Snapshots.Taking is { IsSplitOff: true } or { KeepsLog: true })
+            .Sum(replica => replica.SnapshotBytes);
+        long spare = (budget.LoanRoomBytes - (_pool.Borrower?.BorrowedBytes ?? 0)) / budget.Nodes;
+        _loan.NoteArrived(space.ArrivedBytes, now);
+        _loan.Update(now, copied, pooledBytes, isWithinLimit, spare);
+    }
+
+    /// <param name="excessBytes">By how much the pool exceeds the level at which writes wait without a loan.</param>
+    private void LimitCaches(Replica[] replicas, MemoryUse use, long excessBytes, MemoryBudget budget, TimeSpan now)
+    {
+        MemoryShares shares = _limits.Shares;
+        Changes.Limit(shares.WatchBytes);
+        Requests.Limit(shares.RequestBytes);
+        _pool.Borrower?.LimitBorrowing(Math.Clamp(budget.SpareBytes, 0, budget.Nodes * shares.PatchBytes));
+        if (node.States.Engine is not { } engine) return;
+        long taken = use.DataBytes + replicas.Sum(OverheadBytesOf) + Changes.Bytes
+            + ((_pool.Borrower?.BorrowedBytes ?? 0) / budget.Nodes);
+        // A limit that is set holds during a copy too, so the caches give what the logs borrow.
+        if (options.Replica.MemoryLimitBytes is not null) taken += Math.Clamp(excessBytes, 0, _loan.Bytes);
+        _caches.Limit(engine, shares, budget.Nodes, taken, now);
+    }
+
+    private SpaceState Judge(MemoryBudget budget, TimeSpan now)
+    {
+        if (budget.RoomBytes >= 0 || space.AreReplicasArriving) _reserve.Refill();
+        if (budget.RoomBytes >= 0) return budget.IsTight ? SpaceState.Tight : SpaceState.Enough;
         if (budget.IsFilledByOthers && now >= _remeasureAt)
         {
             _remeasureAt = now + RemeasurePeriod;
@@ -273,4 +270,29 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
 
     [LoggerMessage(184, LogLevel.Warning, "{Node}: its memory has room for writes again")]
     private static partial void LogRoom(ILogger logger, NodeName node);
+
+    /// <summary>What the last measurement allows.</summary>
+    private sealed record Limits(MemoryShares Shares)
+    {
+        /// <summary>By how much the pool may exceed its limits, because these were higher lately.</summary>
+        public long GraceBytes { get; private init; }
+
+        public long LendableBytes { get; init; }
+
+        private FadingPeak FormerPool { get; init; }
+
+        /// <summary>
+        /// When the application needs the pool's memory, checkpoints begin at once. But they are large, and the pool
+        /// may double while they run, so the level at which writes wait falls only gradually.
+        /// </summary>
+        public Limits FadeTo(MemoryShares shares, long pooledBytes, TimeSpan now)
+        {
+            long former = FormerPool.RemainingBytesAt(now), wanted = Math.Min(shares.PoolBytes, 2 * pooledBytes);
+            return new Limits(shares)
+            {
+                GraceBytes = Math.Max(0, former - shares.PoolBytes),
+                FormerPool = wanted >= former ? new FadingPeak(wanted, now) : FormerPool,
+            };
+        }
+    }
 }

@@ -10,6 +10,8 @@ internal sealed class SpaceGuard
 
     private static readonly TimeSpan RepeatPeriod = TimeSpan.FromMilliseconds(500);
 
+    private static readonly TimeSpan SessionPeriod = TimeSpan.FromSeconds(30);
+
     /// <summary>A snapshot is installed and measured within this time after its last chunk.</summary>
     private static readonly TimeSpan InstallationTime = TimeSpan.FromSeconds(2);
 
@@ -23,6 +25,7 @@ internal sealed class SpaceGuard
     private readonly StoreNode _node;
     private readonly Lock _lock = new();
     private TimeSpan _toldAt;
+    private TimeSpan _expireSessionsAt;
     private (long Bytes, TimeSpan At) _received = (0, -InstallationTime);
     private volatile bool _isReceiving;
 
@@ -70,6 +73,7 @@ internal sealed class SpaceGuard
     {
         if (State != SpaceState.Enough && now - _toldAt >= RepeatPeriod) TellNodes();
         Shortages.ForgetOld(now);
+        if (now >= _expireSessionsAt && Shortages.IsAnyMemoryFull) ExpireSessions(now);
         if (!_node.ReplicaOptions.GuardsSpace) return;
         long received = _node.Counters[StoreCount.SnapshotReceivedBytes];
         long added = received - _received.Bytes;
@@ -90,5 +94,21 @@ internal sealed class SpaceGuard
         }
         foreach (FormationNode other in _node.Directory.Nodes)
             if (other.Name != _node.Name) _node.Control?.Send(other.Name, new SpaceNotice(state));
+    }
+
+    /// <summary>
+    /// Sessions expire only while their group is awake, and refused writes wake none. So the sessions of clients that
+    /// have left could otherwise keep the memory full for ever.
+    /// </summary>
+    private void ExpireSessions(TimeSpan now)
+    {
+        _expireSessionsAt = now + SessionPeriod;
+        var wake = new ContinuationInput(static leader =>
+        {
+            if (leader is { Core.IsSilent: true, State.SessionCount: > 0 } && leader.Silence.Election.TryAdmitToWake())
+                leader.Core.Wake(leader.Now);
+        });
+        foreach (Replica replica in _node.Replicas)
+            if (replica.Leader == _node.Name) replica.Post(wake);
     }
 }

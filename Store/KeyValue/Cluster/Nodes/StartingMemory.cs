@@ -54,7 +54,7 @@ internal sealed class StartingMemory(StoreNode node)
     public MemoryUse Include(MemoryUse open) => open with
     {
         DataBytes = Math.Max(open.DataBytes, Volatile.Read(ref _loadedBytes)),
-        LogBytes = Math.Max(open.LogBytes, node.Storage.Status.LiveBytes),
+        PooledBytes = Math.Max(open.PooledBytes, node.Storage.Status.LiveBytes),
     };
 
     /// <exception cref="IOException">The data does not fit; the message says how much memory it needs.</exception>

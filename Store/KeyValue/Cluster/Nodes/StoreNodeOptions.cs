@@ -187,6 +187,7 @@ internal sealed record StoreNodeOptions
         if (Engine is { } engine && !Enum.IsDefined(engine))
             problems.Add($"Engine is {engine}; it must be Disk or Memory.");
         problems.AddRange(Replica.Validate());
+        if (Memory?.FindProblem(Replica) is { } tooHigh) problems.Add(tooHigh);
         if (Controller is { } controller) problems.AddRange(controller.Validate());
         problems.AddRange(Limits.Validate());
         return problems;

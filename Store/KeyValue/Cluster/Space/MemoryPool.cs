@@ -3,12 +3,6 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>The memory that the nodes of one process share. Thread-safe.</summary>
 internal sealed class MemoryPool
 {
-    /// <summary>The rest of the heap is for garbage, for messages, and for rows that backups keep.</summary>
-    private const double UsableShare = 0.75;
-
-    /// <summary>Above this share of the heap, the collector can no longer be expected to find room.</summary>
-    private const double FittingShare = 0.9;
-
     private readonly Lock _lock = new();
     private readonly Dictionary<object, MemoryUse> _nodes = [];
     private readonly IHeap? _heap;
@@ -34,29 +28,28 @@ internal sealed class MemoryPool
     internal void LendTo(IMemoryBorrower borrower, ReplicaOptions options)
     {
         // Without a node, nothing would ask for the memory back, so a high setting must not raise the loan.
-        borrower.LimitBorrowing(Math.Min(
-            EngineBudget.Of(options, this, nodes: 1).PatchBytes, EngineBudget.Of(new(), this, nodes: 1).PatchBytes));
+        borrower.LimitBorrowing(Math.Min(PatchBytesOf(options), PatchBytesOf(new())));
         _borrower = borrower;
+
+        long PatchBytesOf(ReplicaOptions set) => MemoryShares.OnDisk(set, HeapBytes, nodes: 1).PatchBytes;
     }
 
-    /// <summary>Records a node's use, and returns the budget of all nodes; null if they have no limit.</summary>
-    internal MemoryBudget? Measure(object node, MemoryUse use, long? settingBytes)
+    /// <summary>Says why a limit cannot hold in this process; null if it can.</summary>
+    internal string? FindProblem(ReplicaOptions options) =>
+        _heap?.MachineBytes is { } machine && options.MemoryLimitBytes > machine
+            ? $"MemoryLimitBytes is {options.MemoryLimitBytes}, but this machine or container has only {machine} "
+                + "bytes of memory. Lower it, leave it out to get a limit that fits, or add memory."
+            : null;
+
+    /// <summary>Records a node's use, and returns the budget of all nodes.</summary>
+    internal MemoryBudget Measure(object node, MemoryUse use, ReplicaOptions options)
     {
         lock (_lock)
         {
             _nodes[node] = use;
-            if (_heap is null && settingBytes is null) return null;
-            long held = _nodes.Values.Sum(each => each.DataBytes + each.LogBytes + each.CacheBytes) + _arrivingBytes;
-            MeasureOthers(held + (_borrower?.BorrowedBytes ?? 0));
-            long setting = settingBytes ?? long.MaxValue;
-            long heap = _heap?.LimitBytes ?? long.MaxValue / 2;
-            long usable = (long)(heap * UsableShare);
-            return new MemoryBudget([.. _nodes.Values])
-            {
-                LimitBytes = Math.Clamp(usable - _othersBytes, 0, setting),
-                LimitAloneBytes = Math.Min(usable, setting),
-                FittingBytes = Math.Min((long)(heap * FittingShare), setting),
-            };
+            long held = _nodes.Values.Sum(each => each.DataBytes + each.PooledBytes + each.CacheBytes);
+            MeasureOthers(held + _arrivingBytes + (_borrower?.BorrowedBytes ?? 0));
+            return new MemoryBudget([.. _nodes.Values], options, HeapBytes, _othersBytes);
         }
     }
 

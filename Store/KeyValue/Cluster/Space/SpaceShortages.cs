@@ -39,6 +39,9 @@ internal sealed class SpaceShortages
     private readonly Lock _lock = new();
     private volatile ImmutableDictionary<NodeName, (SpaceState State, TimeSpan At)> _nodes = [];
 
+    public bool IsAnyMemoryFull => !_nodes.IsEmpty
+        && _nodes.Values.Any(node => node.State is SpaceState.MemoryFull or SpaceState.MemoryExhausted);
+
     public SpaceState Of(NodeName node) => _nodes.GetValueOrDefault(node).State;
 
     public void Note(NodeName node, SpaceState state, TimeSpan now)

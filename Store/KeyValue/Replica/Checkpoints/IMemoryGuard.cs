@@ -8,7 +8,7 @@ internal interface IMemoryGuard
     /// <summary>The log bytes that the node's replicas may keep together.</summary>
     long LogLimitBytes { get; }
 
-    /// <summary>What the unsaved changes of the node's rows on disk may take beyond that.</summary>
+    /// <summary>What the changed rows on disk may take even when the logs have reached their limit.</summary>
     long ChangedRowBytes { get; }
 
     /// <summary>A replica with more unsaved changes than this must let its checkpoint catch up.</summary>
@@ -19,6 +19,12 @@ internal interface IMemoryGuard
 
     /// <summary>Whether the node's logs and unsaved changes are so large that writes wait for its snapshots.</summary>
     bool AreWritesAhead { get; }
+
+    /// <summary>Bounds the changes that the node's replicas keep for watchers.</summary>
+    ChangeBudget Changes { get; }
+
+    /// <summary>Bounds the requests that wait in the node's replicas.</summary>
+    RequestBudget Requests { get; }
 
     /// <summary>Reports how large a replica's state has become while it is built from storage.</summary>
     /// <param name="share">How much of the replica's snapshot has been read, from 0 to 1.</param>

@@ -258,7 +258,7 @@ internal sealed partial class Replica : IPersistenceObserver, INodeWatcher
 
     private Task<GroupReply> EnqueueAsync(GroupRequest request, bool isOwn, AttemptTimer? timer = null)
     {
-        if (!_inbox.TryAdmit(request))
+        if (!_inbox.TryAdmit(request, isOwn))
         {
             Host.Counters.Add(StoreCount.BusyRequests, 1);
             return Task.FromResult(GroupReply.Of(GroupReplyStatus.Busy));

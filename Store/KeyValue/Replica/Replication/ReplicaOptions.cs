@@ -35,10 +35,10 @@ public sealed record ReplicaOptions
     public long SnapshotLogBytes { get; init; } = 32 << 20;
 
     /// <summary>
-    /// How many payload bytes of log entries a node's replicas may keep in memory together, but at most a sixth of
-    /// <see cref="MemoryLimitBytes"/>. Snapshots keep the logs below this limit; if they fall so far behind that the
-    /// logs reach twice the limit, writes wait. Changed rows that no checkpoint has stored take at most eight times as
-    /// much, so this also bounds the time of a restart. Default 256 MiB.
+    /// How many payload bytes of log entries a node's replicas may keep in memory together, but at most a quarter of
+    /// <see cref="MemoryLimitBytes"/>, or a sixth with rows in memory. Snapshots keep the logs below this limit; if
+    /// they fall so far behind that the logs reach twice the limit, writes wait. Logs and changed rows together are
+    /// kept below eight times as much, so this also bounds the time of a restart. Default 256 MiB.
     /// </summary>
     public long NodeLogBytes { get; init; } = 256 << 20;
 
@@ -64,7 +64,8 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// How many bytes of requests may wait for an answer in one replica. Further requests are answered Busy. A single
-    /// request may exceed the limit. Default 64 MiB.
+    /// request may exceed the limit. The requests of all replicas also share a tenth of the node's memory limit.
+    /// Default 64 MiB.
     /// </summary>
     public long MaxPendingBytes { get; init; } = 64 << 20;
 
@@ -84,7 +85,7 @@ public sealed record ReplicaOptions
     /// The most memory that the store's data and logs may take in this process, at least 1 MiB. With rows on disk,
     /// null means an eighth of the process's heap limit, but at least 256 MiB, or a quarter if that is less. With
     /// rows in memory, it means three quarters, less what the application uses, and writes are refused near the
-    /// limit.
+    /// limit. A node refuses a value above the memory of its machine or container.
     /// </summary>
     public long? MemoryLimitBytes { get; init; }
 

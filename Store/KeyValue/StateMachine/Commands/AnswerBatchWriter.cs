@@ -3,6 +3,8 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>Writes the answers of a batch, in the order of its commands or reads. Reusable.</summary>
 internal sealed class AnswerBatchWriter
 {
+    private static AnswerBatchWriter? s_spare;
+
     private readonly ByteBuffer _buffer = new();
     private int _page = -1;
     private int _pageRows;
@@ -14,6 +16,21 @@ internal sealed class AnswerBatchWriter
 
     /// <summary>Bytes so far.</summary>
     public int Length => _buffer.Length;
+
+    /// <summary>
+    /// Returns an empty writer for use until <see cref="Return"/>. The process keeps one for all groups, because with
+    /// one of its own each group would keep the memory of its largest reply.
+    /// </summary>
+    public static AnswerBatchWriter Rent() => Interlocked.Exchange(ref s_spare, null) ?? new AnswerBatchWriter();
+
+    /// <summary>Copies the batch into a new array, and ends this writer's use.</summary>
+    public byte[] Return()
+    {
+        byte[] batch = ToArray();
+        Reset();
+        Volatile.Write(ref s_spare, this);
+        return batch;
+    }
 
     /// <summary>Starts an empty batch.</summary>
     public void Reset()

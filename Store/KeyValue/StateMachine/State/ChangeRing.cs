@@ -1,20 +1,26 @@
+using System.Runtime.InteropServices;
+
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// The latest changes to a group's rows, kept for watchers. A watcher tracks its position as a version. A key's version
-/// only increases, even when the key moves to another group, so the position stays valid in that group. Not
-/// thread-safe.
+/// only increases, even when the key moves to another group, so the position stays valid in that group. One caller at a
+/// time may add changes, while the <see cref="ChangeBudget"/> may forget the oldest ones from any thread.
 /// </summary>
-internal sealed class ChangeRing
+internal sealed class ChangeRing : IDisposable
 {
-    /// <summary>The bytes that a change takes in addition to its key and value.</summary>
-    private const int OverheadBytes = 80;
+    /// <summary>The heads of a change's two arrays, and its place in the list with the list's spare room.</summary>
+    private const int OverheadBytes = 200;
 
     private const int MostReaches = 64;
+    private const int MaxCommandCapacity = 64;
+
+    private readonly ChangeBudget _budget;
+    private readonly Lock _lock = new();
+    private readonly List<RowChange> _command = [];
 
     // Sorted by version, then by key. A key occurs at most once per version.
-    private readonly List<RowChange> _changes = [];
-    private readonly List<RowChange> _command = [];
+    private readonly List<Kept> _changes = [];
 
     // The index of the oldest change that is still kept.
     private int _first;
@@ -24,30 +30,53 @@ internal sealed class ChangeRing
     private long _bytes;
 
     /// <param name="version">The version of the last write. Changes up to it are unknown.</param>
-    public ChangeRing(long version) => _reaches = [new Reach([], [], version)];
-
-    private ChangeRing(ChangeRing other)
+    public ChangeRing(long version, ChangeBudget budget)
     {
-        _reaches = [.. other._reaches];
-        _bytes = other._bytes;
-        WasWatched = other.WasWatched;
-        _changes.AddRange(other._changes.Skip(other._first));
+        (_reaches, _budget) = ([new Reach([], [], version)], budget);
+        budget.Add(this);
     }
 
     /// <summary>Whether this group, or one that it was split from, is known to have had a watcher.</summary>
     public bool WasWatched { get; set; }
 
-    public ChangeRing Copy() => new(this);
+    /// <summary>The <see cref="ChangeBudget.NextNumber"/> of the oldest change; null if there is none.</summary>
+    public long? OldestNumber
+    {
+        get
+        {
+            lock (_lock) return _first < _changes.Count ? _changes[_first].Number : null;
+        }
+    }
+
+    /// <summary>Makes a ring for the group that begins with this range.</summary>
+    public ChangeRing Copy(KeyRange range)
+    {
+        var copy = new ChangeRing(0, _budget) { WasWatched = WasWatched };
+        lock (_lock)
+        {
+            lock (copy._lock)
+            {
+                copy._reaches = [.. _reaches];
+                copy.Replace([.. _changes.Skip(_first).Where(kept => range.Contains(kept.Change.Key.Span))]);
+            }
+        }
+        _budget.Trim();
+        return copy;
+    }
 
     /// <summary>Adds an entry's changes, and drops the oldest ones beyond <paramref name="mostBytes"/>.</summary>
     public void Add(IReadOnlyList<RowChange> changes, long mostBytes)
     {
-        for (int i = 0; i < changes.Count; i++)
+        lock (_lock)
         {
-            if (changes[i].Family == ColumnFamily.Default) _command.Add(changes[i]);
-            if (i + 1 == changes.Count || changes[i + 1].Version != changes[i].Version) AddCommand();
+            for (int i = 0; i < changes.Count; i++)
+            {
+                if (changes[i].Family == ColumnFamily.Default) _command.Add(changes[i]);
+                if (i + 1 == changes.Count || changes[i + 1].Version != changes[i].Version) AddCommand();
+            }
+            while (_bytes > mostBytes) ForgetOldest();
         }
-        while (_bytes > mostBytes) ForgetOldest();
+        _budget.Trim();
     }
 
     /// <summary>
@@ -56,79 +85,135 @@ internal sealed class ChangeRing
     /// </summary>
     public void NoteUnknown(byte[] start, byte[] end, long version)
     {
-        var reaches = new List<Reach>();
-        foreach (Reach reach in _reaches)
+        lock (_lock)
         {
-            if (Compare(reach.Start, start) < 0)
-                reaches.Add(reach with { End = CompareEnds(reach.End, start) < 0 ? reach.End : start });
-            if (end.Length > 0 && CompareEnds(reach.End, end) > 0)
-                reaches.Add(reach with { Start = Compare(reach.Start, end) > 0 ? reach.Start : end });
+            var reaches = new List<Reach>();
+            foreach (Reach reach in _reaches)
+            {
+                if (Compare(reach.Start, start) < 0)
+                    reaches.Add(reach with { End = CompareEnds(reach.End, start) < 0 ? reach.End : start });
+                if (end.Length > 0 && CompareEnds(reach.End, end) > 0)
+                    reaches.Add(reach with { Start = Compare(reach.Start, end) > 0 ? reach.Start : end });
+            }
+            reaches.Add(new Reach(start, end, version));
+            _reaches = reaches;
+            if (reaches.Count > MostReaches) JoinOldReaches();
         }
-        reaches.Add(new Reach(start, end, version));
-        _reaches = reaches;
-        if (reaches.Count > MostReaches) JoinOldReaches();
     }
 
     /// <summary>The newest changes of a range, for the group that takes it over.</summary>
     /// <returns>The changes, and the version after which none is missing.</returns>
-    public (long After, List<RowChange> Changes) FindNewest(KeyRange range, long mostBytes)
+    public (long After, IReadOnlyList<RowChange> Changes) FindNewest(KeyRange range, long mostBytes)
     {
-        long after = _reaches.Where(reach => Overlaps(reach, range.Start.Span, range.End.Span)).Max(reach => reach.Version);
-        for (int i = _changes.Count - 1; i >= _first && mostBytes >= 0; i--)
-            if (range.Contains(_changes[i].Key.Span) && (mostBytes -= SizeOf(_changes[i])) < 0) after = Math.Max(after, (long)_changes[i].Version);
-        return (after, Find(new WatchedRanges([range]), after, long.MaxValue, out _));
+        lock (_lock)
+        {
+            long after = ReachOf(range);
+            for (int i = _changes.Count - 1; i >= _first && mostBytes >= 0; i--)
+            {
+                RowChange change = _changes[i].Change;
+                if (range.Contains(change.Key.Span) && (mostBytes -= SizeOf(change)) < 0)
+                    after = Math.Max(after, (long)change.Version);
+            }
+            return (after, Find(new WatchedRanges([range]), after, long.MaxValue, out _)!);
+        }
     }
 
     /// <summary>Takes the result of <see cref="FindNewest"/>. It replaces what this ring has from an earlier time.</summary>
     /// <param name="keepsOld">A deliberate bug.</param>
     public void Adopt(KeyRange range, long after, IEnumerable<RowChange> changes, bool keepsOld = false)
     {
-        RowChange[] all = [.. _changes.Skip(_first).Where(change => keepsOld || !range.Contains(change.Key.Span)).Concat(changes)
-            .OrderBy(change => change.Version).ThenBy(change => change.Key, KeyOrder.Instance)];
-        _changes.Clear();
-        _changes.AddRange(all);
-        (_first, _bytes) = (0, all.Sum(change => SizeOf(change)));
-        NoteUnknown(range.Start.ToArray(), range.End.ToArray(), after);
-    }
-
-    /// <summary>Whether the ring has all changes of a range after the given version.</summary>
-    public bool ReachesBack(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long version)
-    {
-        foreach (Reach reach in _reaches)
-            if (Overlaps(reach, start, end) && version < reach.Version) return false;
-        return true;
+        lock (_lock)
+        {
+            Replace([.. _changes.Skip(_first).Where(kept => keepsOld || !range.Contains(kept.Change.Key.Span))
+                .Concat(changes.Select(change => new Kept(change, _budget.NextNumber())))
+                .OrderBy(kept => kept.Change.Version).ThenBy(kept => kept.Change.Key, KeyOrder.Instance)]);
+            NoteUnknown(range.Start.ToArray(), range.End.ToArray(), after);
+        }
+        _budget.Trim();
     }
 
     /// <summary>
-    /// Returns the changes in the given ranges after a version, oldest first. Once the list reaches
-    /// <paramref name="mostBytes"/>, it is cut off at the next version boundary.
+    /// Returns the changes in the given ranges after a version, oldest first; null if the ring does not have them all.
+    /// Once the list reaches <paramref name="mostBytes"/>, it is cut off at the next version boundary.
     /// </summary>
     /// <param name="last">The version of the last change returned; null if no more changes follow.</param>
-    public List<RowChange> Find(WatchedRanges ranges, long after, long mostBytes, out long? last)
+    public IReadOnlyList<RowChange>? Find(WatchedRanges ranges, long after, long mostBytes, out long? last)
     {
-        var found = new List<RowChange>();
+        List<RowChange>? found = null;
         last = null;
-        for (int i = FirstAfter(after); i < _changes.Count; i++)
+        lock (_lock)
         {
-            RowChange change = _changes[i];
-            if (!ranges.Contains(change.Key.Span)) continue;
-            if (mostBytes <= 0 && found[^1].Version != change.Version)
+            if (after < ReachOf(ranges.Bounds)) return null;
+            for (int i = FirstAfter(after); i < _changes.Count; i++)
             {
-                last = (long)found[^1].Version;
-                break;
+                RowChange change = _changes[i].Change;
+                if (!ranges.Contains(change.Key.Span)) continue;
+                if (mostBytes <= 0 && found![^1].Version != change.Version)
+                {
+                    last = (long)found[^1].Version;
+                    break;
+                }
+                mostBytes -= SizeOf(change);
+                (found ??= []).Add(change);
             }
-            mostBytes -= SizeOf(change);
-            found.Add(change);
         }
-        return found;
+        return found ?? (IReadOnlyList<RowChange>)[];
     }
 
-    /// <summary>Whether <see cref="Find"/> would find something.</summary>
-    public bool HasAny(WatchedRanges ranges, long after)
+    /// <returns>The bytes that were freed; 0 if the ring is empty.</returns>
+    public long ForgetOldest()
     {
-        for (int i = FirstAfter(after); i < _changes.Count; i++)
-            if (ranges.Contains(_changes[i].Key.Span)) return true;
-        return false;
+        lock (_lock)
+        {
+            if (_first == _changes.Count) return 0;
+            RowChange oldest = _changes[_first].Change;
+            // This frees the key and value at once. The list is shortened later.
+            _changes[_first++] = default;
+            if (2 * _first > _changes.Count)
+            {
+                _changes.RemoveRange(0, _first);
+                _first = 0;
+                if (_changes.Capacity > 4 * _changes.Count) _changes.TrimExcess();
+            }
+            for (int i = 0; i < _reaches.Count; i++)
+            {
+                Reach reach = _reaches[i];
+                if (new KeyRange(reach.Start, reach.End).Contains(oldest.Key.Span))
+                    _reaches[i] = reach with { Version = Math.Max(reach.Version, (long)oldest.Version) };
+            }
+            Count(-SizeOf(oldest));
+            return SizeOf(oldest);
+        }
+    }
+
+    /// <summary>Forgets all changes. A copy that is made later knows that it lacks them.</summary>
+    public void Dispose()
+    {
+        while (OldestNumber is not null) ForgetOldest();
+        _budget.Remove(this);
+    }
+
+    /// <summary>The version after which the ring has all changes of a range.</summary>
+    private long ReachOf(KeyRange range)
+    {
+        long version = 0;
+        foreach (Reach reach in _reaches)
+            if (Overlaps(reach, range.Start.Span, range.End.Span)) version = Math.Max(version, reach.Version);
+        return version;
+    }
+
+    private void Replace(Kept[] changes)
+    {
+        _changes.Clear();
+        _changes.AddRange(changes);
+        _first = 0;
+        Count(changes.Sum(kept => SizeOf(kept.Change)) - _bytes);
+    }
+
+    private void Count(long bytes)
+    {
+        _bytes += bytes;
+        _budget.Count(bytes);
     }
 
     /// <summary>Joins the neighbouring ranges that reach back furthest, so that few watchers must start again.</summary>
@@ -151,7 +236,7 @@ internal sealed class ChangeRing
         while (low < high)
         {
             int middle = (low + high) / 2;
-            if ((long)_changes[middle].Version > version) high = middle;
+            if ((long)_changes[middle].Change.Version > version) high = middle;
             else low = middle + 1;
         }
         return low;
@@ -172,31 +257,20 @@ internal sealed class ChangeRing
         }
         foreach (RowChange change in _command)
         {
-            _changes.Add(change);
-            _bytes += SizeOf(change);
+            RowChange own = change with { Key = Own(change.Key) };
+            if (change.Value is { } value) own = own with { Value = Own(value) };
+            _changes.Add(new Kept(own, _budget.NextNumber()));
+            Count(SizeOf(change));
         }
         _command.Clear();
+        if (_command.Capacity > MaxCommandCapacity) _command.Capacity = 0;
     }
 
-    private void ForgetOldest()
-    {
-        RowChange oldest = _changes[_first];
-        // This frees the key and value at once. The list is shortened later.
-        _changes[_first++] = default;
-        if (2 * _first > _changes.Count)
-        {
-            _changes.RemoveRange(0, _first);
-            _first = 0;
-        }
-        _bytes -= SizeOf(oldest);
-        for (int i = 0; i < _reaches.Count; i++)
-        {
-            Reach reach = _reaches[i];
-            bool holds = Compare(reach.Start, oldest.Key.Span) <= 0
-                && (reach.End.Length == 0 || Compare(oldest.Key.Span, reach.End) < 0);
-            if (holds) _reaches[i] = reach with { Version = Math.Max(reach.Version, (long)oldest.Version) };
-        }
-    }
+    /// <summary>A slice would keep its whole log entry in memory, which can be thousands of times as large.</summary>
+    private static ReadOnlyMemory<byte> Own(ReadOnlyMemory<byte> bytes) =>
+        MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> part) && part.Array!.Length == part.Count
+            ? bytes
+            : bytes.ToArray();
 
     private static bool Overlaps(Reach reach, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
         (end.IsEmpty || Compare(reach.Start, end) < 0) && (reach.End.Length == 0 || Compare(start, reach.End) < 0);
@@ -213,6 +287,8 @@ internal sealed class ChangeRing
     /// Invariant: the ring holds every change in this range that is newer than this version.
     /// </param>
     private readonly record struct Reach(byte[] Start, byte[] End, long Version);
+
+    private readonly record struct Kept(RowChange Change, long Number);
 
     private sealed class KeyOrder : IComparer<ReadOnlyMemory<byte>>
     {

@@ -97,6 +97,10 @@ internal sealed class GroupStateSnapshot : IDisposable
         return crc;
     }
 
-    /// <summary>Releases the rows. The properties stay valid.</summary>
-    public void Dispose() => Rows.Dispose();
+    /// <summary>Releases the rows, and the changes for watches. The other properties stay valid.</summary>
+    public void Dispose()
+    {
+        Rows.Dispose();
+        Changes?.Dispose();
+    }
 }

@@ -25,6 +25,9 @@ internal sealed class ChangedKeys(Replica replica, bool needsOldest)
 
     public bool IsOn => _periods.Count > 0;
 
+    /// <summary>Any thread may read this.</summary>
+    public long MemoryBytes => Volatile.Read(ref _notedBytes);
+
     /// <summary>Ends the present period and begins another.</summary>
     /// <param name="image">The image that is pinned now; null for a split.</param>
     /// <returns>The periods up to now.</returns>

@@ -17,8 +17,8 @@ internal sealed class ChangeKeeper
     private const long MostReplyBytes = 1 << 20;
 
     /// <summary>
-    /// How many bytes of changes are kept after a watch entry was seen. Without a watch entry, the smaller limit below
-    /// applies.
+    /// How many bytes of changes a group keeps after a watch entry was seen, if its node's <see cref="ChangeBudget"/>
+    /// has room. Without a watch entry, the smaller limit below applies.
     /// </summary>
     private const long MostBytes = 16 << 20;
     private const long MostUnaskedBytes = 1 << 20;
@@ -35,8 +35,6 @@ internal sealed class ChangeKeeper
     private readonly RowChanges _entry = new();
     private readonly List<Waiting> _waiting = [];
 
-    // Null while no changes are kept.
-    private ChangeRing? _ring;
     private int _sinceWatchEntry;
     private bool _isWatched;
     private TimeSpan? _proposedAt;
@@ -55,20 +53,34 @@ internal sealed class ChangeKeeper
     }
 
     /// <summary>Collects the changes of the next entry; null while none are kept.</summary>
-    public RowChanges? Entry => _ring is null && !_replica.Maintenance.TracksChanges ? null : _entry;
+    public RowChanges? Entry => Ring is null && !_replica.Maintenance.TracksChanges ? null : _entry;
 
     /// <summary>When the oldest waiting request must be answered; null if none waits.</summary>
     public TimeSpan? NextAt => _waiting.Count == 0 ? null : _waiting[0].Since + LongPoll.MaxWait;
 
+    /// <summary>Null while no changes are kept. A ring that is replaced returns its memory to the node.</summary>
+    private ChangeRing? Ring
+    {
+        get;
+        set
+        {
+            field?.Dispose();
+            field = value;
+        }
+    }
+
     /// <summary>A copy of the changes, for a group that is split off.</summary>
-    public ChangeRing? CopyRing() => _replica.Faults.Has(FaultPoint.ChangesLostInSplit) ? new ChangeRing(0) : _ring?.Copy();
+    public ChangeRing? CopyRing(GroupDescriptor group) => _replica.Faults.Has(FaultPoint.ChangesLostInSplit)
+        ? NewRing(0)
+        : Ring?.Copy(new KeyRange(group.Start, group.End));
 
     /// <summary>The content of a <see cref="NoteKind.MergedChanges"/> note; null if no changes are kept.</summary>
     public byte[]? EncodeForMerge()
     {
         GroupDescriptor group = _replica.State.Descriptor;
-        if (_ring is null || _replica.State.Level.Number < FeatureLevel.Release060) return null;
-        (long after, List<RowChange> changes) = _ring.FindNewest(new KeyRange(group.Start, group.End), MergeContent.MaxChunkBytes);
+        if (Ring is null || _replica.State.Level.Number < FeatureLevel.Release060) return null;
+        (long after, IReadOnlyList<RowChange> changes) =
+            Ring.FindNewest(new KeyRange(group.Start, group.End), MergeContent.MaxChunkBytes);
         return new WatchReply(after, [.. changes.Select(ToWatched)]).Encode();
     }
 
@@ -78,7 +90,7 @@ internal sealed class ChangeKeeper
     /// <param name="known">The changes that led to the new state; null if they are unknown.</param>
     public void Restart(ChangeRing? known)
     {
-        _ring = known?.Copy() ?? new ChangeRing(_replica.State.LastVersion);
+        Ring = known?.Copy(KeyRange.All) ?? NewRing(_replica.State.LastVersion);
         _sinceWatchEntry = 0;
         _isWatched = false;
     }
@@ -88,25 +100,24 @@ internal sealed class ChangeKeeper
         _replica.Maintenance.NoteApplied(_entry, effects);
         // Do not keep restored rows unless the group has had a watcher. Keeping them is costly, and they would overflow
         // the ring long before the first watcher arrives.
-        if (_entry.AreRestored && _ring is { WasWatched: false }) _ring = null;
-        if (_ring is not null && _entry.All.Count > 0)
+        if (_entry.AreRestored && Ring is { WasWatched: false }) Ring = null;
+        if (Ring is not null && _entry.All.Count > 0)
         {
-            _ring.Add(_entry.All, _isWatched ? MostBytes : MostUnaskedBytes);
+            Ring.Add(_entry.All, _isWatched ? MostBytes : MostUnaskedBytes);
             _sinceWatchEntry += _entry.All.Count;
-            if (_sinceWatchEntry > MostUnasked) (_ring, _isWatched) = (null, false);
+            if (_sinceWatchEntry > MostUnasked) (Ring, _isWatched) = (null, false);
         }
-        if (_entry.Unlisted is { } deleted) _ring?.NoteUnknown(deleted.Start, deleted.End, deleted.Version);
+        if (_entry.Unlisted is { } deleted) Ring?.NoteUnknown(deleted.Start, deleted.End, deleted.Version);
         // A watcher of the cluster that was backed up may know keys that the backup lacks. Its version is below the
         // restore's base version, so forgetting the changes up to here makes it start again.
-        if (_entry.BeginsRestore && _ring is not null)
-            _ring = new ChangeRing(_replica.State.LastVersion) { WasWatched = _ring.WasWatched };
+        if (_entry.BeginsRestore && Ring is not null) Ring = NewRing(_replica.State.LastVersion, Ring.WasWatched);
         _entry.End();
         if (effects.Note is { Kind: NoteKind.MergedChanges }) _merged = effects.Note;
         if (effects.MergeStep == OperationKind.TakeOver) NoteTakeOver();
         if (effects.MergeStep is not (null or OperationKind.Absorb)) _merged = null;
         if (entry.Payload.Length != WatchEntry.Length || !entry.Payload.Span.SequenceEqual(WatchEntry)) return;
-        _ring ??= new ChangeRing(_replica.State.LastVersion);
-        _ring.WasWatched = true;
+        Ring ??= NewRing(_replica.State.LastVersion);
+        Ring.WasWatched = true;
         (_sinceWatchEntry, _isWatched, _proposedAt) = (0, true, null);
     }
 
@@ -158,10 +169,11 @@ internal sealed class ChangeKeeper
         if (_compared == (state.LastVersion, state.Descriptor)) return;
         _compared = (state.LastVersion, state.Descriptor);
         int kept = 0;
+        var replies = new SharedWatchReplies();
         for (int i = 0; i < _waiting.Count; i++)
         {
             Waiting waiting = _waiting[i];
-            if (AnswerOf(waiting.Watch) is { } reply) Answer(waiting.Request, reply);
+            if (AnswerOf(waiting.Watch) is { } reply) Answer(waiting.Request, replies.Encode(reply));
             else _waiting[kept++] = waiting with { Watch = UpToDate(waiting.Watch) };
         }
         _waiting.RemoveRange(kept, _waiting.Count - kept);
@@ -186,16 +198,21 @@ internal sealed class ChangeKeeper
     {
         foreach (Waiting waiting in _waiting) Answer(waiting.Request, new WatchReply(waiting.Watch.After, []));
         _waiting.Clear();
+        if (_replica.StopReason is not null) Ring = null;
     }
+
+    private ChangeRing NewRing(long version, bool wasWatched = false) =>
+        new(version, _replica.Host.Memory.Changes) { WasWatched = wasWatched };
 
     /// <summary>After the merge, the source group's watchers ask this group.</summary>
     private void NoteTakeOver()
     {
         if (_replica.State.TakenOver is not { } taken) return;
         WatchReply? known = HasChangesOf(_replica.State.Merges.Last) ? WatchReply.TryDecodeChanges(_merged!.Value.Content.Span) : null;
-        _ring ??= new ChangeRing(taken.OwnVersion);
-        _ring.Adopt(new KeyRange(taken.Start, taken.End), known?.UpTo ?? taken.Version, (known?.Changes ?? []).Select(change =>
-            new RowChange(ColumnFamily.Default, change.Key, change.Value, (ulong)change.Version, (ulong)change.RowVersion)),
+        Ring ??= NewRing(taken.OwnVersion);
+        Ring.Adopt(new KeyRange(taken.Start, taken.End), known?.UpTo ?? taken.Version,
+            (known?.Changes ?? []).Select(change => new RowChange(
+                ColumnFamily.Default, change.Key, change.Value, (ulong)change.Version, (ulong)change.RowVersion)),
             keepsOld: _replica.Faults.Has(FaultPoint.OldChangesSurviveMerge));
         _sinceWatchEntry = 0;
     }
@@ -224,11 +241,11 @@ internal sealed class ChangeKeeper
         if (!state.Descriptor.ContainsRange(bounds.Start.Span, bounds.End.Span))
             return new WatchReply(null, [], state.Descriptor);
         long after = watch.After!.Value;
-        if (_ring is null || !_ring.ReachesBack(bounds.Start.Span, bounds.End.Span, after))
+        if (Ring is null || Ring.Find(watch.Ranges, after, MostReplyBytes, out long? last) is not { } found)
             return new WatchReply(null, []);
-        if (!_ring.HasAny(watch.Ranges, after)) return null;
-        if (_replica.Faults.Has(FaultPoint.WatchRepeatsLast)) after--;
-        List<RowChange> found = _ring.Find(watch.Ranges, after, MostReplyBytes, out long? last);
+        if (found.Count == 0) return null;
+        if (_replica.Faults.Has(FaultPoint.WatchRepeatsLast))
+            found = Ring.Find(watch.Ranges, after - 1, MostReplyBytes, out last) ?? found;
         return new WatchReply(last ?? state.LastVersion, [.. found.Select(ToWatched)]);
     }
 
@@ -238,8 +255,10 @@ internal sealed class ChangeKeeper
             .Where(write => write.Family == ColumnFamily.Default && ranges.Contains(write.Key.Span))
             .Select(write => new WatchedChange(write.Key, write.Value, Version: 0, RowVersion: 0));
 
-    private void Answer(RequestInput request, WatchReply reply) => _replica.Answer(request,
-        new GroupReply(GroupReplyStatus.Answered, reply.Encode(), _replica.Host.Name));
+    private void Answer(RequestInput request, WatchReply reply) => Answer(request, reply.Encode());
+
+    private void Answer(RequestInput request, byte[] reply) =>
+        _replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, reply, _replica.Host.Name));
 
     /// <summary>
     /// Whether a watch entry is in effect, so that all replicas keep the changes. Also proposes a new watch entry
@@ -248,7 +267,7 @@ internal sealed class ChangeKeeper
     private bool IsKept()
     {
         if (_replica.State.Level.Number < FeatureLevel.Versions) return false;
-        bool isKept = _ring is not null && _isWatched;
+        bool isKept = Ring is not null && _isWatched;
         if (isKept && _sinceWatchEntry < MostUnasked / 2) return true;
         if (_proposedAt is null || _replica.Now - _proposedAt >= ProposalPatience)
         {

@@ -10,8 +10,6 @@ internal sealed class RequestServer(
     Replica replica, ReplicaInbox inbox, GroupClock clock, ChangeKeeper changes, LoadMeter meter,
     TurnCounters counters)
 {
-    private readonly AnswerBatchWriter _answers = new();
-
     public WaitingReads Reads { get; } = new(replica);
 
     public RowFetcher Fetcher { get; } = new(replica);
@@ -88,10 +86,10 @@ internal sealed class RequestServer(
             return;
         }
         if (Fetcher.TryHold(request)) return;
-        _answers.Reset();
+        AnswerBatchWriter writer = AnswerBatchWriter.Rent();
         State.NotePresent(clock.Present);
-        State.Read(batch, _answers, isStale: request.Request.Kind == RequestKind.StaleRead);
-        byte[] answers = _answers.ToArray();
+        State.Read(batch, writer, isStale: request.Request.Kind == RequestKind.StaleRead);
+        byte[] answers = writer.Return();
         if (Core.Role == Role.Leader) meter.CountReads(batch, count, answers.Length);
         replica.Answer(request, new GroupReply(GroupReplyStatus.Answered, answers, replica.LeaderNode));
     }
@@ -124,17 +122,17 @@ internal sealed class RequestServer(
             replica.NoteEffects(entry, State.Apply(entry, null, changes.Entry));
             return;
         }
-        _answers.Reset();
-        replica.NoteEffects(entry, State.Apply(entry, _answers, changes.Entry));
-        Writes.Proposed.Answer(_answers.ToArray(), Writes.LockLine);
+        AnswerBatchWriter answers = AnswerBatchWriter.Rent();
+        replica.NoteEffects(entry, State.Apply(entry, answers, changes.Entry));
+        Writes.Proposed.Answer(answers.Return(), Writes.LockLine);
     }
 
     /// <summary>Answers Frozen without proposing or reading. The callers retry, here or at the merge's target.</summary>
     public GroupReply FrozenReply(int count)
     {
-        _answers.Reset();
-        for (int i = 0; i < count; i++) _answers.Add(AnswerStatus.Frozen);
-        return new GroupReply(GroupReplyStatus.Answered, _answers.ToArray(), replica.LeaderNode);
+        AnswerBatchWriter answers = AnswerBatchWriter.Rent();
+        for (int i = 0; i < count; i++) answers.Add(AnswerStatus.Frozen);
+        return new GroupReply(GroupReplyStatus.Answered, answers.Return(), replica.LeaderNode);
     }
 
     private void NoteBacklog(RequestInput notice)

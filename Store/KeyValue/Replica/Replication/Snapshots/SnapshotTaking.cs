@@ -209,7 +209,7 @@ internal sealed class SnapshotTaking
     private bool HasManyChanges(long? unsavedBytes)
     {
         long logBytes = _replica.Options.SnapshotLogBytes;
-        return unsavedBytes >= (2 * logBytes) + Math.Min(_replica.Host.Memory.ChangedRowBytes / 3, 6 * logBytes);
+        return unsavedBytes >= (2 * logBytes) + Math.Min(_replica.Host.Memory.ChangedRowBytes / 2, 6 * logBytes);
     }
 
     /// <summary>

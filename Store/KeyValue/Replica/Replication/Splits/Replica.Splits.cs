@@ -33,7 +33,7 @@ internal sealed partial class Replica
     {
         ReplicaLog.Split(Logger, Host.Name, Group, Id, index, State.Descriptor, splitOff.Descriptor);
         _report.Meter.Restart(Now);
-        splitOff.Changes = _changes.CopyRing();
+        splitOff.Changes = _changes.CopyRing(splitOff.Descriptor);
         splitOff.Periods = (Maintenance.Changed.Mark(image: null), Maintenance.Unshipped.Mark(image: null));
         Snapshots.SplitOff.Add(splitOff);
     }

@@ -5,6 +5,14 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, ReplicaOptions options)
 {
+    /// <summary>What a waiting request takes beside its bytes.</summary>
+    private const int RequestOverheadBytes = 512;
+
+    /// <summary>
+    /// A replica admits this much even if other groups have used up the node's share, so that locks can be renewed.
+    /// </summary>
+    private const int AssuredBytes = 8 << 10;
+
     private readonly Lock _lock = new();
 
     // Guarded by the lock. One list is filled while the turn works on the other.
@@ -82,29 +90,33 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
     }
 
     /// <summary>
-    /// Counts a caller's request as pending. Returns false, and counts nothing, if too many are pending already.
+    /// Counts a caller's request as pending. Returns false, and counts nothing, if too many are pending already, here
+    /// or in the whole node.
     /// </summary>
-    public bool TryAdmit(in GroupRequest request)
+    /// <param name="isOwn">Whether the node itself asks, so that only this replica's limits apply.</param>
+    public bool TryAdmit(in GroupRequest request, bool isOwn)
     {
-        int requests = Interlocked.Increment(ref _requests);
-        long bytes = Interlocked.Add(ref _requestBytes, request.Batch.Length);
-        if (requests <= options.MaxPendingRequests && (requests == 1 || bytes <= options.MaxPendingBytes)) return true;
+        bool isWatch = request.Kind == RequestKind.Watch;
+        bool hasRoom = isOwn || replica.Host.Memory.Requests.HasRoom(isWatch);
+        (int requests, long bytes) = Count(request, 1);
+        if (requests <= options.MaxPendingRequests && (requests == 1 || bytes <= options.MaxPendingBytes)
+            && (hasRoom || (!isWatch && bytes + (requests * RequestOverheadBytes) <= AssuredBytes)))
+            return true;
         Release(request);
         return false;
     }
 
     /// <summary>Counts a request of the replica itself, which is never refused.</summary>
-    public void Admit(in GroupRequest request)
-    {
-        Interlocked.Increment(ref _requests);
-        Interlocked.Add(ref _requestBytes, request.Batch.Length);
-    }
+    public void Admit(in GroupRequest request) => Count(request, 1);
 
     /// <summary>Stops counting a request as pending, once it has been answered.</summary>
-    public void Release(in GroupRequest request)
+    public void Release(in GroupRequest request) => Count(request, -1);
+
+    private (int Requests, long Bytes) Count(in GroupRequest request, int sign)
     {
-        Interlocked.Decrement(ref _requests);
-        Interlocked.Add(ref _requestBytes, -request.Batch.Length);
+        replica.Host.Memory.Requests.Count(
+            sign * (request.Batch.Length + RequestOverheadBytes), isWatch: request.Kind == RequestKind.Watch);
+        return (Interlocked.Add(ref _requests, sign), Interlocked.Add(ref _requestBytes, sign * request.Batch.Length));
     }
 
     private void ScheduleTurn() => SharedWork.Start(static replica => ((Replica)replica!).RunTurn(), replica,

@@ -4,6 +4,8 @@ internal sealed class FakeHeap : IHeap
 {
     public long LimitBytes { get; set; }
 
+    public long MachineBytes => LimitBytes * 4 / 3;
+
     public (long Number, long LiveBytes) LastFullCollection { get; set; }
 
     public long? LiveBytesAtNextCollection { get; set; }
