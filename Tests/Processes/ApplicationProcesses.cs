@@ -24,7 +24,10 @@ public sealed class ApplicationProcesses(string folder, TimeSpan deadline, Func<
     /// <summary>0 for a silo that takes no clients.</summary>
     public IReadOnlyList<int> GatewayPorts { get; init; } = FreePorts();
 
-    public string Seeds => string.Join(',', SeedPorts.Select(port => $"127.0.0.1:{port}"));
+    /// <summary>How many of the three silos the cluster has.</summary>
+    public int Size { get; init; } = Count;
+
+    public string Seeds => string.Join(',', SeedPorts.Take(Size).Select(port => $"127.0.0.1:{port}"));
 
     /// <summary>What the running silos have used.</summary>
     public TimeSpan ProcessorTime => TimeSpan.FromTicks(Running.Sum(silo => silo.ProcessorTime.Ticks));
@@ -35,7 +38,7 @@ public sealed class ApplicationProcesses(string folder, TimeSpan deadline, Func<
 
     /// <summary>Starts the silos that do not run, each with its old data, and waits until they are ready.</summary>
     public Task StartMissingAsync(CancellationToken cancellation = default) => Task.WhenAll(
-        Enumerable.Range(0, Count).Where(silo => _silos[silo] is null).Select(silo => StartAsync(silo, cancellation)));
+        Enumerable.Range(0, Size).Where(silo => _silos[silo] is null).Select(silo => StartAsync(silo, cancellation)));
 
     /// <summary>Sends a line, and returns the line with which the silo answers.</summary>
     /// <exception cref="IOException">The silo has ended.</exception>
