@@ -56,17 +56,31 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
     /// Whether a connection to a silo uses TLS. While the cluster is open, or may be, a second connection finds out
     /// whether that silo has the secret too. A silo that is merely slow does not cause plain traffic.
     /// </summary>
+    /// <param name="greeting">What makes this port of an open silo answer. Orleans' ports need nothing.</param>
     /// <exception cref="SocketException">The second connection cannot be made.</exception>
     /// <exception cref="OperationCanceledException">The silo has not answered in time.</exception>
-    public async ValueTask<bool> UsesTlsTowardsAsync(EndPoint silo, CancellationToken cancellationToken)
+    public async ValueTask<bool> UsesTlsTowardsAsync(
+        EndPoint silo, ReadOnlyMemory<byte> greeting, CancellationToken cancellationToken)
     {
         if (!HasCredentials || !(AllowsPlain || closing.TrustsPlainSilos)) return HasCredentials;
         TlsHandshake? failed = await ProbeAsync(silo, cancellationToken).ConfigureAwait(false);
-        // A silo with certificates also ends a handshake early when it stops, but then it accepts no second connection.
-        if (failed is { HasMetOpenSilo: true } && closing.TrustsPlainSilos
-            && await ProbeAsync(silo, cancellationToken).ConfigureAwait(false) is { HasMetOpenSilo: true })
+        if (failed is { MayBeOpen: true } && closing.TrustsPlainSilos
+            && await AnswersPlainlyAsync(silo, greeting, cancellationToken).ConfigureAwait(false))
             closing.Follow(Seeds.Closing.Open);
         return failed is null || !AllowsPlain;
+    }
+
+    /// <summary>A handshake also ends early if the silo stops, or if a proxy accepts calls for a silo that is down.
+    /// </summary>
+    private static async Task<bool> AnswersPlainlyAsync(
+        EndPoint silo, ReadOnlyMemory<byte> greeting, CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(ProbeTimeout);
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await socket.ConnectAsync(silo, limit.Token).ConfigureAwait(false);
+        await socket.SendAsync(greeting, limit.Token).ConfigureAwait(false);
+        return await socket.ReceiveAsync(new byte[1], limit.Token).ConfigureAwait(false) == 1;
     }
 
     /// <returns>The handshake if it has failed; else null.</returns>

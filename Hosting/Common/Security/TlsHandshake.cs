@@ -34,7 +34,7 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     public bool HasRefused => _refusal is not null && !_isTemporary;
 
     /// <summary>Whether the silo that was called has shown no certificate, or has said that it has no secret.</summary>
-    public bool HasMetOpenSilo { get; private set; } = true;
+    public bool MayBeOpen { get; private set; } = true;
 
     /// <summary>Why the handshake failed, if it did.</summary>
     private string Problem => _refusal ?? (_certificates is not null
@@ -126,7 +126,7 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
 
     private bool AcceptsSilo(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
-        HasMetOpenSilo = shown?.Subject == $"CN={NoSecret}";
+        MayBeOpen = shown?.Subject == $"CN={NoSecret}";
         Key = shown is X509Certificate2 silo ? _keys.FirstOrDefault(key => key.IsOf(silo)) : null;
         if (Key is not null) return true;
         if (_certificates is not null && (_keys.Count == 0 || shown?.Subject != $"CN={NotReady}"))

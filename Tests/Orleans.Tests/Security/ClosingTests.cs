@@ -89,19 +89,20 @@ public sealed class ClosingTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_upgraded_silo_allows_plain_traffic_only_beside_a_silo_without_TLS(bool otherUsesTls)
+    [InlineData("plain text", true)]
+    [InlineData("a certificate", false)]
+    [InlineData("nothing", false)]
+    public async Task An_upgraded_silo_allows_plain_traffic_only_beside_a_silo_without_TLS(string answer, bool opens)
     {
         using var upgraded = new SiloSecurity(new() { Secret = Old }, NullLogger.Instance, false, Exposure.Unknown);
         Assert.Equal((false, Exposure.Unknown), (upgraded.Tls.AllowsPlain, upgraded.Exposure));
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
         using var ended = new CancellationTokenSource();
-        Task answering = AnswerAsync(other, otherUsesTls, ended.Token);
+        Task answering = AnswerAsync(other, answer, ended.Token);
 
-        Assert.Equal(otherUsesTls, await upgraded.Tls.UsesTlsTowardsAsync(other.LocalEndpoint, default));
-        Assert.Equal(otherUsesTls ? Exposure.Unknown : Exposure.Open, upgraded.Exposure);
+        Assert.Equal(!opens, await upgraded.Tls.UsesTlsTowardsAsync(other.LocalEndpoint, default, default));
+        Assert.Equal(opens ? Exposure.Open : Exposure.Unknown, upgraded.Exposure);
         await ended.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answering);
     }
@@ -123,15 +124,16 @@ public sealed class ClosingTests : IAsyncLifetime
             () => bare.Get<SiloSecurity>().Rules.FindToken(id).Key is null);
     }
 
-    /// <summary>Answers as 0.7.0 does: with a certificate of its own, or by closing the connection.</summary>
-    private static async Task AnswerAsync(TcpListener listener, bool usesTls, CancellationToken ended)
+    /// <summary>Answers as a silo of 0.7.0 does, or as a proxy does whose silo is down.</summary>
+    private static async Task AnswerAsync(TcpListener listener, string answer, CancellationToken ended)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         SslStreamCertificateContext certificate = Seeds.SharedKey.SelfSign("silo", key);
         while (true)
         {
             using TcpClient caller = await listener.AcceptTcpClientAsync(ended);
-            if (!usesTls) continue;
+            if (answer == "plain text") await caller.GetStream().WriteAsync("a preamble"u8.ToArray(), ended);
+            if (answer != "a certificate") continue;
             await using var secured = new SslStream(caller.GetStream());
             // The caller refuses the certificate, which this end may or may not notice.
             await Record.ExceptionAsync(() =>
