@@ -81,7 +81,7 @@ internal sealed class ClosingRun(string released, string directory) : IDisposabl
         _operator = Credential.Secret(_first);
         RequireText(await AskAsync("secret"), "waits: a rollback to 0.7.0 is still possible");
         Say($"upgrade finish: {await AskAsync("upgrade finish")}");
-        string status = await UntilSecretSaysAsync("has neither the secret nor a token, which is allowed until");
+        string status = await UntilSecretSaysAsync("nor a token of 'kv token', which is allowed until");
         RequireText(status, "open: ");
         foreach (ClosingHost host in (ClosingHost[])[ClosingHost.OldKv, ClosingHost.PlainClient])
             RequireText(status, $"waits: {ClosingHosts.AddressOf(host)} on the gateway port");
