@@ -119,13 +119,14 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
 
     private void Read(LinkInvitation invitation)
     {
+        bool wasOpen = false;
         try
         {
             using Stream incoming = port.Connect(invitation.Address, invitation.Ticket, _closing.Token);
             var reader = new LinkReader(incoming);
             while (reader.Fill() && host.IsMember(silo))
             {
-                _failures = 0;
+                (_failures, wasOpen) = (0, true);
                 TakeAll(reader);
             }
         }
@@ -141,6 +142,7 @@ internal sealed class DirectLink(SiloAddress silo, ILinkPort port, ILinkHost hos
             DirectLinkLog.Failed(logger, failure, silo);
         }
         _pulse.Reset();
+        if (wasOpen && !_closing.IsCancellationRequested) host.NoteDisconnected(silo);
         // A host that has lost its power never closes the outgoing connection.
         if (!host.IsMember(silo)) Dispose();
         _asked.Abandon();

@@ -35,6 +35,9 @@ internal interface ILinkHost
 
     void Receive(ReadOnlySpan<byte> frame);
 
+    /// <summary>Reports that a connection which has carried a silo's messages has ended.</summary>
+    void NoteDisconnected(SiloAddress silo);
+
     /// <returns>Null if this silo has no running replica of the group.</returns>
     Task<GroupReply>? ExecuteAsync(GroupId group, GroupRequest request);
 }

@@ -41,6 +41,7 @@ internal sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncD
         _end = end;
         Host = host;
         _logger = logger;
+        network.Disconnected += NoteDisconnected;
     }
 
     public string SiloName { get; }
@@ -226,6 +227,14 @@ internal sealed class SiloNodes : ILifecycleParticipant<ISiloLifecycle>, IAsyncD
     internal Task<GroupReply> RecoverAsync(RecoverRequest request) =>
         Hosted.Select(node => node.Store).FirstOrDefault(store => store is { CanRecover: true })?.RecoverAsync(request)
         ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+
+    /// <summary>Tells the nodes here that the nodes of another silo have probably ended.</summary>
+    internal void NoteDisconnected(SiloAddress silo)
+    {
+        foreach (StoreNode store in _nodes.Values.Select(node => node.FormedStore).OfType<StoreNode>())
+            foreach (FormationNode other in store.Directory.Nodes)
+                if (silo.Equals(_places.Find(other.Name))) store.Liveness.NoteDisconnected(other.Name);
+    }
 
     internal void NoteServing() => _serving.TrySetResult();
 

@@ -43,6 +43,8 @@ internal sealed class LinkHost(SiloNodes nodes, NodePlaces places, SiloVersions 
         }
     }
 
+    public void NoteDisconnected(SiloAddress silo) => nodes.NoteDisconnected(silo);
+
     public Task<GroupReply>? ExecuteAsync(GroupId group, GroupRequest request) =>
         nodes.FindReplica(group)?.Replica.ExecuteAsync(request);
 }

@@ -77,6 +77,15 @@ internal sealed partial class StoreCluster
         if (_lives.TryGetValue(name, out NodeLife? life)) life.Lane.Pause();
     }
 
+    /// <summary>
+    /// Tells all other nodes that their connections from a node have closed, as the system does for a killed process.
+    /// </summary>
+    public void CloseConnections(NodeName name)
+    {
+        foreach (StoreNode other in Nodes.Values)
+            if (other.Name != name) other.Liveness.NoteDisconnected(name);
+    }
+
     /// <summary>Lets a paused node go on; does nothing if it is not paused.</summary>
     public void Resume(NodeName name)
     {

@@ -49,6 +49,12 @@ internal enum FaultPoint
     LeaseOutlivesSilence,
 
     /// <summary>
+    /// A silent follower that suspects its leader campaigns although it has only just heard it. Breaks: votes are
+    /// refused for a timeout after hearing a leader.
+    /// </summary>
+    SuspicionEndsPromise,
+
+    /// <summary>
     /// A silent follower keeps waiting even if its leader has died. Breaks: a silent follower wakes when its leader may
     /// be gone.
     /// </summary>
@@ -983,6 +989,12 @@ internal enum FaultPoint
 
     /// <summary>A busy node does not say so. Breaks: the pauses of a busy node cause no election.</summary>
     BusyLeaderDeposed,
+
+    /// <summary>
+    /// Followers wait for a busy leader whose connection has closed. Breaks: a killed leader is replaced as soon as
+    /// ever.
+    /// </summary>
+    ClosedConnectionIgnored,
 
     /// <summary>A node is slow whatever its peers' lag is. Breaks: when all nodes are slow, none is named.</summary>
     SlowWithoutComparison,

@@ -28,6 +28,16 @@ internal sealed class ElectionTimer(RaftOptions options, TimeSpan start)
         _wait = (from, options.ElectionTimeout + TimeSpan.FromTicks((long)spread), IsHurried: false);
     }
 
+    /// <summary>
+    /// Sets the deadline to a random time within one election timeout. That time begins only when the refusal of votes
+    /// ends, because a candidate votes for itself.
+    /// </summary>
+    public void RestartSoon(TimeSpan now)
+    {
+        bool waits = RefusesVotes(now) && !options.Faults.Has(FaultPoint.SuspicionEndsPromise);
+        Restart((waits ? _refuseVotesUntil : now) - options.ElectionTimeout);
+    }
+
     /// <summary>Until the next restart, the deadline does not depend on <see cref="Slowness"/>.</summary>
     public void Hurry() => _wait.IsHurried = true;
 

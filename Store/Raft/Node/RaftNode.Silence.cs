@@ -64,14 +64,15 @@ internal sealed partial class RaftNode
     /// <summary>
     /// Reports that the leader's node may be down or has restarted. A silent follower wakes and campaigns within an
     /// election timeout unless it hears the leader. This wait is shorter than usual, because the node has already been
-    /// quiet for one timeout. A <see cref="Slowness"/> above 1 lengthens it, as it does for a follower that is awake.
+    /// quiet. A <see cref="Slowness"/> above 1 lengthens it, as it does for a follower that is awake. The report may be
+    /// wrong and may come at any time: the follower still keeps its promise not to vote.
     /// </summary>
     public void SuspectLeader(TimeSpan now)
     {
         Advance(now);
         if (!IsSilent || Role == Role.Leader || _faults.Has(FaultPoint.SilentFollowerNeverWakes)) return;
         _silence.End();
-        _election.Restart(_now - _options.ElectionTimeout);
+        _election.RestartSoon(_now);
     }
 
     /// <summary>

@@ -29,6 +29,21 @@ public class NodeLivenessTests
     }
 
     [Fact]
+    public void A_busy_node_is_suspected_after_half_a_timeout_if_its_connection_has_closed()
+    {
+        _liveness.Strained.Note(s_peer, isBusy: true, isSlow: false, TimeSpan.Zero);
+        _liveness.Heard(s_peer);
+        _liveness.NoteDisconnected(s_peer);
+        Run(240);
+        Assert.Equal((true, false), (_liveness.IsDisconnected(s_peer), _liveness.IsSuspected(s_peer)));
+        Run(10);
+        Assert.True(_liveness.IsSuspected(s_peer));
+        _liveness.Heard(s_peer);
+        Run(1990);
+        Assert.Equal((false, false), (_liveness.IsDisconnected(s_peer), _liveness.IsSuspected(s_peer)));
+    }
+
+    [Fact]
     public void A_late_frame_from_before_a_restart_does_not_hide_the_running_node_for_good()
     {
         const ulong Running = 2, Dead = 1;

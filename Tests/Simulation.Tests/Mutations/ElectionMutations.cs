@@ -130,6 +130,24 @@ public sealed class ElectionMutations
     });
 
     [Fact]
+    public void Detects_a_follower_that_votes_for_itself_right_after_a_suspicion() => Mutation.IsFound(
+        FaultPoint.SuspicionEndsPromise,
+        "r1 has a lease in t1; t2 has a leader", faults =>
+    {
+        // The lease rests on r2 alone, which falls silent while r1 still waits for r3.
+        Cluster cluster = LeaderWithLease(faults);
+        cluster.Cut(1, 3);
+        cluster.Run(2);
+        cluster[1].FallsSilent = cluster[2].FallsSilent = true;
+        for (int step = 0; step < 100 && !cluster[2].Node.IsSilent; step++) cluster.Run(0.01);
+        Assert.True(cluster[2].Node.IsSilent && cluster[1].Node.HasLease(cluster.Now));
+        cluster.Isolate(1);
+        cluster.Suspect(1);
+        cluster.Run(4);
+        Assert.NotEqual(R(1), cluster.Leader.Id);
+    });
+
+    [Fact]
     public void Detects_a_silent_follower_that_never_wakes() => Mutation.IsFound(FaultPoint.SilentFollowerNeverWakes,
         "nobody leads", faults =>
     {

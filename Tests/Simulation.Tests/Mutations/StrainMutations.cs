@@ -28,6 +28,34 @@ public sealed class StrainMutations
         Assert.NotEqual(leader, cluster.Leader());
     }
 
+    [Fact]
+    public void Detects_followers_that_wait_for_a_busy_leader_that_was_killed() => Mutation.IsFound(
+        FaultPoint.ClosedConnectionIgnored, "has no leader",
+        faults => KillBusyLeader(seed: 1, faults, isSilent: false));
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_killed_leader_is_replaced_as_soon_as_ever_although_all_nodes_are_busy(bool isSilent)
+    {
+        for (int seed = 2; seed < 8; seed++) KillBusyLeader(seed, faults: default, isSilent);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_closed_connection_of_a_node_that_is_still_heard_causes_no_election(bool isSilent)
+    {
+        StoreCluster cluster = Start(seed: 1, isSilent: isSilent, balances: false);
+        long before = Elections(cluster);
+        for (int turn = 0; turn < 60; turn++)
+        {
+            cluster.CloseConnections(cluster.Names[turn % cluster.Names.Count]);
+            cluster.RunFor(Seconds(0.07));
+        }
+        Assert.Equal(before, Elections(cluster));
+    }
+
     [Theory]
     [InlineData("crashes", 6)]
     [InlineData("receives nothing", 7.5)]
@@ -186,6 +214,20 @@ public sealed class StrainMutations
             foreach (NodeName node in paused) cluster.Resume(node);
         }
         Assert.True(Elections(cluster) == before, "a pause has caused an election");
+    }
+
+    /// <summary>Without the closed connection, no follower would campaign within four election timeouts.</summary>
+    private static void KillBusyLeader(int seed, FaultPoints faults, bool isSilent)
+    {
+        StoreCluster cluster = Start(seed, faults, isSilent: isSilent);
+        NodeName leader = cluster.Leader();
+        foreach (NodeName node in cluster.Names) KeepBusy(cluster, node, seconds: 0.6);
+        cluster.CrashNode(leader, CrashLoss.Nothing);
+        // A connection delivers its last frames before it closes.
+        cluster.RunFor(Seconds(0.01));
+        cluster.CloseConnections(leader);
+        cluster.RunFor(Seconds(1.85));
+        Assert.True(cluster.AllGroupsHaveLeaders(), $"with seed {seed}, a group has no leader");
     }
 
     private static void KeepBusy(StoreCluster cluster, NodeName node, double seconds)

@@ -10,6 +10,8 @@ internal sealed partial class FaultInjector
         NodeName victim = Pick(random);
         Note(fault, $"{victim} is cut off");
         CutWhile(fault, [.. BothWays([victim], _cluster.AllNames.ToArray())]);
+        // A firewall may reset the connections. The node then looks killed, although it may still hold leases.
+        if (random.Next(2) == 0) _cluster.CloseConnections(victim);
         return true;
     }
 

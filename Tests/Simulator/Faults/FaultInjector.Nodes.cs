@@ -11,6 +11,8 @@ internal sealed partial class FaultInjector
     /// <summary>How much faster or slower a clock may run, as a fraction.</summary>
     public const double MostDrift = 0.04;
 
+    private static readonly TimeSpan ClosingDelay = TimeSpan.FromMilliseconds(20);
+
     private static readonly Type[] s_promises =
     [
         typeof(RequestVote), typeof(RequestVoteReply), typeof(RequestVoteReply), typeof(AppendEntries), typeof(AppendEntriesReply),
@@ -88,6 +90,8 @@ internal sealed partial class FaultInjector
     {
         Note(fault, $"{victim} dies and loses {Describe(loss)}");
         _cluster.CrashNode(victim, loss);
+        // A host that keeps its power closes the connections of the process.
+        if (loss == CrashLoss.Nothing) In(ClosingDelay, () => _cluster.CloseConnections(victim));
         After(fault, () => StartIfDown(victim));
     }
 

@@ -18,8 +18,9 @@ internal interface INodeWatcher
 
 /// <summary>
 /// Tracks which other nodes are alive, so that idle groups need no heartbeats of their own. A node becomes suspected
-/// when no frame has arrived from it within the timeout, and stays suspected until its next frame. Replicas of idle
-/// groups are notified when a node that they watch becomes suspected, comes back or restarts. Thread-safe.
+/// when no frame has arrived from it within the timeout, and stays suspected until its next frame. A busy node gets more
+/// time, and a node whose connection has closed gets less. Replicas of idle groups are notified when a node that they
+/// watch becomes suspected, comes back or restarts. Thread-safe.
 /// </summary>
 /// <param name="timeout">
 /// How long a peer may be unheard. Time during which this node was paused does not count, because it could not receive
@@ -29,8 +30,16 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 {
     private const long Never = long.MinValue;
 
+    /// <summary>
+    /// For so many timeouts, a closed connection hastens the elections. If they have not ended by then, they need more time.
+    /// </summary>
+    private const int DisconnectedTimeouts = 8;
+
     // The most time that one tick can add. A longer gap between ticks means that this node was paused.
     private readonly TimeSpan _longestStep = timeout / 4;
+
+    // A node that has only lost its connection is heard by another way within this time, which exceeds a heartbeat interval.
+    private readonly TimeSpan _leastTimeout = timeout / 2;
     private readonly RecentDelays _delays = new(timeout / 4, most: 8);
     private readonly Lock _lock = new();
     private readonly SortedDictionary<NodeName, Peer> _peers = [];
@@ -53,9 +62,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             _ran += step < _longestStep ? step : _longestStep;
             foreach ((NodeName name, Peer peer) in _peers)
             {
-                if (peer.IsSuspected || _ran - peer.HeardAt < timeout) continue;
-                // A silent leader would not tell its followers that it has only paused.
-                if (Strained.IsBusy(name) && _ran - peer.HeardAt < StrainedNodes.TimeoutFactor * timeout) continue;
+                if (peer.IsSuspected || _ran - peer.HeardAt < TimeoutOf(name, peer)) continue;
                 peer.IsSuspected = true;
                 (told ??= []).AddRange(peer.Watchers);
             }
@@ -83,6 +90,24 @@ internal sealed class NodeLiveness(TimeSpan timeout)
 
     /// <summary>Records a node's liveness frame. Late and duplicate frames are ignored.</summary>
     public void Heard(NodeName node, ulong bootNonce, ulong sequence) => Note(node, (bootNonce, sequence));
+
+    /// <summary>
+    /// Records that a connection from a node has closed, as happens when its process ends. Its next frame undoes this.
+    /// </summary>
+    public void NoteDisconnected(NodeName node)
+    {
+        lock (_lock) Of(node).IsDisconnected = true;
+    }
+
+    /// <summary>Whether a node's connection has closed a moment ago, and no frame has come from the node since.</summary>
+    public bool IsDisconnected(NodeName node)
+    {
+        lock (_lock)
+        {
+            return _peers.GetValueOrDefault(node) is { IsDisconnected: true } peer
+                && _ran - peer.HeardAt < DisconnectedTimeouts * timeout;
+        }
+    }
 
     /// <summary>Whether a node is known to keep its rows in memory.</summary>
     public bool HasRowsInMemory(NodeName node)
@@ -166,10 +191,15 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             if (life is { } word && !peer.IsNews(word.BootNonce, word.Sequence, out isNewLife)) return;
             (peer.HeardAt, peer.HasSentFrame) = (_ran, true);
             if (peer.IsSuspected || isNewLife) told = [.. peer.Watchers];
-            peer.IsSuspected = false;
+            peer.IsSuspected = peer.IsDisconnected = false;
         }
         Tell(told);
     }
+
+    // A silent leader would not tell its followers that it has only paused.
+    private TimeSpan TimeoutOf(NodeName name, Peer peer) => peer.IsDisconnected ? _leastTimeout
+        : Strained.IsBusy(name) ? StrainedNodes.TimeoutFactor * timeout
+        : timeout;
 
     private Peer Of(NodeName node)
     {
@@ -201,6 +231,8 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         public bool HasSentFrame { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public bool IsDisconnected { get; set; }
 
         public ulong? Life => _life;
 

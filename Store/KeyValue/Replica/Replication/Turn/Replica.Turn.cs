@@ -99,7 +99,7 @@ internal sealed partial class Replica
         // The clock is read once, so that a pause which the core sees has also raised its slowness.
         TimeSpan now = Now;
         // The election queue must judge the same deadline as the core, so this comes first.
-        Core.Slowness = Math.Max(Host.Liveness.SlownessAt(now), WaitsForBusyNode() ? StrainedNodes.TimeoutFactor : 1);
+        Core.Slowness = FindSlowness(now);
         Silence.Election.Update();
         if (Silence.Election.IsWaiting) return;
         Core.KeepsOfferOpen = Silence.AwaitsAnswers;
@@ -147,6 +147,20 @@ internal sealed partial class Replica
         ReplicaLog.Leaving(Logger, Host.Name, Group, Id, why);
         Halt("it was removed from its group", failed: false);
         Host.Retire(Group, Id);
+    }
+
+    /// <summary>A node whose connection has closed has not merely paused, so it gets no extra time.</summary>
+    private double FindSlowness(TimeSpan now)
+    {
+        NodeLiveness liveness = Host.Liveness;
+        double own = liveness.SlownessAt(now);
+        double usual = Math.Max(own, WaitsForBusyNode() ? StrainedNodes.TimeoutFactor : 1);
+        if (usual == 1 || Core.Role == Role.Leader || Faults.Has(FaultPoint.ClosedConnectionIgnored)) return usual;
+        if (LeaderNode is { } leader) return liveness.IsDisconnected(leader) ? 1 : usual;
+        // The first election may have failed.
+        foreach (Member member in Core.Configuration.Members)
+            if (liveness.IsDisconnected(member.Node)) return own;
+        return usual;
     }
 
     /// <summary>A follower does not wait for another follower, so a leader that was not busy is replaced as soon as ever.</summary>
