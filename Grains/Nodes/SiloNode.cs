@@ -220,9 +220,9 @@ internal sealed class SiloNode : IAsyncDisposable
     /// <summary>Ticks the node itself. Its replicas are ticked by the timers of their grains.</summary>
     private async Task TickAsync()
     {
-        while (!_stopping.IsCancellationRequested)
+        for (TimeSpan rest = TimeSpan.Zero; !_stopping.IsCancellationRequested; rest = _store!.Rest())
         {
-            await Task.Delay(Ticks.UntilNext(), _stopping.Token).Ended();
+            await Task.Delay(Ticks.UntilEndOf(rest), _stopping.Token).Ended();
             if (!_stopping.IsCancellationRequested) _store!.Tick();
         }
     }

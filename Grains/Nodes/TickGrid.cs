@@ -1,3 +1,5 @@
+using Orleans.Raft.KeyValue;
+
 namespace Orleans.Raft.Grains;
 
 /// <summary>
@@ -18,6 +20,10 @@ internal sealed class TickGrid(TimeSpan period, Func<long> readMilliseconds)
 
     /// <summary>For timers that skip all ticks within <paramref name="pause"/>.</summary>
     public TimeSpan UntilFirstAfter(TimeSpan pause) => UntilMultipleOf(_period, (long)pause.TotalMilliseconds);
+
+    /// <summary>For a node's timer. A tick that came just before the end of a rest would find nothing due.</summary>
+    public TimeSpan UntilEndOf(TimeSpan rest) =>
+        UntilFirstAfter(rest > TimeSpan.Zero ? rest + StoreClock.TimerSlack : rest);
 
     private TimeSpan UntilMultipleOf(long step, long skipped = 0) =>
         TimeSpan.FromMilliseconds(skipped + step - ((readMilliseconds() + skipped - _start) % step));

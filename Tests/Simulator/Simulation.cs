@@ -61,6 +61,8 @@ public sealed class Simulation
             Nodes = options.Nodes,
             Groups = options.Groups,
             RandomOrder = true,
+            // Silos let their nodes rest, and the embedded store does not.
+            Rests = options.Seed % 2 == 0,
             Faults = faults,
             Limits = options.Has(Features.States) ? new StoreLimits { MaxValueBytes = StateWorld.MaxValueBytes } : new StoreLimits(),
             LogSegmentBytes = 64 << 10,

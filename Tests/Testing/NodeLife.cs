@@ -17,6 +17,9 @@ internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock cloc
 
     public NodeClock Clock => clock;
 
+    /// <summary>How often the node has been ticked.</summary>
+    public long Ticks { get; private set; }
+
     /// <summary>Null until its storage is open.</summary>
     public StoreNode? Node { get; set; }
 
@@ -24,10 +27,13 @@ internal sealed class NodeLife(NodeName name, NodeScheduler lane, NodeClock cloc
     public List<Replica> SecondInstances { get; } = [];
 
     /// <summary>Ticks node and replicas by the node's own clock.</summary>
-    public void StartTicking(StoreNode node, TimeSpan period) => _ticker = clock.CreateTimer(_ =>
+    /// <param name="rests">Whether ticks are skipped while the node rests, as on silos.</param>
+    public void StartTicking(StoreNode node, TimeSpan period, bool rests) => _ticker = clock.CreateTimer(_ =>
     {
+        Ticks++;
         node.Tick();
         foreach (Replica replica in SecondInstances) replica.Tick();
+        if (rests && node.Rest() is { Ticks: > 0 } rest) _ticker!.Change(rest, period);
     }, null, period, period);
 
     /// <param name="sparesTicks">Whether the replica gets a timer of its own, like that of a <c>RaftPeerGrain</c>.</param>

@@ -53,6 +53,9 @@ internal sealed record StoreClusterOptions
     /// <summary>Whether each replica has a timer that skips the ticks which it does not need, as on silos.</summary>
     public bool SparesTicks { get; init; }
 
+    /// <summary>Whether a node gets no ticks while it rests, as on silos.</summary>
+    public bool Rests { get; init; }
+
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     /// <summary>A deliberate bug for every node. Default none.</summary>
@@ -340,7 +343,7 @@ internal sealed partial class StoreCluster : IStoreConnection
             Nodes[name] = life.Node = node;
             _up = null;
             Network.Attach(name, frame => life.Receive(node, frame), life.Lane);
-            life.StartTicking(node, TickPeriod);
+            life.StartTicking(node, TickPeriod, _options.Rests);
             await node.Formed;
             _routes ??= new RouteTable(node.Ranges, node.Formation.Limits);
             foreach (GroupId group in node.OwnGroups) await life.OpenAsync(group, _options.SparesTicks);

@@ -14,12 +14,15 @@ internal sealed class SeedNode : IAsyncDisposable
     private const int LogBytes = 1 << 20;
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(25);
+
+    /// <summary>Timers have a coarser clock than the node, and a tick before the end of a rest would find nothing due.</summary>
+    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromSeconds(1);
 
     private readonly SeedSettings _settings;
     private readonly SeedLinks _links;
     private readonly ILogger _logger;
-    private readonly PeriodicTimer _ticks = new(TickPeriod);
+    private readonly CancellationTokenSource _stopping = new();
     private FormationRecord? _stored;
     private volatile StoreNode? _store;
     private Task _running = Task.CompletedTask;
@@ -125,8 +128,9 @@ internal sealed class SeedNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _ticks.Dispose();
+        await _stopping.CancelAsync();
         await _running;
+        _stopping.Dispose();
         if (_store is { } store) await store.DisposeAsync();
     }
 
@@ -145,7 +149,7 @@ internal sealed class SeedNode : IAsyncDisposable
     {
         try
         {
-            while (await _ticks.WaitForNextTickAsync())
+            while (await WaitForTickAsync(store.Rest()))
             {
                 store.Liveness.Strained.Note(store.Name, IsClusterBusy(), isSlow: false, store.Now);
                 store.Tick();
@@ -165,6 +169,14 @@ internal sealed class SeedNode : IAsyncDisposable
         {
             Fail(failure);
         }
+    }
+
+    /// <returns>False if the node stops.</returns>
+    private async Task<bool> WaitForTickAsync(TimeSpan rest)
+    {
+        await Task.Delay(rest > TimeSpan.Zero ? rest + TimerSlack : TickPeriod, _stopping.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !_stopping.IsCancellationRequested;
     }
 
     private StoreNodeOptions MakeOptions(IReadOnlyList<string> nodes) => new()

@@ -8,9 +8,12 @@ public class NodeLivenessTests
 {
     private static readonly NodeName s_peer = new("node-2");
     private static readonly NodeName s_other = new("node-3");
-    private readonly NodeLiveness _liveness = new(TimeSpan.FromMilliseconds(500));
+    private readonly NodeLiveness _liveness;
     private readonly Watcher _watcher = new(1);
     private int _now;
+
+    public NodeLivenessTests() =>
+        _liveness = new(TimeSpan.FromMilliseconds(500), () => TimeSpan.FromMilliseconds(_now));
 
     [Fact]
     public void A_node_is_suspected_after_a_timeout_without_frames_and_any_frame_clears_that()
@@ -31,6 +34,7 @@ public class NodeLivenessTests
     [Fact]
     public void A_busy_node_is_suspected_after_half_a_timeout_if_its_connection_has_closed()
     {
+        Run(10);
         _liveness.Strained.Note(s_peer, isBusy: true, isSlow: false, TimeSpan.Zero);
         _liveness.Heard(s_peer);
         _liveness.NoteDisconnected(s_peer);
@@ -99,6 +103,32 @@ public class NodeLivenessTests
         Assert.Equal((false, 0), (_liveness.IsSuspected(s_peer), _watcher.Told));
         Run(100);
         Assert.True(_liveness.IsSuspected(s_peer));
+    }
+
+    [Fact]
+    public void A_frame_that_comes_during_a_rest_counts_from_its_arrival()
+    {
+        Run(10);
+        _liveness.Heard(s_peer);
+        Assert.Equal(TimeSpan.FromMilliseconds(110), _liveness.RestUntil(TimeSpan.FromMilliseconds(110)));
+        _now += 70;
+        _liveness.Heard(s_peer);
+        _now += 20;
+        Run(470);
+        Assert.False(_liveness.IsSuspected(s_peer));
+        Run(10);
+        Assert.True(_liveness.IsSuspected(s_peer));
+    }
+
+    [Fact]
+    public void A_rest_ends_before_a_peer_can_be_suspected_and_only_the_time_after_it_is_a_delay()
+    {
+        _liveness.Heard(s_peer);
+        Run(100);
+        TimeSpan end = _liveness.RestUntil(TimeSpan.FromSeconds(10));
+        Assert.Equal(TimeSpan.FromMilliseconds(385), end);
+        Assert.Equal(1, _liveness.SlownessAt(end + TimeSpan.FromMilliseconds(125)));
+        Assert.Equal(2, _liveness.SlownessAt(end + TimeSpan.FromMilliseconds(250)));
     }
 
     [Fact]

@@ -32,6 +32,16 @@ public sealed class TickGridTests
     }
 
     [Theory]
+    [InlineData(0, 25)]
+    [InlineData(90, 100)]
+    [InlineData(99, 125)]
+    public void A_node_is_not_ticked_just_before_its_rest_ends(int rest, int wait)
+    {
+        var grid = new TickGrid(TimeSpan.FromMilliseconds(25), () => 0);
+        Assert.Equal(TimeSpan.FromMilliseconds(wait), grid.UntilEndOf(TimeSpan.FromMilliseconds(rest)));
+    }
+
+    [Theory]
     [InlineData(30, 100, 90)]
     [InlineData(30, 10, 30)]
     [InlineData(0.1, 5, 5)]

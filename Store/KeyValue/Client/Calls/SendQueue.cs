@@ -34,13 +34,14 @@ internal sealed class SendQueue : IAsyncDisposable
 
     // In ticks of the client's clock.
     private long _movedAt, _tellAt;
-    private volatile bool _isAnyLaneHeldUp, _isClosed;
+    private volatile bool _isAnyLaneHeldUp, _isClosed, _isSweeping;
 
     public SendQueue(KvClient client)
     {
         _client = client;
         Rounds = new Rounds(client.Connection, client.Time, client.Scheduler, MayWaitForOthers);
-        _sweeper = client.Time.CreateTimer(static queue => ((SendQueue)queue!).Sweep(), this, SweepPeriod, SweepPeriod);
+        _sweeper = client.Time.CreateTimer(
+            static queue => ((SendQueue)queue!).Sweep(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public Rounds Rounds { get; }
@@ -64,6 +65,7 @@ internal sealed class SendQueue : IAsyncDisposable
     public bool TryAdmit(GroupId group, RequestKind kind, byte[] call, KvClientOptions options, bool usesReserve)
     {
         (long calls, long bytes) = Fill(kind, call.Length, options, 1);
+        if (!_isSweeping) StartSweeping();
         long fill = Math.Max(calls, bytes);
         if (fill <= Full || PendingOperation.EndsTransaction(kind, call)
             || options.Faults.Has(FaultPoint.QueueHasNoBound))
@@ -185,10 +187,34 @@ internal sealed class SendQueue : IAsyncDisposable
         lock (_lock) return [.. _lanes.Values];
     }
 
+    private void StartSweeping()
+    {
+        lock (_lock)
+        {
+            if (_isSweeping) return;
+            _isSweeping = true;
+            // The sweeps keep their rhythm, so a call's timeout ends as promptly as it would without the pause.
+            _sweeper.Change(SweepPeriod - new TimeSpan(_client.Now.Ticks % SweepPeriod.Ticks), SweepPeriod);
+        }
+    }
+
+    /// <summary>An idle client wakes no thread.</summary>
+    private bool TryStopSweeping()
+    {
+        lock (_lock)
+        {
+            _isSweeping = false;
+            // Either a new call sees the cleared flag, or this sees the call.
+            Interlocked.MemoryBarrier();
+            _isSweeping = Count > 0;
+            if (!_isSweeping) _sweeper.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            return !_isSweeping;
+        }
+    }
+
     private void Sweep()
     {
-        // An idle client can have many lanes, all empty, so skip them.
-        GroupLane[] lanes = Count == 0 ? [] : AllLanes();
+        GroupLane[] lanes = Count == 0 && TryStopSweeping() ? [] : AllLanes();
         TimeSpan now = _client.Now;
         foreach (GroupLane lane in lanes) lane.Sweep(now);
         _isAnyLaneHeldUp = Array.Exists(lanes, static lane => lane.IsHeldUp);

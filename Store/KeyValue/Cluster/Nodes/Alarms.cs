@@ -9,6 +9,15 @@ internal sealed class Alarms
     /// <summary>Invariant: no alarm is set for a time earlier than this.</summary>
     private TimeSpan _earliest = TimeSpan.MaxValue;
 
+    /// <summary>No alarm is due before this time.</summary>
+    public TimeSpan Earliest
+    {
+        get
+        {
+            lock (_lock) return _earliest;
+        }
+    }
+
     /// <param name="time">The alarm time on the node's clock, or null to cancel the alarm.</param>
     public void Set(Replica replica, TimeSpan? time)
     {

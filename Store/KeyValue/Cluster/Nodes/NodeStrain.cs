@@ -58,7 +58,7 @@ internal sealed class NodeStrain(StoreNode node, IControlNode control, ILogger l
         bool waitsForCheckpoints = node.Space.Memory.AreWritesAhead;
         if (Interlocked.Exchange(ref _longWaits, longWaits) != longWaits || waitsForCheckpoints) NoteBacklog(LongWait);
         TimeSpan flushing = waitsForCheckpoints ? LongWait : node.Storage.StalledFor;
-        _overload.Tick(now, flushing, node.HasRealCores && ProcessCores.AreAllInUse());
+        _overload.Tick(now, node.Liveness.LastTickDelay, flushing, node.HasRealCores && ProcessCores.AreAllInUse());
         Probes.Tick(node.Directory, now, isOverloaded: Overload is not null);
         TellIfDue(now);
     }

@@ -26,6 +26,22 @@ internal sealed partial class OwnReplicas
     /// <summary>Read without the lock, because a slightly old count is good enough.</summary>
     public int AwakeLeaders => _awakeLeaders.Count;
 
+    /// <summary>Until when no replica needs a tick, unless a message or a request wakes one.</summary>
+    public TimeSpan AsleepUntil
+    {
+        get
+        {
+            if (_wasTroubled || Elections.IsCrowded) return TimeSpan.Zero;
+            Replica[] open;
+            lock (nodeLock)
+            {
+                if (_open.Count != _own.Count) return TimeSpan.Zero;
+                open = _open.All;
+            }
+            return Array.TrueForAll(open, static replica => replica.IsAsleep) ? _alarms.Earliest : TimeSpan.Zero;
+        }
+    }
+
     public void NoteAwakeLeader(Replica replica, bool isAwakeLeader)
     {
         lock (nodeLock)

@@ -11,6 +11,9 @@ namespace Orleans.Raft.KeyValue;
 /// </remarks>
 internal sealed partial class StoreClock : TimeProvider
 {
+    /// <summary>Timers have a coarser clock than this one, so they can seem to be early by this much.</summary>
+    public static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(5);
+
     // The ids of CLOCK_BOOTTIME on Linux and CLOCK_MONOTONIC_RAW on macOS. TimeProvider.System reads CLOCK_MONOTONIC
     // and CLOCK_UPTIME_RAW instead.
     private const int LinuxClock = 7;

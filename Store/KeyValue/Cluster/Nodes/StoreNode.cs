@@ -39,7 +39,7 @@ internal sealed partial class StoreNode : IAsyncDisposable
         _replicas = new OwnReplicas(this, options, _cluster, _lock);
         _ownership = new OwnershipCheck(storage, options, StopReplicas);
         _intake = new FrameIntake(this, options.Logger);
-        Liveness = new NodeLiveness(options.Replica.ElectionTimeout);
+        Liveness = new NodeLiveness(options.Replica.ElectionTimeout, () => Now);
         Space = new SpaceGuard(this, options);
         Recovery = new RecoveryConductor(this, new RecoveryAgent(this, _cluster, _replicas), options);
     }
@@ -190,7 +190,7 @@ internal sealed partial class StoreNode : IAsyncDisposable
 
     /// <summary>
     /// Ticks the node and its awake replicas, except those that the host ticks itself. The host calls this at least a
-    /// few times per heartbeat interval.
+    /// few times per heartbeat interval, unless the node rests.
     /// </summary>
     public void Tick()
     {
@@ -214,6 +214,19 @@ internal sealed partial class StoreNode : IAsyncDisposable
         if (!hasFailed) Space.Tick(now);
         if (!hasFailed) States.Tick(now);
         _replicas.Tick(now, isTroubled);
+    }
+
+    /// <summary>
+    /// Lets a node whose groups are all silent rest until its next liveness frames are due. Call it after a tick.
+    /// </summary>
+    /// <returns>For how long the host may skip the node's ticks; zero if it may skip none.</returns>
+    public TimeSpan Rest()
+    {
+        if (_cluster.LivenessSender is not { } sender || Refusal is not null || WhyShortOfSpace is not null)
+            return TimeSpan.Zero;
+        (TimeSpan asleepUntil, TimeSpan framesAt) = (_replicas.AsleepUntil, sender.NextAt);
+        TimeSpan rest = Liveness.RestUntil(asleepUntil < framesAt ? asleepUntil : framesAt) - Now;
+        return rest > TimeSpan.Zero ? rest : TimeSpan.Zero;
     }
 
     /// <summary>

@@ -55,17 +55,18 @@ internal sealed class OverloadWatch
         lock (_lock) _waits |= 1;
     }
 
+    /// <param name="delay">How long the node has waited for this tick.</param>
     /// <param name="flushing">How long the present flush has taken.</param>
     /// <param name="hasNoIdleCore">Whether this process uses all cores that it may.</param>
-    public void Tick(TimeSpan now, TimeSpan flushing, bool hasNoIdleCore)
+    public void Tick(TimeSpan now, TimeSpan delay, TimeSpan flushing, bool hasNoIdleCore)
     {
         lock (_lock)
         {
             TimeSpan step = now - _tickedAt;
             _tickedAt = now;
             _waited.All += step;
-            if (step >= LongWait || hasNoIdleCore) _waited.Processor += step;
-            if (step < LongWait && flushing >= LongWait) _waited.Disk += step;
+            if (delay >= LongWait || hasNoIdleCore) _waited.Processor += step;
+            if (delay < LongWait && flushing >= LongWait) _waited.Disk += step;
             if (now - _secondBegan < Second) return;
             (_secondBegan, _waits) = (now, (_waits << 1) & ((1 << Seconds) - 1));
             _waited = (0.75 * _waited.Processor, 0.75 * _waited.Disk, 0.75 * _waited.All);

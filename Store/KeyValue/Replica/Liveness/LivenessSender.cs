@@ -16,6 +16,15 @@ internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INet
     private TimeSpan _next;
     private ulong _sequence = OldSequences.First(isOnDisk);
 
+    /// <summary>When the next frames are due.</summary>
+    public TimeSpan NextAt
+    {
+        get
+        {
+            lock (_lock) return _next;
+        }
+    }
+
     public void Update(NodeDirectory nodes) => _peers = [.. nodes.Nodes.Where(node => node.Name != self.Name)];
 
     public void Tick(TimeSpan now) => Send(now, leastDelay: TimeSpan.Zero);

@@ -18,27 +18,28 @@ internal interface INodeWatcher
 
 /// <summary>
 /// Tracks which other nodes are alive, so that idle groups need no heartbeats of their own. A node becomes suspected
-/// when no frame has arrived from it within the timeout, and stays suspected until its next frame. A busy node gets more
-/// time, and a node whose connection has closed gets less. Replicas of idle groups are notified when a node that they
-/// watch becomes suspected, comes back or restarts. Thread-safe.
+/// when no frame has arrived from it within the timeout, and stays suspected until its next frame. A busy node gets
+/// more time, and a node whose connection has closed gets less. Replicas of idle groups are notified when a node that
+/// they watch becomes suspected, comes back or restarts. Thread-safe.
 /// </summary>
 /// <param name="timeout">
 /// How long a peer may be unheard. Time during which this node was paused does not count, because it could not receive
 /// frames.
 /// </param>
-internal sealed class NodeLiveness(TimeSpan timeout)
+/// <param name="clock">Reads the time that the ticks carry.</param>
+internal sealed class NodeLiveness(TimeSpan timeout, Func<TimeSpan> clock)
 {
     private const long Never = long.MinValue;
 
     /// <summary>
-    /// For so many timeouts, a closed connection hastens the elections. If they have not ended by then, they need more time.
+    /// A closed connection hastens the elections for this many timeouts. Those that still run then need more time.
     /// </summary>
     private const int DisconnectedTimeouts = 8;
 
-    // The most time that one tick can add. A longer gap between ticks means that this node was paused.
+    // The most time that one tick can add beyond a rest. A longer gap between ticks means that this node was paused.
     private readonly TimeSpan _longestStep = timeout / 4;
 
-    // A node that has only lost its connection is heard by another way within this time, which exceeds a heartbeat interval.
+    // This exceeds a heartbeat interval, so a node that has only lost one connection is heard on another in time.
     private readonly TimeSpan _leastTimeout = timeout / 2;
     private readonly RecentDelays _delays = new(timeout / 4, most: 8);
     private readonly Lock _lock = new();
@@ -47,7 +48,14 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     private long _lastTick = Never;
     private TimeSpan _ran;
 
+    // The length of the present rest in TimeSpan.Ticks, or 0.
+    private long _rest;
+    private bool _hasWokenWatchers;
+
     public StrainedNodes Strained { get; } = new(timeout);
+
+    /// <summary>The time before the last tick in which the node did not rest.</summary>
+    public TimeSpan LastTickDelay { get; private set; }
 
     /// <summary>Advances the clock, and marks peers that have timed out as suspected.</summary>
     public void Tick(TimeSpan now)
@@ -56,18 +64,41 @@ internal sealed class NodeLiveness(TimeSpan timeout)
         List<INodeWatcher>? told = null;
         lock (_lock)
         {
-            TimeSpan step = SinceLastTick(now);
-            _delays.Note(step, now);
+            LastTickDelay = DelayAt(now);
+            _delays.Note(LastTickDelay, now);
+            _ran += RestedAt(now) + (LastTickDelay < _longestStep ? LastTickDelay : _longestStep);
             Volatile.Write(ref _lastTick, now.Ticks);
-            _ran += step < _longestStep ? step : _longestStep;
+            Volatile.Write(ref _rest, 0);
             foreach ((NodeName name, Peer peer) in _peers)
             {
                 if (peer.IsSuspected || _ran - peer.HeardAt < TimeoutOf(name, peer)) continue;
                 peer.IsSuspected = true;
                 (told ??= []).AddRange(peer.Watchers);
             }
+            _hasWokenWatchers = told is not null;
         }
         Tell(told);
+    }
+
+    /// <summary>
+    /// Begins a rest, in which missing ticks are no sign of slowness. It ends before any peer can become suspected.
+    /// </summary>
+    /// <returns>The end of the rest, which is <paramref name="latest"/> or earlier, and may have passed.</returns>
+    public TimeSpan RestUntil(TimeSpan latest)
+    {
+        lock (_lock)
+        {
+            if (_lastTick == Never || _hasWokenWatchers) return TimeSpan.Zero;
+            long rest = latest.Ticks - _lastTick;
+            foreach ((NodeName name, Peer peer) in _peers)
+            {
+                // The host rounds a rest up to one of its ticks.
+                TimeSpan left = peer.HeardAt + TimeoutOf(name, peer) - _longestStep - _ran;
+                if (!peer.IsSuspected) rest = Math.Min(rest, left.Ticks);
+            }
+            Volatile.Write(ref _rest, Math.Max(0, rest));
+            return new TimeSpan(_lastTick + _rest);
+        }
     }
 
     /// <summary>The factor for this node's timeouts, from how late its own ticks have been.</summary>
@@ -78,7 +109,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     public double SlownessAt(TimeSpan now)
     {
         // After a pause, a replica may have its turn before the node's tick.
-        _delays.Note(SinceLastTick(now), now);
+        _delays.Note(DelayAt(now), now);
         return _delays.FactorAt(now);
     }
 
@@ -96,10 +127,10 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// </summary>
     public void NoteDisconnected(NodeName node)
     {
-        lock (_lock) Of(node).IsDisconnected = true;
+        lock (_lock) _peers.GetValueOrDefault(node)?.IsDisconnected = true;
     }
 
-    /// <summary>Whether a node's connection has closed a moment ago, and no frame has come from the node since.</summary>
+    /// <summary>Whether a node's connection closed a moment ago, and no frame has come from it since.</summary>
     public bool IsDisconnected(NodeName node)
     {
         lock (_lock)
@@ -118,13 +149,13 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
     public TimeSpan UnheardFor(NodeName node)
     {
-        lock (_lock) return _ran - Of(node).HeardAt;
+        lock (_lock) return RanSince(Of(node).HeardAt);
     }
 
     /// <summary>Like <see cref="UnheardFor"/>, but does not begin to watch a node that was never heard.</summary>
     public TimeSpan PeekUnheardFor(NodeName node)
     {
-        lock (_lock) return _ran - (_peers.GetValueOrDefault(node)?.HeardAt ?? TimeSpan.Zero);
+        lock (_lock) return RanSince(_peers.GetValueOrDefault(node)?.HeardAt ?? TimeSpan.Zero);
     }
 
     /// <summary>Whether a node has said that it is alive, and has not been suspected since.</summary>
@@ -189,7 +220,7 @@ internal sealed class NodeLiveness(TimeSpan timeout)
             Peer peer = Of(node);
             bool isNewLife = false;
             if (life is { } word && !peer.IsNews(word.BootNonce, word.Sequence, out isNewLife)) return;
-            (peer.HeardAt, peer.HasSentFrame) = (_ran, true);
+            (peer.HeardAt, peer.HasSentFrame) = (_rest == 0 ? _ran : _ran + RestedAt(clock()), true);
             if (peer.IsSuspected || isNewLife) told = [.. peer.Watchers];
             peer.IsSuspected = peer.IsDisconnected = false;
         }
@@ -200,6 +231,13 @@ internal sealed class NodeLiveness(TimeSpan timeout)
     private TimeSpan TimeoutOf(NodeName name, Peer peer) => peer.IsDisconnected ? _leastTimeout
         : Strained.IsBusy(name) ? StrainedNodes.TimeoutFactor * timeout
         : timeout;
+
+    private TimeSpan RestedAt(TimeSpan now) => new(Math.Min(SinceLastTick(now).Ticks, _rest));
+
+    private TimeSpan DelayAt(TimeSpan now) => new(Math.Max(0, SinceLastTick(now).Ticks - Volatile.Read(ref _rest)));
+
+    // A frame that came during a rest is ahead of the running time until the next tick.
+    private TimeSpan RanSince(TimeSpan time) => time < _ran ? _ran - time : TimeSpan.Zero;
 
     private Peer Of(NodeName node)
     {
