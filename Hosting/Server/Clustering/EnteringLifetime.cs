@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;
@@ -28,11 +29,15 @@ internal sealed class EnteringLifetime(
     {
         await inner.WaitForStartAsync(cancellationToken);
         SeedEntrance entrance = services.GetRequiredService<SeedEntrance>();
-        // Orleans spends much of its startup building its serializer. The serializer does not need the silo's address,
-        // so build it in parallel.
-        await Task.WhenAll(Task.Run(services.GetRequiredService<Serializer>, cancellationToken),
-            entrance.EnterAsync(cancellationToken));
+        await Task.WhenAll(Task.Run(BuildSerializers, cancellationToken), entrance.EnterAsync(cancellationToken));
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => inner.StopAsync(cancellationToken);
+
+    /// <summary>This is much of a start, and needs no address, so it can run while the silo waits for seeds.</summary>
+    private void BuildSerializers()
+    {
+        services.GetRequiredService<Serializer>();
+        if (services.GetOptions<OrleansRaftSiloOptions>().StoresData) ControlJson.Prepare();
+    }
 }
