@@ -14,15 +14,13 @@ internal sealed class SeedNode : IAsyncDisposable
     private const int LogBytes = 1 << 20;
 
     private static readonly TimeSpan TickPeriod = TimeSpan.FromMilliseconds(25);
-
-    /// <summary>Timers have a coarser clock than the node, and a tick before the end of a rest would find nothing due.</summary>
-    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromSeconds(1);
 
     private readonly SeedSettings _settings;
     private readonly SeedLinks _links;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
+    private readonly NodeLoop _loop = new(TaskScheduler.Default, TimeProvider.System, maxThreads: 4);
     private FormationRecord? _stored;
     private volatile StoreNode? _store;
     private Task _running = Task.CompletedTask;
@@ -35,6 +33,7 @@ internal sealed class SeedNode : IAsyncDisposable
         _logger = logger;
         Name = SeedNames.Choose(settings.Directory, settings.SiloName);
         Agreement = new FounderAgreement(settings, Name, links);
+        links.Disconnected += node => _store?.Liveness.NoteDisconnected(new NodeName(node));
     }
 
     public string Name { get; }
@@ -101,11 +100,17 @@ internal sealed class SeedNode : IAsyncDisposable
         };
     }
 
-    public void Receive(ReadOnlySpan<byte> frame) => _store?.Receive(frame);
+    public void Receive(ReadOnlySpan<byte> frame)
+    {
+        using (_loop.Enter()) _store?.Receive(frame);
+    }
 
-    public Task<GroupReply> ExecuteAsync(GroupRequest request) =>
-        _store?.Find(SeedConnection.Group)?.ExecuteAsync(request)
+    public Task<GroupReply> ExecuteAsync(GroupRequest request)
+    {
+        using NodeLoop.Visitor visitor = _loop.Enter();
+        return _store?.Find(SeedConnection.Group)?.ExecuteAsync(request)
             ?? Task.FromResult(GroupReply.Of(GroupReplyStatus.Unavailable));
+    }
 
     /// <inheritdoc cref="StoreNode.AgreeToStopAsync"/>
     public Task<string?> AgreeToStopAsync(TimeSpan limit, CancellationToken cancellationToken) =>
@@ -152,7 +157,7 @@ internal sealed class SeedNode : IAsyncDisposable
             while (await WaitForTickAsync(store.Rest()))
             {
                 store.Liveness.Strained.Note(store.Name, IsClusterBusy(), isSlow: false, store.Now);
-                store.Tick();
+                using (_loop.Enter()) store.Tick();
                 if (!store.Formed.IsCompleted) continue;
                 await store.Formed;
                 if (store.Ranges.Level < 0) store.ReportSoon();
@@ -161,7 +166,7 @@ internal sealed class SeedNode : IAsyncDisposable
                     Replica? replica = store.Find(group);
                     if (replica is { StopReason: null }) continue;
                     if (replica is { Status.Role: "failed" }) throw new IOException(replica.StopReason);
-                    await store.OpenReplicaUnlessRemovedAsync(group, TaskScheduler.Default);
+                    await store.OpenReplicaUnlessRemovedAsync(group, _loop);
                 }
             }
         }
@@ -174,7 +179,7 @@ internal sealed class SeedNode : IAsyncDisposable
     /// <returns>False if the node stops.</returns>
     private async Task<bool> WaitForTickAsync(TimeSpan rest)
     {
-        await Task.Delay(rest > TimeSpan.Zero ? rest + TimerSlack : TickPeriod, _stopping.Token)
+        await Task.Delay(rest > TimeSpan.Zero ? rest + StoreClock.TimerSlack : TickPeriod, _stopping.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !_stopping.IsCancellationRequested;
     }
@@ -210,9 +215,18 @@ internal sealed class SeedNode : IAsyncDisposable
         // The disk space guard is off, because the table is tiny and silos must be able to start and stop while a disk
         // is nearly full. Digest checks are off, because a diverged replica would stop this seed before the replica
         // could be rebuilt.
-        Replica = new() { SnapshotLogBytes = LogBytes, GuardsSpace = false, CheckInterval = TimeSpan.Zero },
+        Replica = new()
+        {
+            SnapshotLogBytes = LogBytes,
+            GuardsSpace = false,
+            CheckInterval = TimeSpan.Zero,
+            // Each silo writes its heartbeat every 2 s, so the group would never be idle for the usual second.
+            SilenceAfter = TickPeriod,
+            // The liveness frames are most of what idle seeds send.
+            HeartbeatInterval = TimeSpan.FromMilliseconds(160),
+        },
         Time = StoreClock.Instance,
-        Scheduler = TaskScheduler.Default,
+        Scheduler = _loop,
         Seed = (ulong)Random.Shared.NextInt64(),
         Logger = _logger,
     };

@@ -41,7 +41,9 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
     /// <summary>Makes the link close its connection after the next hello, without reconnecting.</summary>
     public void End() => _isEnded = true;
 
-    public async Task RunAsync(Func<SeedHello> introduce, Action<SeedHello> hear, CancellationToken stopping)
+    /// <param name="lose">Gets the seed's node when a connection to it has closed.</param>
+    public async Task RunAsync(
+        Func<SeedHello> introduce, Action<SeedHello> hear, Action<string> lose, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested && !_isEnded)
         {
@@ -54,6 +56,8 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
             }
             catch (Exception failure) when (SeedStream.IsBroken(failure))
             {
+                // A seed that only answers late may be busy.
+                if (failure is IOException && _contact is { } lost) lose(lost.Node);
                 IsRefused = failure is SeedRefusedException;
                 IsAbsent = (failure as SocketException)?.SocketErrorCode
                     is SocketError.ConnectionRefused or SocketError.HostNotFound or SocketError.NoData;
@@ -71,7 +75,7 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
     /// <summary>Throws when the connection breaks.</summary>
     private async Task ExchangeHellosAsync(SeedChannel channel, Func<SeedHello> introduce, Action<SeedHello> hear)
     {
-        while (!_isEnded)
+        for (int withoutTable = 0; !_isEnded;)
         {
             SeedHello hello = SeedHello.Decode(
                 await channel.CallAsync(SeedMessageKind.Hello, introduce().Encode(), HelloTimeout));
@@ -80,7 +84,9 @@ internal sealed class SeedLink(HostAddress address, ClusterTls? tls)
             (_failures, IsRefused) = (0, false);
             hear(hello);
             _tried.TrySetResult();
-            await Task.WhenAny(channel.Closed, Task.Delay(hello.Group is null ? QuickPeriod : Period));
+            // A new silo is not ready until its seed holds the table. A spare seed never does.
+            bool awaitsNews = hello.Group is null || (!hello.HoldsTable && withoutTable++ < QuickRetries);
+            await Task.WhenAny(channel.Closed, Task.Delay(awaitsNews ? QuickPeriod : Period));
         }
     }
 }

@@ -32,6 +32,9 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
     private volatile SeedLink[] _found = [];
     private long _lastFoundAt;
 
+    /// <summary>Raised with a seed's node when a connection to it has closed.</summary>
+    public event Action<string>? Disconnected;
+
     public string ClusterId => clusterId;
 
     public ClusterTls? Tls => tls;
@@ -203,5 +206,6 @@ internal sealed class SeedLinks(string clusterId, IEnumerable<HostAddress> seeds
         }
     }
 
-    private void Run(SeedLink link) => _runs.Add(Task.Run(() => link.RunAsync(_introduce!, Hear, _stopping.Token)));
+    private void Run(SeedLink link) => _runs.Add(Task.Run(() =>
+        link.RunAsync(_introduce!, Hear, node => Disconnected?.Invoke(node), _stopping.Token)));
 }

@@ -20,6 +20,9 @@ internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluste
 
     private readonly string _prefix = $"{Uri.EscapeDataString(ownCluster)}/";
 
+    // The version that the row had at the last heartbeat.
+    private long _ownRowVersion = 1;
+
     private string VersionKey => $"{_prefix}version";
 
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
@@ -53,9 +56,10 @@ internal sealed class SeedMembershipTable(IKeyValueStore store, string ownCluste
     public async Task UpdateIAmAlive(MembershipEntry entry)
     {
         string key = RowKey(entry.SiloAddress);
-        long version = (await store.ReadAsync(key))?.Version ?? 0;
-        while (version != 0)
+        // A wrong guess costs as much as a read, because the conflict names the row's version.
+        for (long version = Volatile.Read(ref _ownRowVersion); version != 0;)
         {
+            Volatile.Write(ref _ownRowVersion, version);
             TransactionResult result = await store.Transaction().RequireVersion(key, version)
                 .Put(AliveKey(entry.SiloAddress), Format(entry.IAmAliveTime.Ticks)).CommitAsync();
             version = result.Conflict?.Version ?? 0;

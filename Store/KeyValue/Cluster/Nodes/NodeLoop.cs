@@ -69,6 +69,13 @@ internal sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int max
             if (_workers++ == 0) _workersChanged = now;
     }
 
+    /// <summary>Begins a visit, which ends when the result is disposed of.</summary>
+    internal Visitor Enter()
+    {
+        BeginVisit();
+        return new Visitor(this);
+    }
+
     /// <summary>Runs the queued tasks for up to a slice, unless another worker has only just begun.</summary>
     internal void EndVisit()
     {
@@ -165,5 +172,10 @@ internal sealed class NodeLoop(TaskScheduler threads, TimeProvider time, int max
             _workersChanged = now;
             return null;
         }
+    }
+
+    internal readonly struct Visitor(NodeLoop loop) : IDisposable
+    {
+        public void Dispose() => loop.EndVisit();
     }
 }
