@@ -96,7 +96,7 @@ public class MitStoreSnapshotTests(ITestOutputHelper output)
 
     [Fact]
     public void Unreliable_net_restarts_partitions_snapshots_many_clients() =>
-        SuiteRun.Require(Many with { IsUnreliable = true, HasRestarts = true, HasPartitions = true }, output, seed: 2);
+        SuiteRun.Require(Many with { IsUnreliable = true, HasRestarts = true, HasPartitions = true }, output);
 
     [Fact]
     public void Unreliable_net_restarts_partitions_snapshots_random_keys_many_clients_seven_servers() =>
