@@ -39,13 +39,25 @@ public sealed class EmbeddedShellTests(SharedEmbeddedCluster shared)
     }
 
     [Fact]
-    public async Task An_import_of_decimal_numbers_with_leading_zeros_raises_no_version()
+    public async Task An_imported_queue_whose_numbers_have_no_letter_gets_new_rows_at_its_end_too()
     {
-        const string Key = "order/0000009000000000";
-        File.WriteAllText(PathOf("rows.tsv"), $"{Key}\tpaid\n");
+        File.WriteAllText(PathOf("rows.tsv"), "short/0000000090000000\told\n");
         Assert.StartsWith("imported 1 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
 
-        Assert.InRange((await Host.Store.ReadAsync(Key))!.Version, 1, 0x9000000000 - 1);
+        var queue = new StoreQueue(Host.Store, "short/");
+        await queue.EnqueueAsync("new");
+        Assert.Equal(["old", "new"], await queue.ReadAsync().Select(item => item.Text).ToArrayAsync());
+    }
+
+    [Fact]
+    public async Task A_reader_whose_position_is_from_another_store_is_refused()
+    {
+        var queue = new StoreQueue(Host.Store, "followed/");
+        long first = await queue.EnqueueAsync("first"), second = await queue.EnqueueAsync("second");
+        Assert.Equal("second", (await queue.FollowAsync(after: first).FirstAsync()).Text);
+
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
+            () => queue.FollowAsync(after: second + (1L << 40)).FirstAsync().AsTask());
     }
 
     protected override Task<ShellHost> StartHostAsync() => shared.TakeAsync();

@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed record RangeChanges(List<WatchedChange> Changes, WatchToken Token);
 
 /// <content>Lets a reader of a range find out what has changed while it read.</content>
-public sealed partial class KvClient
+public sealed partial class KvClient : ILastVersions
 {
     /// <summary>Reads all rows of a range as they are at one moment; null if that takes more than one page.</summary>
     internal async Task<KeyValueEntry[]?> TryReadAtOnceAsync(KeyRange range, int limit, CancellationToken token)
@@ -66,7 +66,10 @@ public sealed partial class KvClient
         }
     }
 
-    /// <summary>The version of the last write in the group that owns a key.</summary>
+    Task<long> ILastVersions.ReadLastVersionAsync(byte[] key, CancellationToken token) =>
+        ReadLastVersionAsync(key, token);
+
+    /// <inheritdoc cref="ILastVersions.ReadLastVersionAsync"/>
     internal async Task<long> ReadLastVersionAsync(byte[] key, CancellationToken token)
     {
         var range = KeyRange.Of(key);

@@ -63,9 +63,15 @@ public sealed class StoreQueue(IKeyValueStore store, string prefix)
     }
 
     /// <summary>Reads the rows in order, and then waits for new ones until it is cancelled.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The store has not reached <paramref name="after"/> yet, so that
+    /// number is from another store.</exception>
     public async IAsyncEnumerable<QueueItem> FollowAsync(
         long after = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        if (after > 0 && store is ILastVersions versions
+            && await versions.ReadLastVersionAsync(QueueKeys.Last(_prefix), cancellationToken) < after)
+            throw new ArgumentOutOfRangeException(nameof(after), $"The queue '{prefix}' has never had a row {after}, "
+                + "so this reader would skip new rows. If its position is from another store, reset it to 0.");
         // A watch keeps the order only of each key, so it just says when to read.
         await foreach (Change change in store.WatchAsync(Range, null, cancellationToken))
         {

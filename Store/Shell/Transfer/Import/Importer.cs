@@ -57,7 +57,7 @@ internal sealed class Importer(
                     + "above it is skipped.");
             IAsyncEnumerable<TransferRow> again = ReadAgainAsync(source, found, rows, cancellationToken);
             if (_hasRowsOfGrains && !OverwritesGrains) await RequireNoGrainChangesAsync(again, cancellationToken);
-            if (_hasQueue) await PrepareQueuesAsync(again, cancellationToken);
+            if (_highestSequence > 0) await PrepareQueuesAsync(again, cancellationToken);
             long written = await WriteAsync(source, found, rows, progress, cancellationToken);
             if (_states.HasOldRows) await MoveStatesAsync(again, cancellationToken);
             if (_states.HasStates && await _states.RestartRecordersAsync(cancellationToken))
@@ -91,6 +91,11 @@ internal sealed class Importer(
             await RestoredQueues.PrepareAsync(client, _highestSequence,
                 rows.Select(row => RestoredQueues.FromExport(row.Family, row.Key))
                     .Where(row => row is not null).Select(row => row!.Value), token);
+        }
+        catch (AccessDeniedException) when (!_hasQueue)
+        {
+            await log.WriteLineAsync($"Note: keys of '{path}' end in 16 digits. If they are the rows of a queue, "
+                + "import the file again as an administrator, before the queue gets a new row.");
         }
         catch (AccessDeniedException denied)
         {
