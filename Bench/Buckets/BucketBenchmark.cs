@@ -25,7 +25,7 @@ internal sealed class BucketBenchmark(StrictBucket bucket, string directory, int
             await UntilAsync(standby, BackupRecords.Standby, record => record.CaughtUp is not null);
             await CountAsync("idle", () => Task.Delay(idle, token));
             await WriteAsync(first, standby, rate: int.MaxValue);
-            await BackupRecords.Wish.WriteAsync(first.Store, new BackupWish(Guid.NewGuid()), token);
+            await BackupRecords.Wish.WriteAsync(first.Store.ForProviders(), new BackupWish(Guid.NewGuid()), token);
             await UntilAsync(first, BackupRecords.Schedule, record => record.Log!.Reach?.LastFull > age);
             await CountAsync("busy", () => WriteAsync(first, standby, rate));
 

@@ -96,7 +96,7 @@ internal sealed class HeapScenes(MemoryCluster cluster, MeasuredStore silos, Sca
     {
         await Wait.UntilAsync("the empty store has a backup", async () => await ReadAsync() is { Good: not null });
         ScheduleRecord before = (await ReadAsync())!;
-        await BackupRecords.Wish.WriteAsync(silos.Store, new BackupWish(Guid.NewGuid()), token);
+        await BackupRecords.Wish.WriteAsync(silos.Store.ForProviders(), new BackupWish(Guid.NewGuid()), token);
         await Wait.UntilAsync("the backup has begun", async () => (await silos.Administration.GetStatusAsync(token))
             .Nodes.Any(node => node.Health?.Work?.Any(work => work.What == "backup") == true));
         return async () => await ReadAsync() is var record && record!.Failure is { } failure

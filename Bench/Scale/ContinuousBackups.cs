@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Bench;
 
@@ -22,7 +23,7 @@ internal static class ContinuousBackups
         watch.Restart();
         await MeasureAsync("shipping alone", () => watch.Elapsed >= plan.Duration);
         int before = FullBackups();
-        await BackupRecords.Wish.WriteAsync(cluster.Store, new BackupWish(Guid.NewGuid()), token);
+        await BackupRecords.Wish.WriteAsync(cluster.Store.ForProviders(), new BackupWish(Guid.NewGuid()), token);
         await MeasureAsync("during a full backup", () => FullBackups() > before);
 
         int FullBackups() => Directory.EnumerateFiles(place.Path, $"*{LogFile.Extension}", SearchOption.AllDirectories)
