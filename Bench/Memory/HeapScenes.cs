@@ -96,9 +96,10 @@ internal sealed class HeapScenes(MemoryCluster cluster, MeasuredStore silos, Sca
     {
         await Wait.UntilAsync("the empty store has a backup", async () => await ReadAsync() is { Good: not null });
         ScheduleRecord before = (await ReadAsync())!;
+        long bytes = cluster.BackupBytes;
         await BackupRecords.Wish.WriteAsync(silos.Store.ForProviders(), new BackupWish(Guid.NewGuid()), token);
-        await Wait.UntilAsync("the backup has begun", async () => (await silos.Administration.GetStatusAsync(token))
-            .Nodes.Any(node => node.Health?.Work?.Any(work => work.What == "backup") == true));
+        // The status shows no progress for a backup of changes.
+        await Wait.UntilAsync("the backup has begun", () => cluster.BackupBytes > bytes + (1 << 20));
         return async () => await ReadAsync() is var record && record!.Failure is { } failure
             ? throw new BenchException(failure.Message)
             : record.Good!.Moment != before.Good!.Moment;

@@ -20,7 +20,7 @@ internal sealed class MemoryCluster : IDisposable
             ProcessStartInfo start = ChildProcess.Self(MemorySilo.StepName, "{}");
             start.Environment.TryAdd("DOTNET_GCHeapHardLimit", $"{768 << 20:X}");
             start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-            if (backsUp) start.Environment["OrleansRaft__Backup__To"] = Path.GetFullPath($"{_data.Path}/backups");
+            if (backsUp) start.Environment["OrleansRaft__Backup__To"] = BackupFolder;
             return start;
         })
         {
@@ -29,6 +29,12 @@ internal sealed class MemoryCluster : IDisposable
     }
 
     public ApplicationProcesses Silos { get; }
+
+    /// <summary>The size of all backups, including one that is being written.</summary>
+    public long BackupBytes => new DirectoryInfo(BackupFolder)
+        .EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Exists ? file.Length : 0);
+
+    private string BackupFolder => Path.GetFullPath(Path.Combine(_data.Path, "backups"));
 
     /// <summary>The most resident memory of each silo since the last call, in MiB.</summary>
     public long[] TakePeaks()
