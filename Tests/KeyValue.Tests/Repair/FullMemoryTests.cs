@@ -169,8 +169,10 @@ public sealed class FullMemoryTests
         _cluster.RunUntil(() => Status.Problem is null, Seconds(400), "the sessions have expired");
     }
 
-    [Fact]
-    public void The_requests_of_all_groups_wait_within_one_share_and_small_ones_still_pass()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public void The_requests_of_all_groups_wait_within_one_share_and_small_ones_still_pass(int watches)
     {
         const int Limit = 10 << 20, ValueBytes = 200_000;
         StoreCluster cluster = StoreCluster.Start(
@@ -178,9 +180,15 @@ public sealed class FullMemoryTests
         StoreNode node = cluster.Nodes.Values.Single();
         (Replica Leader, SessionId Session)[] groups =
             [.. node.Replicas.Select(leader => (leader, cluster.OpenSession(leader, 60_000)))];
+        Replica last = groups[^1].Leader;
+        var quiet = new WatchedRanges([KeyRange.Of((byte[])[.. last.Descriptor.Start, 2])]);
+        KvClient client = cluster.CreateClient();
+        cluster.Run(() => client.MarkAsync(KeyRange.All, default));
+        long? now = WatchReply.Decode(cluster.Execute(last, Watch(after: null)).Answers.Span).UpTo;
 
         GroupReply[] replies = cluster.Run(() =>
         {
+            for (int i = 0; i < watches; i++) Assert.False(last.ExecuteAsync(Watch(now)).IsCompleted);
             Task<GroupReply>[] large = [.. groups.Select(group => Write(group, sequence: 1, ValueBytes))];
             Assert.InRange(node.Replicas.Sum(replica => replica.WaitingBytes), Limit / 10, (Limit / 10) + ValueBytes);
             return Task.WhenAll([.. large, Write(groups[^1], sequence: 1, bytes: 100)]);
@@ -188,6 +196,8 @@ public sealed class FullMemoryTests
 
         Assert.Equal((GroupReplyStatus.Busy, GroupReplyStatus.Answered), (replies[^2].Status, replies[^1].Status));
         Assert.Equal(GroupReplyStatus.Answered, cluster.Run(() => Write(groups[^1], sequence: 2, ValueBytes)).Status);
+
+        GroupRequest Watch(long? after) => new(RequestKind.Watch, new WatchRequest(quiet, after).Encode());
 
         static Task<GroupReply> Write((Replica Leader, SessionId Session) group, ulong sequence, int bytes) =>
             group.Leader.ExecuteAsync(WriteOf(group.Session, sequence,

@@ -10,6 +10,7 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
 
     /// <summary>
     /// A replica admits this much even if other groups have used up the node's share, so that locks can be renewed.
+    /// Long polls do not take this room from other requests, because they wait even in an idle group.
     /// </summary>
     private const int AssuredBytes = 8 << 10;
 
@@ -23,6 +24,7 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
 
     private int _requests;
     private long _requestBytes;
+    private long _longPollBytes;
     private long _droppedMessages;
 
     public long DroppedMessages => Interlocked.Read(ref _droppedMessages);
@@ -99,8 +101,10 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
         bool isWatch = request.Kind == RequestKind.Watch;
         bool hasRoom = isOwn || replica.Host.Memory.Requests.HasRoom(isWatch);
         (int requests, long bytes) = Count(request, 1);
+        long usedBytes = bytes + ((long)requests * RequestOverheadBytes)
+            - (IsLongPoll(request) ? 0 : Interlocked.Read(ref _longPollBytes));
         if (requests <= options.MaxPendingRequests && (requests == 1 || bytes <= options.MaxPendingBytes)
-            && (hasRoom || (!isWatch && bytes + (requests * RequestOverheadBytes) <= AssuredBytes)))
+            && (hasRoom || (!isWatch && usedBytes <= AssuredBytes)))
             return true;
         Release(request);
         return false;
@@ -112,10 +116,14 @@ internal sealed class ReplicaInbox(Replica replica, TaskScheduler scheduler, Rep
     /// <summary>Stops counting a request as pending, once it has been answered.</summary>
     public void Release(in GroupRequest request) => Count(request, -1);
 
+    private static bool IsLongPoll(in GroupRequest request) =>
+        request.Kind is RequestKind.Watch or RequestKind.WaitForLock or RequestKind.AskForRoom;
+
     private (int Requests, long Bytes) Count(in GroupRequest request, int sign)
     {
-        replica.Host.Memory.Requests.Count(
-            sign * (request.Batch.Length + RequestOverheadBytes), isWatch: request.Kind == RequestKind.Watch);
+        int bytes = sign * (request.Batch.Length + RequestOverheadBytes);
+        replica.Host.Memory.Requests.Count(bytes, isWatch: request.Kind == RequestKind.Watch);
+        if (IsLongPoll(request)) Interlocked.Add(ref _longPollBytes, bytes);
         return (Interlocked.Add(ref _requests, sign), Interlocked.Add(ref _requestBytes, sign * request.Batch.Length));
     }
 
