@@ -91,9 +91,14 @@ internal sealed class CopyPace(TimeProvider time, Func<TimeSpan> now, Func<long>
     }
 
     /// <summary>Waits until a copy may continue, for a copy that no tick drives.</summary>
-    public async Task WaitAsync(CopyStart copy, double doneShare)
+    /// <param name="lease">The wait throws when this lease ends.</param>
+    public async Task WaitAsync(CopyStart copy, double doneShare, SpaceLease lease)
     {
-        while (!Allows(copy, doneShare)) await Task.Delay(Burst / 2, time);
+        while (!Allows(copy, doneShare))
+        {
+            lease.Require();
+            await Task.Delay(Burst / 2, time);
+        }
     }
 
     private void Advance(TimeSpan at)

@@ -102,7 +102,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
                 if (!found || access.CopyPace is not { } pace) continue;
                 pace.NoteCopied(CopiedBytes);
                 doneBytes += CopiedBytes;
-                await pace.WaitAsync(start, Math.Min(1, (double)doneBytes / totalBytes));
+                await pace.WaitAsync(start, Math.Min(1, (double)doneBytes / totalBytes), Lease);
                 // A replica that is opened again waits for this copy to end.
                 Lease.Require();
             }
