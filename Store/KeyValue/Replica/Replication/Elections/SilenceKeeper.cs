@@ -61,6 +61,16 @@ internal sealed class SilenceKeeper(Replica replica, RowExpiry expiry, ChangeKee
         if (_lastAskedAt < replica.Now + more) _lastAskedAt = replica.Now + more;
     }
 
+    /// <summary>
+    /// Called before a request wakes a silent follower, which would then wait as if it had just heard its leader. No
+    /// lease depends on that wait: the follower has answered no round since its last promise not to vote, which holds.
+    /// </summary>
+    public void SuspectDisconnectedLeader()
+    {
+        if (replica.Core.IsSilent && replica.LeaderNode is { } leader && replica.Host.Liveness.IsDisconnected(leader))
+            replica.Core.SuspectLeader(replica.Now);
+    }
+
     /// <summary>After a while without requests, makes the leader ask its followers to fall silent.</summary>
     public void OfferSilence()
     {

@@ -43,6 +43,7 @@ internal sealed class WaitingReads(Replica replica)
         ulong id = ++_lastId;
         _forIndex[id] = [.. _thisTurn];
         _thisTurn.Clear();
+        replica.Silence.SuspectDisconnectedLeader();
         replica.Core.ReadIndex(id, replica.Now);
     }
 

@@ -136,6 +136,7 @@ internal sealed class WriteQueue(Replica replica, GroupClock clock, RowFetcher f
     {
         if (replica.CanPropose) return false;
         // The caller may have tried every node without finding a leader. Wake up to detect a lost leader.
+        replica.Silence.SuspectDisconnectedLeader();
         replica.Core.Wake(replica.Now);
         replica.SendElsewhere(request);
         return true;
