@@ -33,7 +33,8 @@ internal sealed class SiloStore : IAsyncDisposable
         });
         Memory = new CallMemory(CallMemory.HeapBytes / 10, gateway);
         KvClient guarded = Client.ForApplications();
-        Calls = new KvCalls(guarded, new OpenWatches(guarded, lifetime.ApplicationStopping), Memory.Reserve);
+        Calls = new KvCalls(
+            guarded, new OpenWatches(guarded.FollowAsync, lifetime.ApplicationStopping), Memory.Reserve);
         Administration = new Raft.Client.ClusterAdministration(
             grains, _connection, StatusTimeout, nodes.Options.Client.Timeout);
     }

@@ -69,7 +69,8 @@ internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<Clien
         TimeSpan timeout = ofSilos > Store.Options.BoundedTimeout ? ofSilos : Store.Options.BoundedTimeout;
         (KvClient usual, KvClient patient) =
             (With(timeout < _responseTimeout ? timeout : _responseTimeout), With(timeout));
-        return _target = new(ofSilos, new KvCalls(usual, new OpenWatches(patient, default)) { ForLongCalls = patient });
+        return _target = new(
+            ofSilos, new KvCalls(usual, new OpenWatches(patient.FollowAsync, default)) { ForLongCalls = patient });
 
         KvClient With(TimeSpan timeout) =>
             Store.With(Store.Options.ForGrainCalls(timeout, _responseTimeout,

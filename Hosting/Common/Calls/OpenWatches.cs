@@ -7,14 +7,15 @@ namespace Orleans.Raft.Grains;
 /// Holds the watches opened through <see cref="IKvGrain.GetChanges"/>. A watch stays open between calls, so that its
 /// position in each group keeps advancing even when nothing changes in the watched range. Thread-safe.
 /// </summary>
+/// <param name="follow">Opens a watch, like <see cref="KvClient.FollowAsync"/>.</param>
 /// <param name="stopping">Ends waiting calls, which would otherwise delay the silo's stop.</param>
-internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stopping)
+internal sealed class OpenWatches(OpenWatches.Follow follow, CancellationToken stopping)
 {
     /// <summary>
-    /// How many watches may wait for their next call, and how many of those may hold changes, which can be a megabyte
-    /// each. The oldest is closed to make room, and its next call opens it again from its token.
+    /// How many watches may wait for their next call, and how many bytes of changes they may hold together. The oldest
+    /// or the largest is closed to make room, and its next call opens it again from its token.
     /// </summary>
-    internal const int MaxKept = 1024, MaxKeptWithChanges = 32;
+    internal const int MaxKept = 1024, MaxKeptBytes = 32 << 20;
 
     private const int MaxPageChanges = 1000;
     private const int MaxPageBytes = 1 << 20;
@@ -30,13 +31,16 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
     private readonly OrderedDictionary<Guid, (OpenWatch Watch, Timer Expiry)> _kept = [];
     private readonly Lock _lock = new();
 
+    internal delegate IAsyncEnumerable<Change> Follow(
+        KeyRange range, WatchToken? from, Action<IUnreadChanges> created, CancellationToken cancellationToken);
+
     public async Task<KvChangePage> GetChangesAsync(KvWatch asked)
     {
         OpenWatch? watch = Take(asked.Cursor);
         if (watch is null || !watch.IsAt(asked))
         {
             watch?.Dispose();
-            watch = new OpenWatch(store, asked, stopping);
+            watch = new OpenWatch(follow, asked, stopping);
         }
         try
         {
@@ -54,16 +58,15 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
     private Guid Keep(OpenWatch watch)
     {
         var cursor = Guid.NewGuid();
-        OpenWatch? closed;
+        List<OpenWatch> closed = [];
         lock (_lock)
         {
             _kept[cursor] = (watch, new Timer(_ => Take(cursor)?.Dispose(), null, s_keptFor, Timeout.InfiniteTimeSpan));
-            closed = _kept.Count > MaxKept ? Take(_kept.GetAt(0).Key)
-                : _kept.Values.Count(kept => kept.Watch.HasChanges) > MaxKeptWithChanges
-                ? Take(_kept.First(kept => kept.Value.Watch.HasChanges).Key)
-                : null;
+            if (_kept.Count > MaxKept) closed.Add(Take(_kept.GetAt(0).Key)!);
+            while (_kept.Values.Sum(kept => kept.Watch.UnreadBytes) > MaxKeptBytes)
+                closed.Add(Take(_kept.MaxBy(kept => kept.Value.Watch.UnreadBytes).Key)!);
         }
-        closed?.Dispose();
+        foreach (OpenWatch one in closed) one.Dispose();
         return cursor;
     }
 
@@ -83,13 +86,14 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
         private readonly CancellationTokenSource _closed;
         private readonly IAsyncEnumerator<Change> _changes;
         private Task<bool> _next;
+        private volatile IUnreadChanges? _unread;
 
-        public OpenWatch(IKeyValueStore store, KvWatch position, CancellationToken stopping)
+        public OpenWatch(Follow follow, KvWatch position, CancellationToken stopping)
         {
             WatchToken? from = position.Token is { } token ? WatchToken.Parse(token) : null;
             Position = position;
             _closed = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            _changes = store.WatchAsync(new KeyRange(position.Start, position.End), from, _closed.Token)
+            _changes = follow(new KeyRange(position.Start, position.End), from, made => _unread = made, _closed.Token)
                 .GetAsyncEnumerator(_closed.Token);
             _next = _changes.MoveNextAsync().AsTask();
         }
@@ -97,7 +101,7 @@ internal sealed class OpenWatches(IKeyValueStore store, CancellationToken stoppi
         /// <summary>The range, and the token of the last change that was read.</summary>
         public KvWatch Position { get; private set; }
 
-        public bool HasChanges => _next.IsCompleted;
+        public long UnreadBytes => _unread?.UnreadBytes ?? 0;
 
         public bool IsAt(KvWatch asked) => asked.Token == Position.Token
             && asked.Start.AsSpan().SequenceEqual(Position.Start) && asked.End.AsSpan().SequenceEqual(Position.End);

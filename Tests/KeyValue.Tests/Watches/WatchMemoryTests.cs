@@ -80,6 +80,50 @@ public sealed class WatchMemoryTests
     }
 
     [Fact]
+    public void A_watcher_follows_a_group_that_splits_after_its_reply_was_dropped()
+    {
+        const int Groups = 24, ValueBytes = 1_000_000;
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
+        {
+            Nodes = 1, Groups = Groups, Replica = new() { MemoryLimitBytes = 1 << 30 },
+        });
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "a", "1");
+        WatchToken start = cluster.Run(() => client.MarkAsync(KeyRange.All, default));
+        Replica[] leaders = [.. cluster.Nodes.Values.Single().Replicas];
+        HashSet<string> due = [];
+        foreach (Replica leader in leaders) Put([.. leader.Descriptor.Start, 1], ValueBytes);
+        IAsyncEnumerator<Change> changes = client.WatchAsync(KeyRange.All, start).GetAsyncEnumerator();
+        TakeOne();
+        // Every group answers meanwhile, and the client has no room for all replies.
+        Assert.True(Groups * ValueBytes > WatchSender.MaxUnreadBytes + ValueBytes);
+        cluster.RunFor(Seconds(0.1));
+
+        uint child = 100;
+        foreach (Replica leader in leaders)
+        {
+            byte[] middle = [.. leader.Descriptor.Start, 2];
+            Assert.Equal(SplitStatus.Split, cluster.Run(() => leader.SplitAsync(middle, new GroupId(child++))).Status);
+            // This write also makes the client learn of the split.
+            Put(middle, bytes: 1);
+        }
+
+        while (due.Count > 0) TakeOne();
+
+        void Put(byte[] key, int bytes)
+        {
+            cluster.Run(() => client.PutAsync(key, new byte[bytes]));
+            due.Add(Convert.ToHexString(key));
+        }
+
+        void TakeOne()
+        {
+            Assert.True(cluster.Run(() => changes.MoveNextAsync().AsTask()));
+            Assert.True(due.Remove(Convert.ToHexString(changes.Current.Key.Span)));
+        }
+    }
+
+    [Fact]
     public void Waiting_watchers_leave_room_for_writes_and_share_one_copy_of_a_change()
     {
         StoreCluster cluster = StoreCluster.Start(

@@ -9,6 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// waits at the group until there is a change.
 /// </summary>
 internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRange range, WatchToken? from)
+    : IUnreadChanges
 {
     /// <summary>What a change takes beside its key and value.</summary>
     private const int ChangeOverheadBytes = 128;
@@ -21,6 +22,8 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
     private readonly Lock _lock = new();
     private long _unreadBytes;
     private volatile bool _hasEnded;
+
+    public long UnreadBytes => Volatile.Read(ref _unreadBytes);
 
     /// <summary>Stops retrying failed requests, and returns the memory of unread replies.</summary>
     public void End()
@@ -74,10 +77,11 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
     /// <param name="mayResume">Whether one postponed position is asked again.</param>
     private void Ask(bool onlyUnknown, bool mayResume)
     {
-        RangeMap groups = client.Ranges!;
-        _positions.Arrange(groups);
+        // Resume first: a position that counts as asked is not divided, and its group may have split meanwhile.
         while ((mayResume || onlyUnknown) && _postponed.TryDequeue(out WatchPosition? next))
             (next.IsAsked, mayResume) = (false, !_positions.All.Contains(next));
+        RangeMap groups = client.Ranges!;
+        _positions.Arrange(groups);
         foreach (WatchPosition position in _positions.All)
         {
             if (position.IsAsked || (onlyUnknown && position.Version is not null)) continue;
