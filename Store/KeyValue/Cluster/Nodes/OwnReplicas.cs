@@ -9,8 +9,6 @@ namespace Orleans.Raft.KeyValue;
 internal sealed partial class OwnReplicas(
     StoreNode node, StoreNodeOptions options, ClusterRecord cluster, Lock nodeLock)
 {
-    private readonly INodeStorage _storage = node.Storage;
-
     // The replicas that should be open, and those that are. Guarded by the lock.
     private readonly SortedDictionary<GroupId, OwnReplica> _own = [];
     private readonly OpenReplicas _open = new();
@@ -66,7 +64,7 @@ internal sealed partial class OwnReplicas(
     {
         // A node that replaces a lost node of the same name does not have that node's votes or log entries, so it must
         // not take over that node's replicas.
-        _wasThere = record.Nodes.Contains(new FormationNode(node.Name, _storage.StoreId));
+        _wasThere = record.Nodes.Contains(new FormationNode(node.Name, node.Storage.StoreId));
         _mayCreate = _wasThere || options.Controller is null;
         IEnumerable<GroupDescriptor> formed = options.Controller is null
             ? record.Groups
@@ -75,11 +73,12 @@ internal sealed partial class OwnReplicas(
         {
             foreach (ReplicaPlacement placement in group.Replicas)
             {
-                if (_wasThere && placement.Node == node.Name && _storage.FindReplica(group.Group).MayOpen(placement.Id))
+                if (_wasThere && placement.Node == node.Name
+                    && node.Storage.FindReplica(group.Group).MayOpen(placement.Id))
                     _own[group.Group] = new OwnReplica(group.Group, placement.Id, group);
             }
         }
-        foreach (StoredReplica stored in _storage.Replicas)
+        foreach (StoredReplica stored in node.Storage.Replicas)
         {
             if (!stored.Replica.IsNone)
                 _own.TryAdd(stored.Group, new OwnReplica(stored.Group, stored.Replica, Start: null));
@@ -102,7 +101,7 @@ internal sealed partial class OwnReplicas(
             live = _open.Find(group);
             // This must start under the lock. Otherwise an incoming message could find the replica neither present nor
             // removed, and create it again.
-            retiring = _storage.RetireReplicaAsync(group, replica);
+            retiring = node.Storage.RetireReplicaAsync(group, replica);
         }
         if (live?.Id <= replica) live.Stop("it was removed from its group");
         await retiring;
@@ -149,8 +148,8 @@ internal sealed partial class OwnReplicas(
 
         void RuleOut(GroupId group, ReplicaId last)
         {
-            if (last > _storage.FindReplica(group).Removed)
-                ruling.Add(_storage.RetireReplicaAsync(group, last).AsTask());
+            if (last > node.Storage.FindReplica(group).Removed)
+                ruling.Add(node.Storage.RetireReplicaAsync(group, last).AsTask());
         }
     }
 
@@ -171,7 +170,8 @@ internal sealed partial class OwnReplicas(
         if (!_mayCreate) return;
         lock (nodeLock)
         {
-            if (group == _rewritten || _own.ContainsKey(group) || !_storage.FindReplica(group).MayOpen(replica)) return;
+            if (group == _rewritten || _own.ContainsKey(group) || !node.Storage.FindReplica(group).MayOpen(replica))
+                return;
             _own[group] = new OwnReplica(group, replica, Start: null);
         }
         ReplicasLog.Created(node.Logger, node.Name, group, replica);
@@ -265,7 +265,7 @@ internal sealed partial class OwnReplicas(
             lock (nodeLock)
             {
                 _rewritten = null;
-                if (_storage.FindReplica(group).MayOpen(id)) _own[group] = own ?? new OwnReplica(group, id, null);
+                if (node.Storage.FindReplica(group).MayOpen(id)) _own[group] = own ?? new OwnReplica(group, id, null);
                 else own?.Base?.Dispose();
             }
             options.ReplicaWanted?.Invoke(group);
@@ -275,7 +275,7 @@ internal sealed partial class OwnReplicas(
     /// <inheritdoc cref="IReplicaHost.IsSettled"/>
     public bool IsSettled(GroupId group, ReplicaId id)
     {
-        StoredReplica stored = _storage.FindReplica(group);
+        StoredReplica stored = node.Storage.FindReplica(group);
         return !stored.MayOpen(id) || stored.Snapshot is not null;
     }
 
