@@ -10,10 +10,11 @@ namespace Orleans.Raft.Silo;
 /// </summary>
 internal sealed class FileMembershipTable(string path) : IMembershipTable
 {
-    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(5);
 
     private readonly string _path = Path.GetFullPath(path);
+
+    public TimeSpan LockTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {

@@ -81,7 +81,8 @@ public sealed class FileMembershipTableTests : IDisposable
         await OpenAsync();
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(async () =>
         {
-            var table = new FileMembershipTable(FileName);
+            // These writers never pause, so one of them may have to wait until the others have finished.
+            var table = new FileMembershipTable(FileName) { LockTimeout = TimeSpan.MaxValue };
             for (int i = 0; i < Each; i++)
             {
                 while (!await table.InsertRow(Entry(writer * Each + i + 1), (await table.ReadAll()).Version.Next()))
