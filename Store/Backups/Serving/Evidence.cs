@@ -62,8 +62,19 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     public static Evidence OtherName((string Type, string Name) own, (string Type, string Name) other) => new(
         $"This build adds the state '{own.Name}' of the grain type '{own.Type}', and lacks the stored states "
         + $"'{other.Name}' of '{other.Type}', which have the same class",
-        $"If that is a rename, the grains would begin empty, so give the grain class [GrainType(\"{other.Type}\")] "
-        + $"and its state the name '{other.Name}'", $"grain:{own.Type}");
+        $"If that is a rename, the grains would begin empty. {RemedyOfRename(own, other)}", $"grain:{own.Type}");
+
+    /// <summary>While two builds run, Orleans sees two classes for the interface, even if they have one grain type.
+    /// <c>GetGrain</c> then throws, unless the interface names its default.</summary>
+    private static string RemedyOfRename((string Type, string Name) own, (string Type, string Name) other)
+    {
+        string ofState = $"Name the state '{other.Name}' again";
+        if (own.Type == other.Type) return ofState;
+        return (own.Name == other.Name ? "" : $"{ofState}. ")
+            + "Give the grain class its earlier name again. To keep its new name, give the class "
+            + $"[GrainType(\"{other.Type}\")] and its interface [DefaultGrainType(\"{other.Type}\")], because GetGrain "
+            + "otherwise fails while silos of both builds run";
+    }
 
     /// <summary>The word changes with each further store, so a forgotten setting does not hide the next loss.</summary>
     private static string WaiverOf(string finding, Guid[] stores) =>

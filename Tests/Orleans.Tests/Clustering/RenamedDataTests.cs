@@ -63,7 +63,10 @@ public sealed class RenamedDataTests : IAsyncLifetime
         await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
 
         for (int start = 0; start < 2; start++)
-            Assert.Matches(@"GrainType\(""draft""\).*add 'grain:alarm'", await RefusalAsync(Without<DraftGrain>));
+        {
+            Assert.Matches(@"\[GrainType\(""draft""\).*\[DefaultGrainType\(""draft""\).*add 'grain:alarm'",
+                await RefusalAsync(Without<DraftGrain>));
+        }
 
         await DeployAsync(Without<DraftGrain>, beginEmpty: "grain:alarm");
         await DeployAsync(Without<DraftGrain>);
