@@ -110,6 +110,21 @@ public abstract partial class ShellContract
     }
 
     [Fact]
+    public async Task An_import_keeps_the_version_of_a_providers_row_that_the_store_has()
+    {
+        const string Same = "~orleans/grains/s/p/cart/items/000/bob", Expiring = "~orleans/cache/s/k";
+        await ExpectAsync([$"put {Same} v --allow-reserved", $"put {Expiring} v --ttl 600 --allow-reserved"], "OK", "OK");
+        string before = (await RunAsync($"stat {Same}")).Output;
+        File.WriteAllText(PathOf("rows.tsv"), $"{Same}\tv\n{Expiring}\tv\n");
+
+        Assert.StartsWith("imported 2 rows", (await RunAsync($"import {PathOf("rows.tsv")}")).Output);
+
+        Assert.Equal(before, (await RunAsync($"stat {Same}")).Output);
+        Assert.DoesNotContain("expires_in", (await RunAsync($"stat {Expiring}")).Output);
+        await ExpectAsync([$"batch del {Same} del {Expiring} --allow-reserved"], "OK");
+    }
+
+    [Fact]
     public async Task Exports_have_the_documented_form()
     {
         await ExpectAsync([@"put 'a b' 'x\y'\t", "put \\xff \\xfe --cf lock", "put k '' --cf write"], "OK", "OK", "OK");

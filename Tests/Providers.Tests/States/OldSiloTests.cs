@@ -100,6 +100,20 @@ public sealed class OldSiloTests : IAsyncLifetime
         Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
     }
 
+    [Fact]
+    public async Task An_active_grain_still_writes_after_an_unchanged_export_is_imported()
+    {
+        await StartAsync();
+        Assert.Equal("OK", await User("active").Write(new User { Age = 1 }));
+        string file = Path.Combine(Directory.CreateTempSubdirectory("same-").FullName, "export.tsv");
+        await RunAsync($"export {file}");
+
+        await RunAsync($"import {file}");
+
+        Assert.Equal("OK", await User("active").Write(new User { Age = 2 }));
+        Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
+    }
+
     private static byte[] Row(int age) => RecordHead.Inline(Encoding.UTF8.GetBytes($"{{\"Age\":{age}}}"), stamp: 1);
 
     private IUserGrain User(string key) => _cluster.Client.GetGrain<IUserGrain>(key);

@@ -232,7 +232,7 @@ internal sealed class Importer(
             OutcomeUnknownException unknown => new ShellException(unknown.Code,
                 $"{where}: {unknown.Message}; {written} rows were written, and perhaps this row too; import again"),
             KeyValueException refused => new ShellException(refused.Code,
-                $"{where}: {refused.Message}; {written} rows were written"),
+                $"{where}: {refused.Message.TrimEnd('.')}; {written} rows were written"),
             IOException failed => new ShellException("FileFailed",
                 $"{where} cannot be read: {failed.Message}; {written} rows before it were written"),
             _ => Rethrow(exception),

@@ -4,7 +4,8 @@ namespace Orleans.Raft.Shell;
 
 /// <summary>
 /// Sends many puts at the same time, up to a limit. Two puts of one key are never under way together, so the put that
-/// was added last decides the value. A put that the cluster does not answer in time is sent again.
+/// was added last decides the value. A put that the cluster does not answer in time is sent again. A provider's row
+/// that the store already has is not written, but counts as acknowledged.
 /// </summary>
 internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancellationToken)
 {
@@ -37,7 +38,7 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
         while (IsFullFor(bytes)) await CompleteOldestAsync();
         if (Failure is not null) return;
 
-        Task write = PutAsync(row);
+        Task write = WriteAsync(row);
         _pending.Enqueue(new Pending(number, row, bytes, write));
         _keys.Add(row);
         _pendingBytes += bytes;
@@ -49,6 +50,18 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
     public async Task DrainAsync()
     {
         while (_pending.Count > 0) await CompleteOldestAsync();
+    }
+
+    private Task WriteAsync(TransferRow row) =>
+        ReservedKeys.Contains(row.Key.Span) ? PutUnlessStoredAsync(row) : PutAsync(row);
+
+    /// <summary>A put would give the row a new version, and an active grain's next write expects the old one.</summary>
+    private async Task PutUnlessStoredAsync(TransferRow row)
+    {
+        VersionedValue? stored = await store.ReadAsync(row.Key, new ReadOptions(row.Family), cancellationToken);
+        bool isStored = stored is not null && stored.Value.Span.SequenceEqual(row.Value.Span)
+            && (stored.TimeLeft is null) == (row.TimeToLive is null);
+        if (!isStored) await PutAsync(row);
     }
 
     private Task PutAsync(TransferRow row) => row.TimeToLive is null
@@ -99,7 +112,7 @@ internal sealed class WriteWindow(IKeyValueStore store, CancellationToken cancel
                 if (!_hasWarned) await Log.WriteLineAsync($"Warning: {failure.Message} The import keeps trying.");
                 _hasWarned = true;
             }
-            write = PutAsync(row);
+            write = WriteAsync(row);
         }
     }
 
