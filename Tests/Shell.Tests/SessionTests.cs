@@ -216,6 +216,16 @@ public sealed class SessionTests : IDisposable
     }
 
     [Fact]
+    public async Task A_range_delete_says_that_it_spares_reserved_keys()
+    {
+        await RunAsync("del --prefix users/", 0);
+        Assert.Empty(_log.ToString());
+
+        Assert.Equal("(0 rows deleted)\n", await RunAsync("del --prefix ~orleans", 0));
+        Assert.StartsWith("Note: the keys that begin with ~orleans/", _log.ToString());
+    }
+
+    [Fact]
     public void Options_out_of_range_are_refused()
     {
         var bad = new ShellOptions { LineMaxBytes = 1, StatusTimeout = TimeSpan.Zero, FaultTimeout = TimeSpan.Zero };

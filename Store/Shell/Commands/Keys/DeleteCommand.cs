@@ -42,6 +42,9 @@ internal sealed class DeleteCommand : ShellCommand
             long count = await context.Store.DeleteRangeAsync(range, arguments.Family, cancellationToken);
             if (context.Output.Json is { } json) json.Flag("ok", true).Number("deleted", count);
             else context.Output.Line($"({count} rows deleted)");
+            if (ReservedKeys.AreSkippedIn(range))
+                await context.Options.Log.WriteLineAsync("Note: the keys that begin with ~orleans/ belong to the "
+                    + "providers, and were not deleted.");
             return;
         }
         ReadOnlyMemory<byte> key = arguments.KeyToChange(arguments[0]);
