@@ -59,6 +59,9 @@ internal sealed class AdministrationAudit(AuditLog log, GatewayClients clients, 
             log.Write(caller, action, target, outcome);
     }
 
+    /// <returns>The command of <c>kv</c> that sends a request; null if it changes nothing.</returns>
+    public static string? CommandOf(AdministrationRequest request) => Describe(request)?.Action;
+
     /// <returns>The command of <c>kv</c> that sends a request, and its target; null if it changes nothing.</returns>
     private static (string Action, byte[] Target)? Describe(AdministrationRequest request) => request switch
     {

@@ -34,9 +34,9 @@ internal static class SecuritySettings
             + "may hold them instead."),
         new("AdminNames", "The names in the administrators' certificates, comma-separated."),
         new("DataToken") { IsSecret = true },
-        new("DataTokenFile", "The file with the tokens for data, one on each line. OrleansRaft__DataToken may hold "
-            + "them instead."),
-        new("DataNames", "The names in the certificates that may use data, comma-separated."),
+        new("DataTokenFile", "The file with the applications' tokens, one on each line. OrleansRaft__DataToken "
+            + "may hold them instead."),
+        new("DataNames", "The names in the applications' certificates, comma-separated."),
     ];
 
     /// <summary>Reads the settings and their files, and returns the first problem; null if there is none.</summary>

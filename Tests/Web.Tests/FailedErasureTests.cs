@@ -46,6 +46,17 @@ public sealed class FailedErasureTests(Application application) : IClassFixture<
         await ExpectHalfFinishedAsync("http");
     }
 
+    [Fact]
+    public async Task A_caller_that_may_only_read_is_told_so()
+    {
+        IKeyValueStore store = await PrepareAsync("reader");
+        ((FailingStore)store).IsReadOnly = true;
+        using var output = new MemoryStream();
+        await new ShellSession(store, Administration, null, null, new ShellOptions())
+            .ExecuteAsync(["state", "erase-history", "draft", "reader"], output);
+        Assert.StartsWith("ERR AccessDenied", Encoding.UTF8.GetString(output.ToArray()));
+    }
+
     /// <summary>Writes four versions, and returns a store that can erase only one of them.</summary>
     private async Task<IKeyValueStore> PrepareAsync(string key)
     {
@@ -72,9 +83,15 @@ public sealed class FailedErasureTests(Application application) : IClassFixture<
 
         public IKeyValueStore Store { get; set; } = null!;
 
+        /// <summary>Whether all transactions are denied.</summary>
+        public bool IsReadOnly { get; set; }
+
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            targetMethod!.Name == nameof(IKeyValueStore.CommitAsync) && Interlocked.Increment(ref _commits) > 2
-                ? Task.FromException<TransactionResult>(new UnavailableException("The test has cut the connection."))
+            targetMethod!.Name == nameof(IKeyValueStore.CommitAsync)
+            && (IsReadOnly || Interlocked.Increment(ref _commits) > 2)
+                ? Task.FromException<TransactionResult>(IsReadOnly
+                    ? new AccessDeniedException("The test allows no write.")
+                    : new UnavailableException("The test has cut the connection."))
                 : targetMethod.Invoke(Store, BindingFlags.DoNotWrapExceptions, binder: null, args, culture: null);
     }
 

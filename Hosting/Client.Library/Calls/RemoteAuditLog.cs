@@ -28,6 +28,11 @@ internal sealed class RemoteAuditLog(IGrainFactory grains) : IAuditLog
                 await router.Report(action.Name, action.Target, action.Outcome);
                 return null;
             }
+            // A client that may not report can only read, so its action was refused too. The silo has logged that.
+            catch (KvGrainException denied) when (denied.Code == KvErrorCodes.AccessDenied)
+            {
+                return null;
+            }
             // A call filter may throw anything. That must not make an action that is done look as if it had failed.
 #pragma warning disable CA1031 // The caller shows the reason.
             catch (Exception failure)

@@ -10,11 +10,20 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
     private readonly RemoteStateCalls _calls = new(grains);
 
     public async Task<RecordWrite?> PutAsync(
-        StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token) =>
-        await _calls.Grain.Put(address.RowKey, address.WholeId, value?.ToArray(), expected.ETag, token)
-            is var (applied, version)
-            ? new RecordWrite(applied, new RecordVersion(version, HasChunks: false))
-            : null;
+        StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token)
+    {
+        try
+        {
+            return await _calls.Grain.Put(address.RowKey, address.WholeId, value?.ToArray(), expected.ETag, token)
+                is var (applied, version)
+                ? new RecordWrite(applied, new RecordVersion(version, HasChunks: false))
+                : null;
+        }
+        catch (KvGrainException denied) when (denied.Code == AccessDeniedException.ErrorCode)
+        {
+            throw new AccessDeniedException(denied.Message);
+        }
+    }
 
     public async Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token) =>
         await _calls.Grain.Check(service, index, after, token) is var (rows, problems, next)

@@ -2,6 +2,7 @@ using System.Reflection;
 using Orleans.Metadata;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Invocation;
@@ -27,9 +28,18 @@ internal static class CallRules
         new() { MaxKeyBytes = 1 << 16, MaxValueBytes = 64 << 20, MaxBatchBytes = 1 << 30 };
 
     public static CallRule Of(Type contract, string method) => new(
-        new Need($"{contract.Name}.{method}",
+        new Need(Describe(contract, method),
             IsRead(contract, method) ? Access.Read : IsData(contract, method) ? Access.Data : Access.Administration),
         FindBatchCheck(contract, method));
+
+    /// <summary>Names a call for a user, who knows none of the store's interfaces but <see cref="IKvGrain"/>.</summary>
+    private static string Describe(Type contract, string method) =>
+        contract == typeof(IKvGrain) || !IsOfProduct(contract.Assembly) ? $"{contract.Name}.{method}"
+        : contract == typeof(IStatesGrain) ? "a change of a grain's state"
+        : contract == typeof(IAccessGrain) ? "a request about tokens or the secret"
+        : contract == typeof(IAuditGrain) ? "a report to the audit log"
+        : contract == typeof(IKeyRingGrain) ? "a use of the keys of Data Protection"
+        : "a call of an internal grain of the store";
 
     /// <summary>Whether a client that may only read may activate a grain of this class.</summary>
     public static bool ServesReaders(Type grain) => IsOfProduct(grain.Assembly) && grain.GetInterfaces()
@@ -106,15 +116,18 @@ internal static class CallRules
                 return Privileged("an administration request");
             return group == GroupId.Meta && request is ListGroupsRequest or ListNodesRequest or UpgradeStatusRequest
                 ? s_read
-                : Privileged(request.GetType().Name);
+                : Privileged(AdministrationAudit.CommandOf(request) is { } command
+                    ? $"'{command}'"
+                    : "an administration request");
         }
-        if (group == GroupId.Meta) return Privileged("a request to the meta group");
+        if (group == GroupId.Meta) return Privileged("a request for the cluster's own records");
         return kind switch
         {
             RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch =>
                 s_read,
             RequestKind.Write or RequestKind.WriteFromReserve => OfCommands(batch.Span),
-            _ => Privileged($"a request of kind {kind}"),
+            RequestKind.Restore => Privileged("a restore"),
+            _ => Privileged("a maintenance request"),
         };
     }
 
@@ -132,7 +145,7 @@ internal static class CallRules
         while (commands.MoveNext())
         {
             OperationKind? kind = Operation.KindOf(commands.Operation);
-            if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : $"the command {kind}");
+            if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : "a maintenance command");
             if (NamesTokens(commands.Operation)) return Privileged("a write of the row of the tokens");
         }
         return commands.IsMalformed ? Privileged("a batch in an unknown format") : new Need("a write", Access.Data);

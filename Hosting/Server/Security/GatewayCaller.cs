@@ -33,7 +33,7 @@ internal sealed class GatewayCaller(
     {
         _ when _key is { IsSecret: true } => "the secret",
         Access.Administration => "an administrator's token",
-        Access.Data => "a token for data",
+        Access.Data => "an application's token",
         Access.Read => "a token for reading",
         _ => _key is not null ? "a revoked token" : _hash is null ? "no token" : "an unknown token",
     } + (_key is { IsSecret: false } ? $" ({_key.Id})" : "");

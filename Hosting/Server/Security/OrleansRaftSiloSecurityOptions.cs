@@ -34,7 +34,7 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     public string? AdminNames { get; set; }
 
     /// <summary>
-    /// The tokens of clients that may access data and call the application's grains. If neither these tokens nor
+    /// The tokens of applications, which may read, write and call grains. If neither these tokens nor
     /// <see cref="DataNames"/> are set, every client has that access.
     /// </summary>
     public string? DataToken { get; set; }
@@ -42,7 +42,7 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     /// <summary>A file that holds <see cref="DataToken"/>.</summary>
     public string? DataTokenFile { get; set; }
 
-    /// <summary>The names of the certificates that may use data, written like <see cref="AdminNames"/>.</summary>
+    /// <summary>The names of applications' certificates, written like <see cref="AdminNames"/>.</summary>
     public string? DataNames { get; set; }
 
     private protected override void ReadSection(IConfigurationSection section)

@@ -13,6 +13,6 @@ internal interface IAuditLog
     /// Reports an action that has ended. It never throws. It cannot be cancelled, because an interrupted action is
     /// logged too.
     /// </summary>
-    /// <returns>Null, or why no silo has confirmed the line.</returns>
+    /// <returns>Why no silo has confirmed the line; null if one has, or if this client can change nothing.</returns>
     Task<string?> ReportAsync(AuditedAction action);
 }

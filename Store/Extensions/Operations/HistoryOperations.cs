@@ -28,7 +28,8 @@ internal sealed class HistoryOperations(IOperationCaller caller, CancellationTok
             count = await StateHistory.EraseAllAsync(
                 caller.Store, grain, service => HandEdits.RowsOf(caller.Store, service), token);
         }
-        catch (Exception failure) when (failure is KeyValueException or InvalidDataException)
+        catch (Exception failure)
+            when (failure is (KeyValueException and not AccessDeniedException) or InvalidDataException)
         {
             // Each version is erased by a write of its own, and the failure speaks only of one.
             throw new OutcomeUnknownException(

@@ -19,7 +19,7 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
         var split = new SplitRequest("m"u8.ToArray()) { IsRepeat = true };
         IClusterAdministration limited = cluster.Application.Get<IClusterAdministration>();
         await Assert.ThrowsAsync<AccessDeniedException>(() => limited.AdministerAsync(split));
-        Assert.NotEmpty(cluster.Log.With("Refused SplitRequest from 127.0.0.1:", "'shop", "a token for data"));
+        Assert.NotEmpty(cluster.Log.With("Refused 'split' from 127.0.0.1:", "'shop", "an application's token"));
         await limited.AdministerAsync(new ListNodesRequest());
         Assert.Equal(2, (await limited.GetStatusAsync()).Nodes.Count);
 
