@@ -133,7 +133,9 @@ internal sealed class SeedGroup : IAsyncDisposable
         IReadOnlyList<SeedContact> answering = Links.Contacts;
         string[] missing = [.. answering.SelectMany(seed => seed.Hello.Members).Distinct()
             .Except(answering.Select(seed => seed.Node)).Select(SeedNames.SiloOf)];
-        string role = _own is null ? "not a seed" : "a seed";
+        string role = _own?.Listens.Port is not { } port ? "not a seed"
+            : Links.Listed.Any(link => link.Address.Port == port) ? $"a seed on port {port}"
+            : $"only a spare seed, because it listens on port {port} and Seeds does not list that port";
         if (Links.Listed.Any(link => !IsOwn(link)
             && (link.Contact is not { } seed || Links.WhyForeign(seed.Hello) is not null)))
             SeedLog.Waiting(_logger, role, Links.Describe());

@@ -18,6 +18,18 @@ public sealed class SeedWaitingTests
         Assert.Empty(log.With("waits for the seeds"));
 
         seeds.Create("b", ports[1], ports[1..], logger: log).LogWaiting();
-        Assert.Single(log.With("waits for the seeds", $"{ports[2]}"));
+        Assert.Single(log.With("waits for the seeds", $"{ports[2]}", $"a seed on port {ports[1]},"));
+    }
+
+    [Fact]
+    public async Task A_silo_names_its_port_if_the_list_of_seeds_lacks_it()
+    {
+        await using var seeds = new TestSeeds();
+        int[] ports = ReservedPorts.Next(2);
+        using var log = new LoggedLines();
+
+        seeds.Create("a", ports[0], [ports[1]], logger: log).LogWaiting();
+
+        Assert.Single(log.With($"listens on port {ports[0]} and Seeds does not list that port"));
     }
 }
