@@ -2,7 +2,12 @@ using Microsoft.AspNetCore.DataProtection;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
 
-var builder = WebApplication.CreateBuilder(args);
+var builder = WebApplication.CreateBuilder(new WebApplicationOptions
+{
+    Args = args,
+    // ASP.NET Core looks for the settings in the working directory. If they are not there, use the application's folder.
+    ContentRootPath = File.Exists("appsettings.json") ? null : AppContext.BaseDirectory,
+});
 // In a large store, the second call activates each grain on the silo that writes its state fastest.
 builder.UseOrleans(silo => silo.UseOrleansRaft().UseOrleansRaftStatePlacement());
 // Cookies, logins and antiforgery tokens are then valid on every silo. Without a name, they would end with each
