@@ -208,6 +208,13 @@ public sealed class KeyTests(EmbeddedSite site) : IClassFixture<EmbeddedSite>
     }
 
     [Fact]
+    public async Task A_scan_escapes_markup_but_no_letters()
+    {
+        await Api.SendAsync($"PUT /v1/kv/{_key}", "Österreich 日本 <");
+        Assert.Contains(@"Österreich 日本 \u003C", (await Api.SendAsync($"GET /v1/scan?prefix={_key}")).Text);
+    }
+
+    [Fact]
     public async Task A_watch_goes_on_after_its_last_event()
     {
         string id;
