@@ -27,7 +27,8 @@ internal sealed class RedisServers(string directory) : IAsyncDisposable
         await (storage switch
         {
             // Orleans writes with a script, which must be atomic. The log is truncated as Redis' rewrites do it.
-            CartStorage.Garnet => RunAsync("garnet-server", port, Ready, ["--checkpointdir", FolderOf(port),
+            // Garnet's native device needs a newer C library than Debian 12 has.
+            CartStorage.Garnet => RunAsync("garnet-server", port, Ready, ["--checkpointdir", FolderOf(port), "--device-type", "RandomAccess",
                 "--aof", "--aof-commit-wait", "--aof-size-limit", "1g", "--lua", "--lua-transaction-mode"], token),
             CartStorage.Valkey => RunRedisAsync("valkey-server", port, Ready, [], token),
             _ => RunRedisAsync("redis-server", port, Ready, ["--repl-diskless-sync-delay", "0"], token),
