@@ -78,10 +78,14 @@ internal sealed class CartCallers(IServiceProvider services)
         };
     }
 
-    private Task WriteAsync(CartLoad load, GrainType type, long key) => load.Puts
-        ? _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value)
-        : _grains.GetGrain<ICartGrain>(GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key)))
-            .Write(load.Lines, load.Change);
+    private Task WriteAsync(CartLoad load, GrainType type, long key)
+    {
+        if (load.Puts) return _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value);
+        var id = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key));
+        return load.Storage == CartStorage.RaftAtomic
+            ? _grains.GetGrain<IAtomicCartGrain>(id).Write(load.Lines, load.Change)
+            : _grains.GetGrain<ICartGrain>(id).Write(load.Lines, load.Change);
+    }
 
     /// <summary>How many grains each caller has on each silo.</summary>
     private static int SetsOf(CartLoad load) => Math.Max(1, load.Grains / Silos / load.Callers);

@@ -1,5 +1,6 @@
 using Orleans.GrainDirectory;
 using Orleans.Placement;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Runtime.Placement;
 
 namespace Orleans.Raft.Bench;
@@ -18,6 +19,9 @@ internal enum CartStorage
 
     /// <summary>The states have a history.</summary>
     RaftHistory,
+
+    /// <summary>The grain's method is atomic.</summary>
+    RaftAtomic,
 
     /// <summary>The states are divided among this many groups, as their growth would divide them.</summary>
     Raft8Groups,
@@ -44,6 +48,12 @@ internal interface ICartGrain : IGrainWithIntegerKey
     Task Write(int lines, CartChange change);
 }
 
+internal interface IAtomicCartGrain : IGrainWithIntegerKey
+{
+    [Atomic]
+    Task Write(int lines, CartChange change);
+}
+
 [GenerateSerializer]
 internal class Cart
 {
@@ -55,6 +65,12 @@ internal class Cart
 
     [Id(2)]
     public List<CartLine>? Lines { get; set; }
+
+    public void Change(int lines, CartChange change)
+    {
+        Count++;
+        if (lines > 0) Lines = CartLine.Change(Lines, lines, change);
+    }
 }
 
 /// <summary>Only this class has a history.</summary>
@@ -69,8 +85,7 @@ internal abstract class CartGrain<TCart>(IPersistentState<TCart> cart) : Grain, 
 {
     public Task Write(int lines, CartChange change)
     {
-        cart.State.Count++;
-        if (lines > 0) cart.State.Lines = CartLine.Change(cart.State.Lines, lines, change);
+        cart.State.Change(lines, change);
         return cart.WriteStateAsync();
     }
 }
@@ -114,6 +129,17 @@ internal sealed class RaftBinaryCart(
 [GrainType(nameof(CartStorage.RaftHistory)), ByKeyPlacement, GrainDirectory(CartGrain.StoreDirectory)]
 internal sealed class RaftHistoryCart(
     [PersistentState("cart", nameof(CartStorage.RaftHistory))] IPersistentState<KeptCart> cart) : CartGrain<KeptCart>(cart);
+
+[GrainType(nameof(CartStorage.RaftAtomic)), ByKeyPlacement, GrainDirectory(CartGrain.StoreDirectory)]
+internal sealed class RaftAtomicCart([PersistentState("cart", nameof(CartStorage.Raft))] IPersistentState<Cart> cart)
+    : Grain, IAtomicCartGrain
+{
+    public Task Write(int lines, CartChange change)
+    {
+        cart.State.Change(lines, change);
+        return Task.CompletedTask;
+    }
+}
 
 [GrainType(nameof(CartStorage.AdoNet)), ByKeyPlacement]
 internal sealed class AdoNetCart(

@@ -19,4 +19,12 @@ indexes.SetAction(async (_, _) =>
     return await new IndexesRun(silos).RunAsync() ? 0 : 1;
 });
 root.Add(indexes);
+var kills = new Option<int>("--kills") { Description = "How often one silo is killed.", DefaultValueFactory = _ => 2 };
+var atomic = new Command("atomic", "Kills, restarts and pauses silos under atomic calls, and plain ones.") { kills };
+atomic.SetAction(async (parsed, _) =>
+{
+    using var silos = new Silos();
+    return await new AtomicCallsRun(silos).RunAsync(parsed.GetValue(kills)) ? 0 : 1;
+});
+root.Add(atomic);
 return await StrictCommandLine.RunAsync(root, args);

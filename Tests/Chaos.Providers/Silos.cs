@@ -53,6 +53,8 @@ internal sealed class Silos : IDisposable
 
     public Task StartMissingAsync() => _processes.StartMissingAsync();
 
+    public int ProcessIdOf(int silo) => _processes[silo].Id;
+
     public async Task EndAsync(int silo, bool kills)
     {
         if (!kills) await _processes[silo].SendAsync("stop");

@@ -1,3 +1,5 @@
+using Orleans.Raft.Grains.Interfaces;
+
 var builder = WebApplication.CreateBuilder(args);
 builder.UseOrleans(silo => silo.UseOrleansRaft());
 var app = builder.Build();
@@ -8,6 +10,7 @@ app.Run();
 
 public interface ICounter : IGrainWithStringKey
 {
+    [Atomic]
     Task<long> Add(long amount);
 
     Task<CounterView> Describe();
@@ -28,13 +31,10 @@ public sealed class CounterState
 public sealed class CounterGrain([PersistentState("counter")] IPersistentState<CounterState> counter,
     ILocalSiloDetails silo) : Grain, ICounter, IRemindable
 {
-    public async Task<long> Add(long amount)
+    public Task<long> Add(long amount)
     {
-        if (!counter.RecordExists)
-            await this.RegisterOrUpdateReminder("minute", TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(1));
-        counter.State.Value += amount;
-        await counter.WriteStateAsync();
-        return counter.State.Value;
+        if (!counter.RecordExists) this.StageReminder("minute", TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(1));
+        return Task.FromResult(counter.State.Value += amount);
     }
 
     public async Task<CounterView> Describe() =>

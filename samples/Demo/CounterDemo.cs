@@ -4,10 +4,11 @@ using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Demo;
 
-/// <summary>Starts three silos of <c>samples/Counter</c>, and kills the one that hosts the grain.</summary>
+/// <summary>Starts three silos of <c>samples/Counter</c>, and kills the one that hosts the grain while it counts.</summary>
 internal static class CounterDemo
 {
     private const string Counter = "/counters/visits";
+    private const int Calls = 200;
 
     public static async Task RunAsync(Stage stage)
     {
@@ -16,24 +17,29 @@ internal static class CounterDemo
         int count = 0;
         foreach (string url in urls.Values) await AskAsync($"{url}/health");
         Console.WriteLine("Three silos are up. Counting once through each:");
-        foreach (string url in urls.Values) await CountAsync(url);
+        foreach (string url in urls.Values) Console.WriteLine(await CountAsync(url));
 
         string victim = (string)JsonNode.Parse(await AskAsync(urls["silo-0"] + Counter))!["silo"]!;
         string survivor = urls.First(silo => silo.Key != victim).Value;
-        Console.WriteLine($"The grain is on {victim}. Killing that silo.");
-        stage.Kill(victim);
-        var outage = Stopwatch.StartNew();
+        Console.WriteLine($"The grain is on {victim}. Counting to {Calls} through another silo, and killing {victim} halfway.");
+        TimeSpan slowest = default;
+        while (count < Calls)
+        {
+            var clock = Stopwatch.StartNew();
+            Task call = CountAsync(survivor);
+            if (count == Calls / 2) stage.Kill(victim);
+            await call;
+            if (clock.Elapsed > slowest) slowest = clock.Elapsed;
+        }
         Console.WriteLine(await AskAsync(survivor + Counter));
-        Console.WriteLine($"The grain answered again after {outage.Elapsed.TotalSeconds:F1} s. Counting on:");
-        while (count < 6) await CountAsync(survivor);
+        Console.WriteLine($"No call failed, and none counted twice. The slowest took {slowest.TotalSeconds:F1} s.");
 
-        // A request that failed may still have been counted, so it is not repeated.
-        async Task CountAsync(string url)
+        // The grain's method is atomic, so the silo that gets this request repeats the call if it must.
+        async Task<string> CountAsync(string url)
         {
             using HttpResponseMessage response = await http.PostAsync(url + Counter, content: null, stage.Interruption);
             string value = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
-            Console.WriteLine(value);
-            if (value != $"{++count}") throw new InvalidOperationException($"The count should be {count}.");
+            return value == $"{++count}" ? value : throw new InvalidOperationException($"The count is {value} instead of {count}.");
         }
 
         Task<string> AskAsync(string url) => stage.WaitForAsync(url, async () =>

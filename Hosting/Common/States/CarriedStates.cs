@@ -26,6 +26,9 @@ internal sealed class CarriedStates(IGrainContext grain)
         .Select(codec => codec.Module).Distinct()
         .Aggregate(0L, (all, module) => all ^ BitConverter.ToInt64(module.ModuleVersionId.ToByteArray()));
 
+    /// <summary>Whether the activation has read or brought any state.</summary>
+    public bool HasStates => _names is not [];
+
     public static CarriedStates Of(IGrainContext grain)
     {
         if (grain.GetComponent<CarriedStates>() is not { } states) grain.SetComponent(states = new(grain));

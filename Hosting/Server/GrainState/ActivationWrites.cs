@@ -2,19 +2,20 @@ using System.Diagnostics.CodeAnalysis;
 using Orleans.Core;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders. These move with a migrating
-/// activation, as its unsaved changes do. Used only within the grain's turns.
+/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders and keys. The reminders
+/// move with a migrating activation, as its unsaved changes do. Used only within the grain's turns.
 /// </summary>
 internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationParticipant
 {
     private const string RemindersKey = "orleans.raft.reminders";
     private const string LacksStateKey = "orleans.raft.lacks-state";
 
-    private StagedReminders? _reminders;
+    private StagedChanges? _staged;
 
     /// <summary>The states whose rows the silo may remember for patches.</summary>
     private (StateStore Store, string Name)[] _large = [];
@@ -31,10 +32,15 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     private HashSet<object>? _seen;
 
     /// <exception cref="InvalidOperationException">No write would ever store them.</exception>
-    public StagedReminders Reminders => _reminders ??= _mayHaveState
-        ? new StagedReminders(grain, [])
+    public StagedChanges Staged => _mayHaveState || Atomic is { IsOpen: true }
+        ? _staged ??= new StagedChanges(grain, [])
         : throw new InvalidOperationException($"{grain.GrainId} has no state that was read from a grain storage of Orleans.Raft, so no "
-            + "write can store a reminder. Nothing was staged. RegisterOrUpdateReminder needs no state.");
+            + "write can store a reminder or a key. Nothing was staged. RegisterOrUpdateReminder, CommitAsync and atomic methods need no state.");
+
+    public bool HasStaged => _staged is { HasWaiting: true };
+
+    /// <summary>Null unless the grain has atomic methods.</summary>
+    public AtomicGrain? Atomic { get; private set; }
 
     public CarriedStates Carried => CarriedStates.Of(grain);
 
@@ -48,19 +54,21 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     public JointCommit? CommitFor(object holder, bool clears)
     {
         if (!clears && _latest?.Awaits(holder) == true) return _latest;
-        if (_reminders is not { HasWaiting: true }) return null;
+        if (!HasStaged) return null;
         var alone = new JointCommit(this);
         alone.Add(holder, () => Task.CompletedTask);
         return alone;
     }
 
-    /// <inheritdoc cref="StagedReminders.Take"/>
-    public StagedReminders.Taken? TakeReminders(object[] holders) => _reminders?.Take(holders);
+    /// <inheritdoc cref="StagedChanges.Take"/>
+    public StagedChanges.Taken? TakeStaged(object[]? holders) => _staged?.Take(holders);
+
+    public void DropStaged() => _staged?.Staged.RemoveAll(one => !one.IsBeingWritten);
 
     public void NoteRead(object holder)
     {
         _mayHaveState = true;
-        _reminders?.Discard(holder);
+        _staged?.Discard(holder);
         NoteCompared(holder);
     }
 
@@ -83,8 +91,10 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     /// <param name="states">Each with the object that Orleans passes to the grain storage for it.</param>
     public Task WriteAsync((IStorage State, object Holder)[] states)
     {
+        // The writes of an atomic method join its commit.
+        if (Atomic is { IsRunning: true }) return Together.AllAsync(states.Select(one => one.State.WriteStateAsync()));
         JointCommit commit = _latest is { IsOpen: true } ? _latest : _latest = new JointCommit(this);
-        _reminders?.Bind(Array.ConvertAll(states, state => state.Holder));
+        _staged?.Bind(Array.ConvertAll(states, state => state.Holder));
         // Orleans calls the grain storage only in a later turn, so all states have joined by then.
         return Together.AllAsync(states.Select(one => commit.Add(one.Holder, () => WriteOneAsync(one.State, commit))));
     }
@@ -92,16 +102,23 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
+        // An atomic call knows only the states that were read. Staged keys do not move, so neither do their changes.
+        if (Atomic is not null || _staged?.Staged.Exists(one => one.Keys is not null) == true)
+        {
+            Carried.LeaveBehind(dehydrationContext);
+            return;
+        }
         if (!Carried.Dehydrate(dehydrationContext)) return;
-        if (_reminders?.Staged is [_, ..] staged && dehydrationContext.TryAddValue(RemindersKey, staged.ToArray())) staged.Clear();
+        if (_staged?.Staged is [_, ..] staged && dehydrationContext.TryAddValue(RemindersKey, staged.ToArray())) staged.Clear();
     }
 
     public void OnRehydrate(IRehydrationContext rehydrationContext)
     {
         Carried.Rehydrate(rehydrationContext);
+        Atomic?.LacksStates = Carried.HasStates;
         _seen = new(ReferenceEqualityComparer.Instance);
         _mayHaveState = !rehydrationContext.TryGetValue(LacksStateKey, out bool _);
-        if (rehydrationContext.TryGetValue(RemindersKey, out StagedReminder[]? moved)) _reminders = new StagedReminders(grain, [.. moved!]);
+        if (rehydrationContext.TryGetValue(RemindersKey, out StagedChange[]? moved)) _staged = new StagedChanges(grain, [.. moved!]);
     }
 
     private void ForgetRows()
@@ -124,14 +141,22 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     }
 
     /// <summary>Orleans hands a migrated activation's data only to participants that exist before the grain does.</summary>
-    public sealed class Provider : IConfigureGrainContextProvider, IConfigureGrainContext
+    public sealed class Provider(IServiceProvider services) : IConfigureGrainContextProvider
     {
         public bool TryGetConfigurator(GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator) =>
             // Stateless workers do not migrate, and their shared context has no lifecycle.
             (configurator = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy) == "StatelessWorkerPlacement"
                 ? null
-                : this) is not null;
+                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type && AtomicClasses.HasAtomicMethod(type))) is not null;
+    }
 
-        public void Configure(IGrainContext context) => context.ObservableLifecycle.AddMigrationParticipant(Of(context));
+    private sealed class Configurator(bool isAtomic) : IConfigureGrainContext
+    {
+        public void Configure(IGrainContext context)
+        {
+            ActivationWrites writes = Of(context);
+            context.ObservableLifecycle.AddMigrationParticipant(writes);
+            if (isAtomic) context.SetComponent<IAtomicGrain>(writes.Atomic = new AtomicGrain(context, writes));
+        }
     }
 }

@@ -59,12 +59,14 @@ internal sealed record DeclaredState(
     }
 
     private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
-        StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name,
-            string.IsNullOrWhiteSpace(state.Provider)
-                ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
-                : state.Provider));
+        StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name, state.Provider));
 
-    private static IEnumerable<(Type Class, string Name, string? Provider)> StatesOf(Type grain)
+    /// <summary>Finds the states of one grain class, which may have type parameters.</summary>
+    public static IEnumerable<(Type Class, string Name, string Provider)> StatesOf(Type grain) =>
+        NamedStatesOf(grain).Select(state => (state.Class, state.Name,
+            string.IsNullOrWhiteSpace(state.Provider) ? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME : state.Provider));
+
+    private static IEnumerable<(Type Class, string Name, string? Provider)> NamedStatesOf(Type grain)
     {
         foreach (ParameterInfo parameter in grain.GetConstructors().SelectMany(one => one.GetParameters()))
         {

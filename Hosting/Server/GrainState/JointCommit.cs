@@ -1,10 +1,13 @@
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Collects the writes that Orleans hands to the grain storage for several states of one activation, and commits them as one, with the
-/// staged reminders. So Orleans still orders each state's calls, and sets the ETags. Used only within the grain's turns.
+/// staged reminders and keys. So Orleans still orders each state's calls, and sets the ETags. Used only within the grain's turns.
 /// </summary>
 /// <remarks>A state is known by its holder: the object that Orleans passes to the grain storage for it.</remarks>
 internal sealed class JointCommit(ActivationWrites activation)
@@ -13,7 +16,7 @@ internal sealed class JointCommit(ActivationWrites activation)
     private readonly TaskCompletionSource _serialized = new();
     private readonly TaskCompletionSource<RecordWrite[]> _results = new();
     private readonly TaskCompletionSource<RecordWrite> _failure = new();
-    private StagedReminders.Taken? _reminders;
+    private StagedChanges.Taken? _staged;
     private int _prepared;
     private bool _isCommitted;
 
@@ -21,6 +24,9 @@ internal sealed class JointCommit(ActivationWrites activation)
     public bool IsOpen => !_serialized.Task.IsCompleted;
 
     public CommitContent Content { get; private set; } = CommitContent.Unknown;
+
+    /// <summary>The receipt of an atomic call; null for any other commit.</summary>
+    public WritePlan? Also { get; init; }
 
     /// <summary>Adds a state, unless the commit has it.</summary>
     /// <param name="write">Makes Orleans write the state.</param>
@@ -44,7 +50,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         own.Serialize = serialize;
         if (_members.TrueForAll(member => member.Serialize is not null))
         {
-            _reminders = activation.TakeReminders([.. _members.Select(member => member.Holder)]);
+            _staged = activation.TakeStaged([.. _members.Select(member => member.Holder)]);
             foreach (Member member in _members) member.Write = member.Serialize!();
             Content = StateWrite.ContentOf([.. _members.Select(member => member.Write!)]);
             _serialized.SetResult();
@@ -62,25 +68,55 @@ internal sealed class JointCommit(ActivationWrites activation)
         if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
         {
             StateWrite[] writes = [.. _members.Select(member => member.Write!)];
-            if (_reminders is not null) writes[0] = await _reminders.AddToAsync(writes[0], Content);
+            if (await PlanRestAsync() is { } rest)
+                writes[0] = writes[0] with { Change = writes[0].Change with { Also = rest.Add(writes[0].Change.Also), NeedsProof = true } };
             RecordWrite[] results = await store.CommitAsync(writes, token);
-            if (_isCommitted = results[0].Applied) _reminders?.NoteCommitted();
+            RequireRest(results[0].Refusal);
+            if (_isCommitted = results[0].Applied) _staged?.NoteCommitted();
             _results.TrySetResult(results);
         }
         RecordWrite result = (await _results.Task)[place];
         return (result.Refusal?.Plan ?? place) == place ? result : await _failure.Task;
     }
 
+    /// <summary>Commits an atomic call that has changed no state.</summary>
+    public async Task CommitWithoutStatesAsync(IKeyValueStore store)
+    {
+        _staged = activation.TakeStaged(holders: null);
+        try
+        {
+            RequireRest(await (await PlanRestAsync())!.CommitAsync(store, default));
+        }
+        catch (Exception failure)
+        {
+            Fail(failure);
+            throw;
+        }
+        _staged?.NoteCommitted();
+    }
+
     /// <summary>Ends the waiting writes with this exception, unless there was an earlier one.</summary>
     public void Fail(Exception failure)
     {
         if (_isCommitted || !_failure.TrySetException(failure)) return;
-        _reminders?.NoteFailed(Content, failure);
+        _staged?.NoteFailed(Content, failure);
         _serialized.TrySetException(failure);
         _results.TrySetException(failure);
         // Nobody may be waiting for them.
         foreach (Task task in (Task[])[_failure.Task, _serialized.Task, _results.Task]) task.Ignore();
     }
+
+    private static void RequireRest(Refusal? refusal)
+    {
+        if (refusal?.Reason == Reason.Receipt)
+            throw new InconsistentStateException("Another attempt of this atomic call has stored its outcome. Nothing was written.");
+        if (refusal?.Reason != Reason.Key) return;
+        string key = System.Text.Encoding.UTF8.GetString(refusal.Key.Span);
+        throw new StagedConditionException(key, $"A staged condition or bound on the key '{key}' does not hold. Nothing was written.");
+    }
+
+    /// <summary>Plans what the commit has beside its states; null if that is nothing.</summary>
+    private async ValueTask<WritePlan?> PlanRestAsync() => _staged is null ? Also : (await _staged.PlanAsync(Content)).Add(Also);
 
     private Member? Find(object holder) => _members.Find(member => member.Holder == holder);
 

@@ -1,14 +1,15 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 
 namespace Orleans;
 
-/// <summary>Lets a grain store several states, its reminders and its staged events in one commit.</summary>
+/// <summary>Lets a grain store several states, its reminders, its staged events and plain keys in one commit.</summary>
 public static class OrleansRaftCommitExtensions
 {
     /// <summary>
-    /// Writes states of this grain, with the staged reminders and the events that were staged for these states. All of it is stored, or
+    /// Writes states of this grain, with the staged reminders and keys, and the events that were staged for these states. All of it is stored, or
     /// none. If the call fails, no ETag changes, and a conflict names its state.
     /// </summary>
     /// <exception cref="InvalidOperationException">A state is in another provider, or moves from or to one. Nothing was written.</exception>
@@ -45,10 +46,25 @@ public static class OrleansRaftCommitExtensions
         Stage(grain, reminderName, times: null);
     }
 
+    /// <summary>
+    /// Adds the writes and conditions that a transaction has now to the grain's next write or clear of a state in the store, or to the
+    /// commit of the running atomic method. <c>ReadStateAsync</c> drops them. If a condition or a bound fails, that write throws
+    /// <see cref="Raft.Grains.Interfaces.StagedConditionException"/>.
+    /// </summary>
+    /// <param name="keys">From <c>IKeyValueStore.Transaction()</c>. Do not commit it as well.</param>
+    /// <exception cref="KeyValueArgumentException">A key belongs to the providers.</exception>
+    /// <exception cref="InvalidOperationException">The grain has no state in the store, and the method is not atomic.</exception>
+    public static void StageKeys(this IGrainBase grain, StoreTransaction keys)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        ArgumentNullException.ThrowIfNull(keys);
+        ActivationWrites.Of(grain.GrainContext).Staged.Add(keys);
+    }
+
     private static void Stage(IGrainBase grain, string reminderName, (TimeSpan, TimeSpan)? times)
     {
         ArgumentException.ThrowIfNullOrEmpty(reminderName);
-        StagedReminders reminders = ActivationWrites.Of(grain.GrainContext).Reminders;
+        StagedChanges reminders = ActivationWrites.Of(grain.GrainContext).Staged;
         reminders.Add(reminderName, grain.GrainContext.ActivationServices.GetRequiredService<ReminderNotices>().Check(reminderName, times));
     }
 }

@@ -82,7 +82,7 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
             _ => null,
         };
 
-    private bool IsOwn(ServiceDescriptor provider) => Own.Contains(provider);
+    public bool IsOwn(ServiceDescriptor provider) => Own.Contains(provider);
 
     /// <remarks>If the store has a storage of that name too, a class of the application may be a wrapper around it.</remarks>
     private bool IsOtherStorage(string name) =>

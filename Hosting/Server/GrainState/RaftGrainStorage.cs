@@ -16,6 +16,8 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     // Orleans passes the same IGrainState object in all calls for one state of one activation.
     private readonly ConditionalWeakTable<object, OwnedState> _owners = [];
 
+    public StateStore States => states;
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
@@ -68,6 +70,8 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private async Task ReadAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token)
     {
         OwnedState? owned = Kind<T>.LastSequenceId is null ? null : Own(grainState, state);
+        AtomicGrain? atomic = ActivationOf(state.Grain)?.Atomic;
+        atomic?.RequireReadable(grainState);
         // Loading gives a missing transactional state a row.
         if (owned is not null) await states.AdoptAsync<T>(state, token);
         StoredRecord? record;
@@ -93,6 +97,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             : record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
         owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
+        atomic?.Add(this, state, grainState);
     }
 
     private Task WriteAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
@@ -136,12 +141,25 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         grainState.RecordExists = true;
     }
 
-    private Task ChangeAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token) =>
-        ActivationOf(state.Grain)?.CommitFor(grainState, clears) is { } commit
-            ? ChangeJointlyAsync(state, grainState, clears, commit, token)
+    private Task ChangeAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, CancellationToken token)
+    {
+        ActivationWrites? activation = ActivationOf(state.Grain);
+        if (activation?.Atomic?.Defer(grainState, clears) == true) return Task.CompletedTask;
+        if (activation?.Atomic is { IsOpen: true } atomic) return ChangeLaterAsync(state, grainState, clears, atomic, token);
+        return activation?.CommitFor(grainState, clears) is { } commit
+            ? ChangeJointlyAsync(state, grainState, clears, commit, serialized: null, token)
             : TakeEvents(state, grainState) is { } events
             ? ChangeWithEventsAsync(state, grainState, clears, events, token)
             : StoreAsync(state, grainState, clears, serialized: null, commit: null, token);
+    }
+
+    /// <summary>A write that an atomic method has not awaited arrives while its commit is under way.</summary>
+    private async Task ChangeLaterAsync<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, AtomicGrain atomic, CancellationToken token)
+    {
+        await atomic.CallEnded;
+        await ChangeAsync(state, grainState, clears, token);
+    }
 
     private async Task ChangeWithEventsAsync<T>(
         StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents events, CancellationToken token)
@@ -159,15 +177,16 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         }
     }
 
-    private async Task ChangeJointlyAsync<T>(
-        StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit, CancellationToken token)
+    /// <param name="serialized">Null to serialize the state when all states have arrived.</param>
+    public async Task ChangeJointlyAsync<T>(StateRecord state, IGrainState<T> grainState, bool clears, JointCommit commit,
+        StateChange? serialized, CancellationToken token)
     {
         // The events fail with the commit also if another state ends it before this one is serialized.
         var events = new Lazy<IStagedEvents?>(() => TakeEvents(state, grainState));
         try
         {
-            StateWrite write =
-                await commit.ArriveAsync(grainState, () => Serialize(state, grainState, clears, events.Value));
+            StateWrite write = await commit.ArriveAsync(
+                grainState, () => Serialize(state, grainState, clears, events.Value, serialized));
             RequireSameChange(state, grainState, events.Value, commit.Content);
             await StoreAsync(state, grainState, clears, write.Change, commit, token);
         }
@@ -179,11 +198,12 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         }
     }
 
-    private IStagedEvents? TakeEvents<T>(StateRecord state, IGrainState<T> grainState) =>
+    public IStagedEvents? TakeEvents<T>(StateRecord state, IGrainState<T> grainState) =>
         OutboxOf(state.Grain)?.Take(new(state.Name, grainState, grainState.State));
 
-    private StateWrite Serialize<T>(StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events) =>
-        new(states.AddressOf(state), default, ChangeOf(state, grainState, clears) with { Events = events });
+    private StateWrite Serialize<T>(
+        StateRecord state, IGrainState<T> grainState, bool clears, IStagedEvents? events, StateChange? serialized = null) =>
+        new(states.AddressOf(state), default, (serialized ?? ChangeOf(state, grainState, clears)) with { Events = events });
 
     private StateChange ChangeOf<T>(StateRecord state, IGrainState<T> grainState, bool clears) =>
         clears ? states.Clear<T>() : states.Write(state, grainState.State, grainState);
@@ -230,11 +250,14 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         grainState.ETag = state.ETagAfter(write, expected);
         change.Events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
-        if (clears) Replace(state, grainState, CreateFor(grainState));
+        AtomicGrain? atomic = ActivationOf(state.Grain)?.Atomic;
+        // An atomic method already got its new state when it asked for the clear.
+        if (clears) Replace(state, grainState, atomic is { IsOpen: true } ? grainState.State : CreateFor(grainState));
+        atomic?.NoteStored(grainState, change.Value);
     }
 
-    /// <summary>Drops a state's unsaved changes, and in the same turn their events and reminders.</summary>
-    private void Replace<T>(StateRecord state, IGrainState<T> grainState, T value)
+    /// <summary>Drops a state's unsaved changes, and in the same turn whatever was staged with them.</summary>
+    public void Replace<T>(StateRecord state, IGrainState<T> grainState, T? value)
     {
         OutboxOf(state.Grain)?.NoteRead(new(state.Name, grainState, grainState.State), takesEvents: Kind<T>.LastSequenceId is null);
         if (Kind<T>.LastSequenceId is null && ActivationOf(state.Grain) is { } activation)
@@ -252,7 +275,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
     private T Create<T>() => activators.GetActivator<T>().Create();
 
     /// <summary>Makes the state of a holder that has none in the store.</summary>
-    private T CreateFor<T>(IGrainState<T> grainState)
+    public T CreateFor<T>(IGrainState<T> grainState)
     {
         states.Options.ForgetUnknown(grainState);
         return Create<T>();

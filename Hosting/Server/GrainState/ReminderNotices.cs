@@ -32,11 +32,11 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
             : throw new ArgumentException($"The reminder '{name}' has the period {period}; MinimumReminderPeriod is {shortest}. Nothing was staged.");
     }
 
-    public WritePlan Plan(GrainId grain, IEnumerable<StagedReminder> reminders)
+    public WritePlan Plan(GrainId grain, IEnumerable<StagedChange> reminders)
     {
         RequireOwnTable();
         var plan = new WritePlan();
-        foreach (StagedReminder staged in reminders)
+        foreach (StagedChange staged in reminders)
         {
             var entry = new ReminderEntry { GrainId = grain, ReminderName = staged.Name };
             (entry.StartAt, entry.Period) = staged.Schedule ?? default;

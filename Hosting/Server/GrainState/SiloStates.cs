@@ -48,6 +48,8 @@ internal sealed class SiloStates(
     public UnfinishedMoves Moves => field ??= new(
         this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
 
+    public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
+
     public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);
 
     public string[] Storages =>

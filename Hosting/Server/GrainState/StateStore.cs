@@ -92,7 +92,8 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
         StateRecord state, RecordVersion expected, StateChange change, CancellationToken token) =>
         (await CommitAsync([await PrepareAsync<T>(state, expected, change, token)], token))[0];
 
-    private StateChange ChangeOf<T>(ReadOnlyMemory<byte>? bytes, T? value)
+    /// <param name="bytes">The serialized value; null for a clear.</param>
+    public StateChange ChangeOf<T>(ReadOnlyMemory<byte>? bytes, T? value)
     {
         StateRules<T>? rules = states.RulesOf<T>();
         return new StateChange(bytes, (bytes is null ? Cleared(rules) : rules?.FactsOf(value)) ?? StateFacts.None)

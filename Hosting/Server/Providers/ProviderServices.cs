@@ -70,6 +70,7 @@ internal static class ProviderServices
         services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
+        AtomicClasses.AddTo(services);
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

@@ -82,6 +82,8 @@ internal static class CallRules
     /// <summary>Whether an interface belongs to the application's grains, or to the parts of Orleans that they use.</summary>
     public static bool IsOfApplication(Type contract) => contract.Assembly.GetName().Name switch
     {
+        // An envelope runs only an atomic method, and the store has none.
+        _ when contract == typeof(AtomicCall) => true,
         _ when IsOfProduct(contract.Assembly) => false,
         "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
         _ => !contract.Assembly.IsDefined(typeof(FrameworkPartAttribute)) || contract.Name

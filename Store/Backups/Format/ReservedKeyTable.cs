@@ -25,6 +25,7 @@ internal static class ReservedKeyTable
         ("transactional/", Owner.Application),
         ("reminders/", Owner.Application),
         ("reminder-notices/", Owner.Application),
+        ("receipts/", Owner.Application),
         ("cache/", Owner.Application),
         ("data-protection/", Owner.Application),
         ("streams/", Owner.Application),

@@ -18,7 +18,7 @@ internal interface IOutbox
     /// <param name="takesEvents">Whether the state's writes can store events.</param>
     void NoteRead(HeldState state, bool takesEvents);
 
-    /// <summary>The events of a write that begins; null if there are none. The caller must report the outcome.</summary>
+    /// <summary>The events of the state's next write; null if there are none. A write must report its outcome.</summary>
     IStagedEvents? Take(HeldState state);
 }
 

@@ -43,6 +43,12 @@ internal enum Reason : byte
     /// <summary>A staged reminder, or its notice.</summary>
     Reminder,
 
+    /// <summary>A plain key that a grain has staged.</summary>
+    Key,
+
+    /// <summary>The outcome of an atomic call, which no other attempt has stored.</summary>
+    Receipt,
+
     /// <summary>Only in a refusal: the plans must be made again without patches.</summary>
     Patch,
 }
@@ -60,8 +66,21 @@ internal sealed class WritePlan
 
     public IReadOnlyList<(WriteOperation Write, Reason Reason)> Writes => _writes;
 
+    /// <summary>The number of conditions and writes.</summary>
+    public int Count => _conditions.Count + _writes.Count;
+
     /// <summary>Whether a full store must take these writes too.</summary>
     public bool UsesReserve { get; init; }
+
+    /// <summary>Takes what an application's transaction holds now.</summary>
+    public static WritePlan Of(StoreTransaction keys)
+    {
+        var plan = new WritePlan();
+        foreach (TransactionCondition condition in keys.JoinConditions()?.Select(one => one.Condition) ?? keys.Conditions)
+            plan.Require(condition, Reason.Key);
+        foreach (WriteOperation write in keys.Writes) plan.Write(write, Reason.Key);
+        return plan;
+    }
 
     /// <summary>Applies the writes of all plans as one, if all their conditions hold.</summary>
     /// <returns>The version of each write, in order; or else the first condition that failed.</returns>
@@ -86,6 +105,8 @@ internal sealed class WritePlan
             return ([], new Refusal(Plan: 0, Reason.Patch, Key: default, Version: 0));
         }
         if (result.Conflict is not { } conflict) return (result.Versions, null);
+        // Only staged keys have bounds, and they go with the first plan.
+        if (conflict.Counter is not null) return ([], new Refusal(Plan: 0, Reason.Key, conflict.Key, conflict.Version));
         (int failed, int place) = (0, conflict.Condition);
         while (place >= plans[failed]._conditions.Count) place -= plans[failed++]._conditions.Count;
         return ([], new Refusal(failed, plans[failed]._conditions[place].Reason, conflict.Key, conflict.Version));
@@ -100,8 +121,8 @@ internal sealed class WritePlan
         (await CommitAsync(store, [this], token)).Refusal;
 
     /// <param name="version">0 if the key must be missing.</param>
-    public WritePlan RequireVersion(ReadOnlyMemory<byte> key, long version, Reason reason) =>
-        Require(new TransactionCondition(key, version), reason);
+    public WritePlan RequireVersion(ReadOnlyMemory<byte> key, long version, Reason reason, ColumnFamily family = default) =>
+        Require(new TransactionCondition(key, version, Family: family), reason);
 
     public WritePlan RequireAbsent(ReadOnlyMemory<byte> key, Reason reason) => RequireVersion(key, 0, reason);
 

@@ -9,7 +9,8 @@ internal static class DataKinds
     public const int Keys = 0;
 
     public static readonly string[] Names =
-        ["keys", "states", "indexes", "histories", "queues", "cache", "large values", "other providers"];
+        ["keys", "states", "indexes", "histories", "replies and timers", "queues", "cache", "large values",
+            "other providers"];
 
     /// <summary>The position of a kind among the <see cref="Names"/>.</summary>
     /// <param name="prefix">The start of a key. For one of the store's own keys, it includes the folder.</param>
@@ -19,6 +20,7 @@ internal static class DataKinds
         return Array.IndexOf(Names, ProviderKeys.Describe(prefix.ToArray()).Split('/')[1] switch
         {
             _ when HistoryKey.IsOfHistory(family, prefix) => "histories",
+            "grains" when family == CallReceipt.Family => "replies and timers",
             "grains" or "state" or "transactional" or "deadlines" => "states",
             "indexes" => "indexes",
             "streams" => "queues",

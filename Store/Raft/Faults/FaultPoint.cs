@@ -1011,4 +1011,13 @@ internal enum FaultPoint
     /// A barrier passes prepared writes. Breaks: a view has every acknowledged write after a barrier.
     /// </summary>
     BarrierIgnoresPrepared,
+
+    /// <summary>An atomic call does not wait for its commit. Breaks: the caller gets a reply only once it is stored.</summary>
+    ReplyBeforeCommit,
+
+    /// <summary>An atomic call neither reads nor requires its receipt. Breaks: a call takes effect at most once.</summary>
+    RepeatIgnoresReceipt,
+
+    /// <summary>A repeat that throws stores nothing. Breaks: a call that has thrown never takes effect.</summary>
+    ExceptionFencesNothing,
 }

@@ -36,7 +36,8 @@ public sealed partial class UsageTests
             (string start, string kind) = s_starts[random.Next(s_starts.Length)];
             var family = (ColumnFamily)random.Next(IRows.Families);
             return (family, $"{start}{random.Next(500)}", random.Next(300),
-                kind == "states" && family == ColumnFamily.Write ? "histories" : kind);
+                kind != "states" || family == ColumnFamily.Default ? kind
+                : family == ColumnFamily.Write ? "histories" : "replies and timers");
         }));
 
         foreach (string prefix in new[] { "", "user", "users/", "users/a/1", "~orleans/", Cart, "none" })

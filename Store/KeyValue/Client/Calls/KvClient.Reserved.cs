@@ -36,9 +36,7 @@ public sealed partial class KvClient
         return false;
     }
 
-    private static Task<T> RefuseReservedAsync<T>() => Task.FromException<T>(new KeyValueArgumentException(
-        code: "Reserved", "Keys that begin with ~orleans/ belong to the providers, so nothing was changed. Begin "
-        + "your keys with a prefix of your own."));
+    private static Task<T> RefuseReservedAsync<T>() => Task.FromException<T>(ReservedKeys.Refusal());
 
     private async IAsyncEnumerable<KeyValueEntry> ScanPartsAsync(
         KeyRange range, ScanOptions options, [EnumeratorCancellation] CancellationToken token)

@@ -9,6 +9,9 @@ internal static class ReservedKeys
     public static bool IsOfRunningProcess(ReadOnlySpan<byte> key) => key.StartsWith("~orleans/directory/"u8)
         || key.StartsWith("~orleans/locks/"u8) || key.StartsWith("~orleans/leaders/"u8) || key.StartsWith("~orleans/leases/"u8);
 
+    public static KeyValueArgumentException Refusal() => new(code: "Reserved", "Keys that begin with ~orleans/ belong "
+        + "to the providers, so nothing was changed. Begin your keys with a prefix of your own.");
+
     public static bool Contains(ReadOnlySpan<byte> key) => key.StartsWith(s_range.Start.Span);
 
     /// <summary>Whether a range has reserved keys and no others.</summary>

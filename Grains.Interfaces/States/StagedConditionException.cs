@@ -1,0 +1,10 @@
+namespace Orleans.Raft.Grains.Interfaces;
+
+/// <summary>A grain's commit was refused, because a condition or a bound of its staged keys does not hold.</summary>
+[GenerateSerializer, Alias("Orleans.Raft.StagedConditionException")]
+public sealed class StagedConditionException(string key, string message) : OrleansException(message)
+{
+    /// <summary>The key, as UTF-8 text.</summary>
+    [Id(0)]
+    public string Key { get; } = key;
+}

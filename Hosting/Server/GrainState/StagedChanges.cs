@@ -1,0 +1,187 @@
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
+using Orleans.Storage;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>A reminder, its removal, or changes of plain keys, that wait for a write. The members with an id move with a migrating grain.</summary>
+/// <param name="schedule">Null removes the reminder.</param>
+[GenerateSerializer, Alias("Orleans.Raft.StagedReminder")]
+internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Period)? schedule)
+{
+    [Id(0)]
+    public string Name { get; } = name;
+
+    [Id(1)]
+    public (DateTime StartAt, TimeSpan Period)? Schedule { get; } = schedule;
+
+    /// <summary>The <see cref="CommitContent.Fingerprint"/> of its first failed commit; null if none failed.</summary>
+    [Id(2)]
+    public byte[]? FailedValues { get; set; }
+
+    /// <summary>Whether a unique index has refused that write, so that the grain has had to undo or alter its change.</summary>
+    [Id(3)]
+    public bool IsRefused { get; set; }
+
+    /// <summary>The states whose write the reminder belongs to; null for the next write of any.</summary>
+    [field: NonSerialized]
+    public object[]? Holders { get; set; }
+
+    /// <summary>Ends with the last write that has taken the reminder.</summary>
+    [field: NonSerialized]
+    public Task? Write { get; set; }
+
+    /// <summary>Null for a reminder.</summary>
+    [field: NonSerialized]
+    public WritePlan? Keys { get; init; }
+
+    public string Description => Keys is null ? $"reminder '{Name}'" : $"change of the key '{Name}'";
+
+    public bool IsBeingWritten => Write is { IsCompleted: false };
+
+    /// <summary>Identifies the grain call that staged it.</summary>
+    [field: NonSerialized]
+    public object? Call { get; init; }
+
+    /// <summary>Whether both are about the same reminder. Changes of keys add up, so none replaces another.</summary>
+    public bool Replaces(StagedChange other) => other == this || (Keys is null && other.Keys is null && Name == other.Name);
+}
+
+/// <summary>The reminders and keys that an activation has staged and not yet written. Used only within the grain's turns.</summary>
+/// <remarks>
+/// Invariant: each is stored only with the change of states that it belongs to; see <see cref="CommitContent"/>.
+/// </remarks>
+internal sealed partial class StagedChanges
+{
+    private const int MaxReminders = 100, MaxKeyWrites = 10_000;
+
+    private static readonly AsyncLocal<object?> s_call = new();
+
+    private readonly IGrainContext _grain;
+    private readonly ILogger _logger;
+
+    public StagedChanges(IGrainContext grain, List<StagedChange> staged)
+    {
+        (_grain, Staged, _logger) = (grain, staged, grain.ActivationServices.GetRequiredService<ILogger<StagedChanges>>());
+        grain.Deactivated.ContinueWith(_ =>
+        {
+            foreach (StagedChange left in Staged.Where(one => !one.IsRefused)) LogLeft(_logger, grain.GrainId, left.Description);
+        }, grain.ActivationServices.GetRequiredService<ProviderRuntime>().Scheduler).Ignore();
+    }
+
+    public List<StagedChange> Staged { get; }
+
+    public bool HasWaiting => Staged.Exists(one => !one.IsBeingWritten);
+
+    /// <summary>Replaces what was staged under this name.</summary>
+    public void Add(string name, (DateTime StartAt, TimeSpan Period)? schedule)
+    {
+        // A write that is under way still needs its own. One that has not begun takes the new one, as it takes the newest state.
+        var added = new StagedChange(name, schedule) { Call = s_call.Value ??= new() };
+        added.Holders = Staged.Find(one => added.Replaces(one) && one.Write is null)?.Holders;
+        Staged.RemoveAll(one => added.Replaces(one) && !one.IsBeingWritten);
+        if (Staged.Count(one => one.Keys is null) >= MaxReminders)
+            throw new ArgumentException($"A grain may stage {MaxReminders} reminders. Nothing was staged. Write the state first.", nameof(name));
+        Staged.Add(added);
+    }
+
+    public void Add(StoreTransaction keys)
+    {
+        ReadOnlyMemory<byte>[] all = [.. keys.Writes.Select(write => write.Key), .. keys.Conditions.Select(condition => condition.Key)];
+        if (Staged.Find(one => one is { Keys: not null, FailedValues: not null }) is { } failed)
+        {
+            throw new InconsistentStateException($"A write of {_grain.GrainId} with the staged {failed.Description} has failed. "
+                + "Nothing was staged, because both changes would be stored. Repeat that write, or call ReadStateAsync.");
+        }
+        if (keys.Writes.Any(write => ReservedKeys.Contains(write.Key.Span))) throw ReservedKeys.Refusal();
+        if (Staged.Sum(one => one.Keys?.Count ?? 0) + all.Length > MaxKeyWrites)
+            throw new ArgumentException($"A grain may stage {MaxKeyWrites} writes and conditions. Nothing was staged.", nameof(keys));
+        if (all is [var first, ..])
+            Staged.Add(new(Encoding.UTF8.GetString(first.Span), schedule: null) { Call = s_call.Value ??= new(), Keys = WritePlan.Of(keys) });
+    }
+
+    /// <summary>Keeps the reminders for the write of these states, so that no call for another state takes or drops them.</summary>
+    public void Bind(object[] holders)
+    {
+        foreach (StagedChange one in Staged) one.Holders ??= holders;
+    }
+
+    /// <summary>Drops the reminders of a state that was read or cleared, because their changes are dropped too.</summary>
+    public void Discard(object holder) => Staged.RemoveAll(one => !one.IsBeingWritten && one.Holders?.Contains(holder) != false);
+
+    /// <summary>What a write that begins takes along; null if that is nothing. The caller must report the outcome.</summary>
+    /// <param name="holders">Null for a commit without states.</param>
+    public Taken? Take(object[]? holders)
+    {
+        List<StagedChange> taken =
+            Staged.FindAll(one => !one.IsBeingWritten && (holders is null || one.Holders?.Intersect(holders).Any() != false));
+        if (taken.Count == 0) return null;
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task[] earlier = [.. Staged.Where(one => one.IsBeingWritten && taken.Exists(one.Replaces)).Select(one => one.Write!)];
+        foreach (StagedChange one in taken) (one.Write, one.Holders) = (ended.Task, one.Holders ?? holders);
+        return new Taken(this, taken, earlier, ended);
+    }
+
+    [LoggerMessage(510, LogLevel.Warning, "{Grain} has ended with the staged {Change}, which no write has stored.")]
+    private static partial void LogLeft(ILogger logger, GrainId grain, string change);
+
+    [LoggerMessage(511, LogLevel.Information, "{Grain} has dropped the staged {Change}, because a unique index refused its write.")]
+    private static partial void LogDropped(ILogger logger, GrainId grain, string change);
+
+    /// <summary>What one write takes along.</summary>
+    /// <param name="earlier">The writes of other states that change the same reminders, and must not be overtaken.</param>
+    internal sealed class Taken(StagedChanges all, List<StagedChange> changes, Task[] earlier, TaskCompletionSource ended)
+    {
+        /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
+        public async Task<WritePlan> PlanAsync(CommitContent commit)
+        {
+            RequireSameChange(commit);
+            await Together.AllAsync(earlier);
+            WritePlan plan = changes.FindAll(one => one.Keys is null) is [_, ..] reminders
+                ? all._grain.ActivationServices.GetRequiredService<ReminderNotices>().Plan(all._grain.GrainId, reminders)
+                : new WritePlan();
+            foreach (StagedChange one in changes) plan.Add(one.Keys);
+            return plan;
+        }
+
+        public void NoteCommitted()
+        {
+            all.Staged.RemoveAll(changes.Contains);
+            ended.SetResult();
+        }
+
+        public void NoteFailed(CommitContent commit, Exception failure)
+        {
+            foreach (StagedChange one in changes)
+            {
+                one.FailedValues ??= commit.Fingerprint(isRefused: failure is UniqueIndexException);
+                // Another call does not see this failure, so its change may well stay.
+                one.IsRefused |= failure is UniqueIndexException && one.Call == s_call.Value;
+                if (all.Staged.FindLast(one.Replaces) != one) all.Staged.Remove(one);
+            }
+            ended.SetResult();
+        }
+
+        private void RequireSameChange(CommitContent commit)
+        {
+            foreach (StagedChange one in changes.FindAll(
+                one => one.FailedValues is { } failed && !commit.Repeats(failed)))
+            {
+                // A call that only takes another unique value and writes again still means its reminder, so it must say what it wants.
+                if (!one.IsRefused || (one.Call is not null && one.Call == s_call.Value))
+                {
+                    throw new InconsistentStateException($"The states of {all._grain.GrainId} have changed since a write with the staged "
+                        + $"{one.Description} failed, so its change may have been undone. Nothing was written. After a failed write, "
+                        + $"repeat it, {(one.Keys is null ? "stage the reminder again, " : "")}or call ReadStateAsync.");
+                }
+                LogDropped(all._logger, all._grain.GrainId, one.Description);
+                changes.Remove(one);
+                all.Staged.Remove(one);
+            }
+        }
+    }
+}
