@@ -47,10 +47,10 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
     public async Task A_data_token_cannot_call_internal_grains_of_the_store_or_of_Orleans()
     {
         IRaftPeerGrain peer = Grains.GetGrain<IRaftPeerGrain>("g1/silo-0");
-        await RequireRefusedAsync("IRaftPeerGrain.Start", peer.Start());
+        await RequireRefusedAsync("an internal grain", peer.Start());
         await RequireRefusedAsync("DeactivateOnIdle",
             peer.AsReference<IGrainManagementExtension>().DeactivateOnIdle().AsTask());
-        await RequireRefusedAsync("IWatchGrain", Grains.GetGrain<IWatchGrain>("silo-0").GetChanges(null!));
+        await RequireRefusedAsync("an internal grain", Grains.GetGrain<IWatchGrain>("silo-0").GetChanges(null!));
         await RequireRefusedAsync("IManagementGrain", Grains.GetGrain<IManagementGrain>(0).GetHosts());
         GrainId service = SystemTargetGrainId.Create(SystemTargetGrainId.CreateGrainType("any"),
             cluster.Silos[0].Get<ILocalSiloDetails>().SiloAddress).GrainId;
@@ -63,12 +63,12 @@ public sealed class AccessTests(SecuredCluster cluster) : IEchoObserver
         IHost client = await cluster.ConnectWithoutTimeoutsAsync();
         IBundleGrain grain = client.Get<IGrainFactory>().GetGrain<IKvGrain>(0).AsReference<IBundleGrain>();
         Assert.Equal(2, (await ReadAsync([1, 1], [[], []])).Answers.Length);
-        await RequireRefusedAsync("meta group", ReadAsync([1, 0], [[], []]));
+        await RequireRefusedAsync("own records", ReadAsync([1, 0], [[], []]));
         await RequireRefusedAsync("unknown format", ReadAsync([1, 0], [[]]));
 
         IWitnessGrain witness = grain.AsReference<IWitnessGrain>();
         Assert.Single((await witness.ReadAndTestify([1], [[]], [2]).WaitAsync(RaftTestCluster.Deadline)).Answers);
-        await RequireRefusedAsync("meta group", witness.ReadAndTestify([1, 0], [[], []], []));
+        await RequireRefusedAsync("own records", witness.ReadAndTestify([1, 0], [[], []], []));
 
         Task<BundleReplyMessage> ReadAsync(uint[] groups, byte[][] batches) =>
             grain.ExecuteMany((byte)RequestKind.StaleRead, groups, batches).WaitAsync(RaftTestCluster.Deadline);
