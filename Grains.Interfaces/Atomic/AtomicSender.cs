@@ -33,13 +33,15 @@ internal sealed class AtomicSender(IServiceProvider services)
     {
         if (!_options.DropExpiredMessages)
         {
-            throw new InvalidOperationException("Atomic calls need Orleans' option DropExpiredMessages, because a repeat "
+            throw new InvalidOperationException(
+                "Atomic calls need Orleans' option DropExpiredMessages, because a repeat "
                 + "could otherwise wait in a queue until its stored reply has expired. The call was not sent.");
         }
         TimeSpan timeout = context.Request.GetDefaultResponseTimeout() ?? _options.ResponseTimeout;
         string id = name ?? Guid.NewGuid().ToString("N");
         (int number, string? slot) = name is null ? _slots.Take(context.TargetId, id) : (-1, null);
-        var call = new Call(this, context, id, slot, timeout > TimeSpan.Zero && timeout < MaxTimeout ? timeout : MaxTimeout);
+        if (timeout <= TimeSpan.Zero || timeout > MaxTimeout) timeout = MaxTimeout;
+        var call = new Call(this, context, id, slot, timeout);
         bool isClean = false;
         try
         {
@@ -90,8 +92,10 @@ internal sealed class AtomicSender(IServiceProvider services)
             }
             await Task.Delay(pause = Min(2 * pause, FirstSilence / 2), context.Request.GetCancellationToken());
         }
-        throw new TimeoutException($"The atomic call {context.InterfaceName}.{context.MethodName} of {context.TargetId} "
-            + $"got no answer within {call.Timeout}. It may have been stored, but not twice, and not in part.", unsettled);
+        throw new TimeoutException(
+            $"The atomic call {context.InterfaceName}.{context.MethodName} of {context.TargetId} "
+            + $"got no answer within {call.Timeout}. It may have been stored, but not twice, and not in part.",
+            unsettled);
 
         static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
     }
@@ -118,7 +122,8 @@ internal sealed class AtomicSender(IServiceProvider services)
         || failure.Data["Code"] is KvErrorCodes.Unavailable or KvErrorCodes.OutcomeUnknown
         || IsTransient(failure.InnerException));
 
-    private sealed class Call(AtomicSender sender, IOutgoingGrainCallContext context, string id, string? slot, TimeSpan timeout)
+    private sealed class Call(
+        AtomicSender sender, IOutgoingGrainCallContext context, string id, string? slot, TimeSpan timeout)
     {
         private readonly long _start = Stopwatch.GetTimestamp();
 

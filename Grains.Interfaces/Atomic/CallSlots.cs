@@ -6,7 +6,9 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// Lets one caller's calls of a grain overwrite each other's stored replies, which costs the store far less than a new
 /// row for each call. Thread-safe.
 /// </summary>
-/// <remarks>Invariant: a slot's name is used again only after a call whose only attempt has ended in its grain.</remarks>
+/// <remarks>
+/// Invariant: a slot's name is used again only after a call whose only attempt has ended in its grain.
+/// </remarks>
 internal sealed class CallSlots
 {
     private const int MaxPerGrain = 16;
@@ -22,7 +24,8 @@ internal sealed class CallSlots
         return (-1, callId);
     }
 
-    /// <param name="isClean">False if an attempt may still be on its way, or a repeat may have stored its outcome.</param>
+    /// <param name="isClean">False if an attempt may still be on its way, or a repeat may have stored its
+    /// outcome.</param>
     public void Release(GrainId grain, int number, bool isClean)
     {
         if (!isClean) _names = NewNames();

@@ -18,7 +18,9 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
 
     private Attempt? _open;
 
-    /// <summary>Whether the states came along from a build without atomic methods, so that none is known here.</summary>
+    /// <summary>
+    /// Whether the states came along from a build without atomic methods, so that none is known here.
+    /// </summary>
     public bool LacksStates { get; set; }
 
     /// <summary>Whether a call is under way, whose commit takes whatever is staged.</summary>
@@ -34,22 +36,26 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
 
     private SiloStates Silo => field ??= grain.ActivationServices.GetRequiredService<SiloStates>();
 
-    private Serializer<Response> Replies => field ??= grain.ActivationServices.GetRequiredService<Serializer<Response>>();
+    private Serializer<Response> Replies =>
+        field ??= grain.ActivationServices.GetRequiredService<Serializer<Response>>();
 
     public async Task<Response> ServeAsync(AtomicRequest request, AtomicEnvelope? envelope)
     {
         // In a call chain that may re-enter, a repeat can meet its own first attempt.
-        if (_open is not null) return Fail(Interleaves("Another atomic call has not run"), mayRepeat: envelope?.IsRepeat == true);
+        if (_open is not null)
+            return Fail(Interleaves("Another atomic call has not run"), mayRepeat: envelope?.IsRepeat == true);
         var attempt = _open = new Attempt(this, request, envelope?.Id);
         try
         {
             if (LacksStates)
             {
                 Deactivate("it has migrated from a build without atomic methods");
-                throw new InconsistentStateException($"{grain.GrainId} must read its states again. The call has not run.");
+                throw new InconsistentStateException(
+                    $"{grain.GrainId} must read its states again. The call has not run.");
             }
             Response outcome = await attempt.ExecuteAsync(envelope is null ? null : await IdentifyAsync(envelope));
-            if (envelope is not null && outcome.Exception is { } thrown) AtomicEnvelope.Mark(thrown, AtomicVerdict.Final);
+            if (envelope is not null && outcome.Exception is { } thrown)
+                AtomicEnvelope.Mark(thrown, AtomicVerdict.Final);
             return outcome;
         }
         catch (Exception failure)
@@ -111,7 +117,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         + $"{grain.GrainId} is under way. Call chains must not re-enter such a method's grain to change it.");
 
     private void Deactivate(string reason) =>
-        grain.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationError, $"After an atomic call, {reason}."));
+        grain.Deactivate(
+            new DeactivationReason(DeactivationReasonCode.ApplicationError, $"After an atomic call, {reason}."));
 
     private async ValueTask<CallIdentity> IdentifyAsync(AtomicEnvelope envelope)
     {
@@ -124,7 +131,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         TimeSpan timeout = envelope.Timeout < AtomicSender.MaxTimeout ? envelope.Timeout : AtomicSender.MaxTimeout;
         return envelope.Slot is { } slot
             ? CallIdentity.Generated(_place, envelope.Id, slot, envelope.IsRepeat, timeout)
-            : CallIdentity.Named(_place, envelope.Id, CallFingerprint.Of(envelope.Call, grain.ActivationServices), envelope.IsRepeat, timeout);
+            : CallIdentity.Named(_place, envelope.Id, CallFingerprint.Of(envelope.Call, grain.ActivationServices),
+                envelope.IsRepeat, timeout);
     }
 
     private sealed class Attempt(AtomicGrain own, AtomicRequest request, string? id)
@@ -137,7 +145,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
 
         private bool _hasRun;
 
-        public string CallId => field ??= ProviderKeys.Part($"{own.Context.GrainId}/{id ?? own.Silo.Runtime.NewId().ToString("N")}");
+        public string CallId =>
+            field ??= ProviderKeys.Part($"{own.Context.GrainId}/{id ?? own.Silo.Runtime.NewId().ToString("N")}");
 
         public AtomicGrain Grain => own;
 
@@ -162,7 +171,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
             {
                 Response response = await request.RunAsync();
                 _changed = own._states.FindAll(state => state.Finish());
-                // An event that names no state goes with the first state that asks for it, so the changed ones ask first.
+                // An event that names no state goes with the first state that asks for it, so the changed ones ask
+                // first.
                 foreach (AtomicState state in _changed) _ = state.HasEvents;
                 foreach (AtomicState state in own._states)
                     if (!_changed.Contains(state) && state.HasEvents) _changed.Add(state);
@@ -212,9 +222,11 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
 
         protected override Response OutcomeOf(Exception failure) => Response.FromException(failure);
 
-        protected override byte[] Encode(Response outcome) => outcome == Response.Completed ? [] : own.Replies.SerializeToArray(outcome);
+        protected override byte[] Encode(Response outcome) =>
+            outcome == Response.Completed ? [] : own.Replies.SerializeToArray(outcome);
 
-        protected override Response Decode(byte[] outcome) => outcome is [] ? Response.Completed : own.Replies.Deserialize(outcome)!;
+        protected override Response Decode(byte[] outcome) =>
+            outcome is [] ? Response.Completed : own.Replies.Deserialize(outcome)!;
 
         protected override bool IsUnsettled(Exception failure) =>
             failure is InconsistentStateException || base.IsUnsettled(failure);

@@ -3,7 +3,9 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>One state of a grain with atomic methods. Its bytes show whether it must be stored, and put it back.</summary>
+/// <summary>
+/// One state of a grain with atomic methods. Its bytes show whether it must be stored, and put it back.
+/// </summary>
 internal abstract class AtomicState
 {
     /// <summary>The object that Orleans passes to the grain storage for the state.</summary>
@@ -61,7 +63,8 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
 
     private StateStore States => storage.States;
 
-    public override void NoteStored(ReadOnlyMemory<byte>? bytes) => _storedHash = XxHash128.HashToUInt128((bytes ?? Serialize()).Span);
+    public override void NoteStored(ReadOnlyMemory<byte>? bytes) =>
+        _storedHash = XxHash128.HashToUInt128((bytes ?? Serialize()).Span);
 
     public override void Begin() => (_before, _existed) = (Serialize(), holder.RecordExists);
 
@@ -78,7 +81,8 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
     {
         ReadOnlyMemory<byte> after = record.Serialize(holder.State, States.Options, holder);
         if (_cleared is { } empty && after.Span.SequenceEqual(empty.Span)) _change = States.Clear<T>();
-        else if (IsWritten || XxHash128.HashToUInt128(after.Span) != _storedHash) _change = States.ChangeOf(after, holder.State);
+        else if (IsWritten || XxHash128.HashToUInt128(after.Span) != _storedHash)
+            _change = States.ChangeOf(after, holder.State);
         return _change is not null;
     }
 

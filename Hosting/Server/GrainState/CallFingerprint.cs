@@ -30,7 +30,8 @@ internal static class CallFingerprint
             ReferenceLoopHandling = ReferenceLoopHandling.Ignore,
             TypeNameHandling = TypeNameHandling.None,
             Converters =
-                services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings.Converters,
+                services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>()
+                    .Value.JsonSerializerSettings.Converters,
         };
         string json = JsonConvert.SerializeObject(
             arguments.Where(one => one is not (CancellationToken or GrainCancellationToken)).Prepend(method), settings);
@@ -39,7 +40,9 @@ internal static class CallFingerprint
 
     private sealed class FieldResolver : DefaultContractResolver
     {
-        /// <summary>Two subclasses without fields are different arguments, so each object also has its class name.</summary>
+        /// <summary>
+        /// Two subclasses without fields are different arguments, so each object also has its class name.
+        /// </summary>
         protected override IList<JsonProperty> CreateProperties(Type type, MemberSerialization memberSerialization) =>
         [
             new()

@@ -8,13 +8,16 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal static class StateReferences
 {
-    /// <summary>Whether the grain has a field that holds neither a plain value, nor a service, nor an object of Orleans.</summary>
+    /// <summary>
+    /// Whether the grain has a field that holds neither a plain value, nor a service, nor an object of Orleans.
+    /// </summary>
     public static bool MayBeKeptBy(object grain)
     {
         ParameterInfo[] injected = [.. grain.GetType().GetConstructors().SelectMany(one => one.GetParameters())];
         return MemberIds.FieldsOf(grain.GetType()).Where(field => MemberIds.IsOwn(field.DeclaringType!))
             .Select(field => field.GetValue(grain)).OfType<object>()
-            .Any(value => value is not (IAddressable or Microsoft.Extensions.Logging.ILogger) && MayRefer(value.GetType())
+            .Any(value => value is not (IAddressable or Microsoft.Extensions.Logging.ILogger)
+                && MayRefer(value.GetType())
                 && !Array.Exists(injected, parameter => parameter.ParameterType.IsInstanceOfType(value)));
     }
 

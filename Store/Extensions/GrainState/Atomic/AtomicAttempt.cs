@@ -17,7 +17,9 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
     /// <summary>The version of the slot in which a repeat has not found its call.</summary>
     private long _slotVersion;
 
-    /// <summary>After this time, the caller may have sent a repeat. A stored outcome saves that one from running.</summary>
+    /// <summary>
+    /// After this time, the caller may have sent a repeat. A stored outcome saves that one from running.
+    /// </summary>
     protected abstract TimeSpan RepeatTime { get; }
 
     /// <summary>Whether the method has changed or staged anything.</summary>
@@ -117,7 +119,8 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
         TOutcome outcome = OutcomeOf(failure);
         if (MustFence(call) && !CanStore(outcome))
         {
-            outcome = OutcomeOf(new InvalidOperationException($"The method has thrown {failure.GetType()}, which cannot "
+            outcome = OutcomeOf(
+                new InvalidOperationException($"The method has thrown {failure.GetType()}, which cannot "
                 + $"be stored: {failure.Message[..Math.Min(failure.Message.Length, 1000)]}"));
         }
         if (!Faults.Has(FaultPoint.ExceptionFencesNothing)) await StoreAsync(call, outcome);
@@ -140,7 +143,8 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
         }
     }
 
-    private Task StoreAsync(CallIdentity? call, TOutcome outcome) => !HasChanges && !MustFence(call) ? Task.CompletedTask
+    private Task StoreAsync(CallIdentity? call, TOutcome outcome) =>
+        !HasChanges && !MustFence(call) ? Task.CompletedTask
         : call is null ? CommitAsync(receipt: null)
         : CommitWithReceiptAsync(call, outcome);
 
@@ -152,17 +156,18 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
         if (encoded.Length > CallReceipt.MaxOutcomeBytes)
         {
             throw new InvalidOperationException($"The reply of an atomic call has {encoded.Length} bytes, and at most "
-                + $"{CallReceipt.MaxOutcomeBytes} can be stored. Nothing was changed. Return less, or use another method.");
+                + $"{CallReceipt.MaxOutcomeBytes} can be stored. Nothing was changed. Return less.");
         }
         var plan = new WritePlan();
         if (!Faults.Has(FaultPoint.RepeatIgnoresReceipt))
         {
             plan.RequireVersion(call.OwnKey, 0, Reason.Receipt, CallReceipt.Family);
-            if (call is { IsRepeat: true, SlotKey: { } slot }) plan.RequireVersion(slot, _slotVersion, Reason.Receipt, CallReceipt.Family);
+            if (call is { IsRepeat: true, SlotKey: { } slot })
+                plan.RequireVersion(slot, _slotVersion, Reason.Receipt, CallReceipt.Family);
         }
         var receipt = new CallReceipt(call.Fingerprint, encoded);
-        Task commit = CommitAsync(
-            plan.Put(call.MayHaveRun ? call.OwnKey : call.SlotKey!, receipt.Encode(), Reason.Receipt, call.Life, CallReceipt.Family));
+        byte[] key = call.MayHaveRun ? call.OwnKey : call.SlotKey!;
+        Task commit = CommitAsync(plan.Put(key, receipt.Encode(), Reason.Receipt, call.Life, CallReceipt.Family));
         if (!Faults.Has(FaultPoint.ReplyBeforeCommit)) await commit;
         recent.Add(call, receipt);
     }
