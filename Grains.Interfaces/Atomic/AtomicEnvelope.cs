@@ -28,11 +28,9 @@ internal sealed record UnsettledAttempt([property: Id(0)] string Reason);
 /// A build without the attribute would ignore an id in the request context, and run a repeat again. It cannot ignore
 /// this message.
 /// </remarks>
-[GenerateSerializer, Alias(TypeAlias)]
+[GenerateSerializer, Alias("Orleans.Raft.AtomicEnvelope")]
 internal sealed class AtomicEnvelope : RequestBase
 {
-    public const string TypeAlias = "Orleans.Raft.AtomicEnvelope";
-
     private const string VerdictKey = "Orleans.Raft.Atomic";
 
     [Id(0)]

@@ -23,13 +23,22 @@ internal sealed class AtomicSender(IServiceProvider services)
     private readonly IGrainReferenceRuntime _runtime =
         new OrleansRuntimes(services, services.GetRequiredService<IGrainReferenceRuntime>().GetType()).Unfiltered;
 
+    private readonly SiloReleases _releases =
+        new(services.GetRequiredService<IClusterManifestProvider>(), TimeProvider.System);
+
     private readonly CallSlots _slots = new();
     private readonly DeepCopier _copier = services.GetRequiredService<DeepCopier>();
     private readonly MessagingOptions _options = services.GetRequiredService<IOptions<MessagingOptions>>().Value;
 
     public static AtomicSender Of(IServiceProvider services) => s_senders.GetValue(services, static all => new(all));
 
-    public async Task SendAsync(IOutgoingGrainCallContext context, string? name)
+    public Task SendAsync(IOutgoingGrainCallContext context, string? name) =>
+        _releases.AllReadEnvelopes() ? SendInEnvelopesAsync(context, name)
+        : name is null ? context.Invoke()
+        : Task.FromException(new InvalidOperationException("A named call needs all silos to run version 0.8.0 or "
+            + "later. It was not sent. Repeat it after the upgrade."));
+
+    private async Task SendInEnvelopesAsync(IOutgoingGrainCallContext context, string? name)
     {
         if (!_options.DropExpiredMessages)
         {
@@ -111,9 +120,6 @@ internal sealed class AtomicSender(IServiceProvider services)
             OperationCanceledException => context.Request.GetCancellationToken().IsCancellationRequested
                 ? AtomicVerdict.Final
                 : AtomicVerdict.Repeat,
-            // A silo of 0.7.0 cannot read the envelope.
-            TypeLoadException when failure.Message.Contains(AtomicEnvelope.TypeAlias, StringComparison.Ordinal) =>
-                AtomicVerdict.NotAtomic,
             _ => IsTransient(failure) ? AtomicVerdict.Repeat : null,
         };
 

@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -88,6 +90,21 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     }
 
     [Fact]
+    public void No_envelope_is_sent_while_a_silo_of_the_previous_release_runs_or_stops()
+    {
+        (var manifests, var time) = (new Manifests(), new Testing.VirtualTime(new()));
+        time.Advance(TimeSpan.FromSeconds(1));
+        var releases = new SiloReleases(manifests, time);
+        Assert.Equal([true, false, false], new[] { "7", "6", "7" }.Select(level =>
+        {
+            manifests.Level = level;
+            return releases.AllReadEnvelopes();
+        }));
+        time.Advance(TimeSpan.FromSeconds(31));
+        Assert.True(releases.AllReadEnvelopes());
+    }
+
+    [Fact]
     public async Task A_build_with_other_states_finds_the_receipts_in_the_same_place()
     {
         var first = new StateKind("s", "p", ProviderCluster.NewName(), "first");
@@ -157,6 +174,20 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
         public Transactional([TransactionalState("a")] ITransactionalState<Wallet> state) => _ = state;
     }
 #pragma warning restore CA1012
+
+    private sealed class Manifests : IClusterManifestProvider
+    {
+        public string Level { get; set; } = "";
+
+        public ClusterManifest Current => new(default, ImmutableDictionary<SiloAddress, GrainManifest>.Empty.Add(SiloAddress.Zero, LocalGrainManifest));
+
+        public IAsyncEnumerable<ClusterManifest> Updates => throw new NotSupportedException();
+
+        public GrainManifest LocalGrainManifest => new(
+            ImmutableDictionary<GrainType, GrainProperties>.Empty.Add(GrainType.Create("kv"),
+                new(ImmutableDictionary.Create<string, string>(StringComparer.Ordinal, StringComparer.Ordinal).Add(SiloReleases.LevelProperty, Level))),
+            ImmutableDictionary<GrainInterfaceType, GrainInterfaceProperties>.Empty);
+    }
 
     private static class Before
     {
