@@ -82,6 +82,8 @@ public sealed class FeedRollbackTests : IAsyncLifetime
         await DeployAsync(hasFeed: false);
         await Grain("a").WriteAsync("b");
         await Wait.UntilAsync(() => Task.FromResult(_warnings.Lines.Any(line => line.Contains("give-up"))));
+        // The command reads the reader's record, which is stored a moment after the warning.
+        await Wait.UntilAsync(async () => await Queues.AnyAsync(queue => queue.WaitingStreams > 0));
 
         string command = Regex.Match(string.Concat(_warnings.Lines), "streams give-up '.*?' '.*?' --absent").Value;
         Assert.StartsWith("(1 queues", await _silo.RunAsync(command));

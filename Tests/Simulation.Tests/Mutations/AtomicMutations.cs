@@ -12,14 +12,14 @@ public sealed class AtomicMutations
         Assert.True(Enumerable.Range(0, Effort.Of(3, 300)).Sum(run => AtomicRun.Run((Effort.Seed % 1_000_000) + 6 + run)) > 10);
 
     [Fact, Trait(Tier.Name, Tier.All)]
-    public void Detects_a_reply_that_is_sent_before_its_commit() =>
-        Mutation.IsFound(FaultPoint.ReplyBeforeCommit, "a reply that was not stored", AtomicRun.Check);
+    public void Detects_a_reply_that_is_sent_before_its_commit() => Mutation.IsFound(
+        FaultPoint.ReplyBeforeCommit, "a reply that was not stored", AtomicRun.Check);
 
     [Fact, Trait(Tier.Name, Tier.All)]
-    public void Detects_an_atomic_call_that_runs_twice() =>
-        Mutation.IsFound(FaultPoint.RepeatIgnoresReceipt, "has taken effect twice", AtomicRun.Check);
+    public void Detects_an_atomic_call_that_runs_twice() => Mutation.IsFound(
+        FaultPoint.RepeatIgnoresReceipt, "has taken effect twice", AtomicRun.Check);
 
     [Fact, Trait(Tier.Name, Tier.All)]
-    public void Detects_a_late_attempt_that_commits_after_its_repeat_has_thrown() =>
-        Mutation.IsFound(FaultPoint.ExceptionFencesNothing, "its caller was told otherwise", AtomicRun.Check);
+    public void Detects_a_late_attempt_that_commits_after_its_repeat_has_thrown() => Mutation.IsFound(
+        FaultPoint.ExceptionFencesNothing, "its caller was told otherwise", AtomicRun.Check);
 }
