@@ -65,6 +65,10 @@ internal sealed class MemberCodec<T> : MemberCodec
     private readonly bool _omitsDefault;
     private readonly Lazy<byte[]?> _zeroBytes;
 
+    // A build that lacks a member of a struct may write the others in full. That member would then read as its initial
+    // value, unless the JSON has said that it is zero. Null unless the member holds a struct of the application.
+    private readonly Lazy<bool>? _hasInitialValues;
+
     // The members of a struct that is zero may become nullable, so the default alone does not tell their values.
     private readonly bool _hasMembers = default(T) is not (null or Enum) && MemberIds.IsOwn(typeof(T))
         && MemberIds.IsMarked(typeof(T));
@@ -75,6 +79,8 @@ internal sealed class MemberCodec<T> : MemberCodec
         _label = [.. ",\""u8, .. EscapedName, .. "\":"u8];
         _get = property.Readable ? CompileGetter(property) : null;
         _zeroBytes = new(() => ToBinary(codecs, _default));
+        if (default(T) is not (null or Enum) && MemberIds.IsOwn(typeof(T)) && !IsComputed && property.Converter is null)
+            _hasInitialValues = new(() => Declared is ObjectCodec codec && codec.Maker.SetsInitialValues());
         // Json.NET compares a character with the number zero, which it never equals.
         _omitsDefault = (property.DefaultValueHandling != DefaultValueHandling.Include && typeof(T) != typeof(char))
             || (_default is null && property.NullValueHandling != NullValueHandling.Include);
@@ -97,7 +103,7 @@ internal sealed class MemberCodec<T> : MemberCodec
         // Only the constructor sets such a field, and it may change the value.
         writer.IsInDoubt |= Parameter >= 0 && Access.HasUnassignedField && !writer.IsComputed;
         bool isDefault = IsDefault(value);
-        if (isDefault && _omitsDefault)
+        if (isDefault && _omitsDefault && _hasInitialValues?.Value != true)
         {
             if (_hasMembers || !IsExactDefault(value)) KeepExact(writer, target, value);
             return Access.CanAssign;
@@ -146,11 +152,12 @@ internal sealed class MemberCodec<T> : MemberCodec
         writer.Output.AddBase64(exact);
     }
 
-    /// <summary>Null with an application's converter, which alone decides what is stored.</summary>
+    /// <summary>Null with an application's converter, which alone decides what is stored. Also null for a struct
+    /// with members that is not zero, because a build that lacks one of them finds it only in JSON.</summary>
     private byte[]? ToBinary(StateCodecs codecs, T value) =>
         Property.Converter is not null || Declared is ConvertedCodec { IsOrleans: false } ? null
         : Declared is LeafCodec<T> || IsExactDefault(value) ? codecs.Binary.TryWrite(value, out _)
-        : codecs.ExactCopyOf(value!);
+        : _hasMembers ? null : codecs.ExactCopyOf(value!);
 
     private void WriteNested(StateWriter writer, object target, object? value)
     {

@@ -135,6 +135,14 @@ internal sealed partial class ObjectMaker
             ? Comparers.OwnOf(initial)
             : null;
 
+    /// <summary>Whether a struct's constructor turns default arguments into a stored member that is not zero.</summary>
+    public bool SetsInitialValues() => UsesParameters && ApplicationCode.ResultOf(() =>
+    {
+        (object zero, object made) = (Begin(), Invoke(Begin(), NewArguments()));
+        return _members.Any(member => member.CanAssign && member.HasField
+            && !StructValues.HaveSameFields(member.Get(zero), member.Get(made)));
+    });
+
     /// <summary>The IL of a record's constructor: ldarg.0, ldarg and stfld for each parameter, and the base call.</summary>
     [GeneratedRegex("^(02(0[345]|0E..)7D.{8})*0228.{8}(00)*2A$")]
     private static partial Regex OnlyStores();

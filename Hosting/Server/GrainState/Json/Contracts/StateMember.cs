@@ -87,6 +87,9 @@ internal sealed class StateMember : IValueProvider
 
     public bool CanAssign => _assign is not null;
 
+    /// <summary>Whether the member is a field, or has one of its name.</summary>
+    public bool HasField => _ownField is not null;
+
     /// <summary>Whether the member is a getter over a field that a read does not assign.</summary>
     public bool HasUnassignedField { get; }
 
