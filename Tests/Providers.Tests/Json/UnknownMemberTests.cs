@@ -75,6 +75,46 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
         Assert.Equal(0, read.Home!.Floor);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_struct_keeps_them_when_all_its_known_members_are_zero(bool isLeftToJsonNet)
+    {
+        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        var stored = new Newer.Cart { Corner = new(0, 0, 5), Frame = new(new(0, 0, 6), new(1, 1, 7)) };
+
+        Newer.Cart read = await ChangeAsync(stored, cart => cart.Visits++, cart => cart.Frame = default, _ => { });
+
+        Assert.Equal(new(0, 0, 5), read.Corner);
+        Assert.Equal(new(new(0, 0, 6), new(0, 0, 7)), read.Frame);
+    }
+
+    [Fact]
+    public async Task A_struct_keeps_them_when_it_only_equals_its_default()
+    {
+        Newer.Cart read = await ChangeAsync(new Newer.Cart { Price = new(0.0m, 0.00m) }, cart => cart.Visits++);
+
+        Assert.Equal((1, 2), (read.Price.Net.Scale, read.Price.Tax.Scale));
+    }
+
+    [Fact]
+    public async Task A_member_of_a_struct_that_is_zero_does_not_become_its_initial_value()
+    {
+        Newer.Cart read = await ChangeAsync(new Newer.Cart(), cart => cart.Size = cart.Size with { Width = 2 });
+
+        Assert.Equal((2, 0), (read.Size.Width, read.Size.Scale));
+    }
+
+    [Fact]
+    public async Task Structs_in_a_list_do_not_swap_them()
+    {
+        // The older build writes both alike, as the second one was stored.
+        var stored = new Newer.Cart { Slots = [new(0, [], 1), new(null, [], 2)] };
+        Assert.Equal([1, 2], (await ChangeAsync(stored, _ => { })).Slots.Select(slot => slot.Row));
+
+        // Only the numbers in their dictionaries tell these apart, and the builds compute their getters differently.
+        stored.Slots = [new(1, new() { ["a"] = 1 }, 1), new(1, new() { ["a"] = 2 }, 2)];
+        Assert.Equal([2, 1], (await ChangeAsync(stored, cart => cart.Slots.Reverse())).Slots.Select(slot => slot.Row));
+    }
+
     [Fact]
     public async Task A_copy_that_moves_to_another_place_keeps_them_if_its_first_member_names_only_it()
     {
@@ -156,6 +196,17 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_binary_copy_that_only_an_unknown_member_needs_stays_or_the_write_is_refused()
+    {
+        var stored = new Newer.Cart { Part = new((short)1) { Note = (short)3 } };
+
+        Assert.Equal((short)3, (await ChangeAsync(stored, cart => cart.Visits++, cart => cart.Visits++)).Part!.Note);
+        var refusal =
+            await Assert.ThrowsAsync<ArgumentException>(() => ChangeAsync(stored, cart => cart.Part!.Count++));
+        Assert.Contains("[RemovedMembers]", refusal.Message);
+    }
+
+    [Fact]
     public async Task A_state_without_unknown_members_leaves_nothing_to_look_up()
     {
         await _silo.Json.DeserializeAsync<Older.Cart>(_silo.Json.Serialize(new Older.Cart()), default, holder: this);
@@ -208,6 +259,11 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public List<Address> Places { get; set; } = [];
             public List<Point> Points { get; set; } = [];
             public Part? Part { get; set; }
+            public Point Corner { get; set; }
+            public Frame Frame { get; set; }
+            public Price Price { get; set; }
+            public Size Size { get; set; }
+            public List<Slot> Slots { get; set; } = [];
         }
 
         public sealed class Line
@@ -219,6 +275,18 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
         public sealed record Address(string Street, string City);
 
         public record struct Point(int X, int Y);
+
+        public record struct Frame(Point From, Point To);
+
+        [GenerateSerializer]
+        public record struct Price(decimal Net);
+
+        public record struct Size(int Width);
+
+        public record struct Slot(int Count, Dictionary<string, int> Stock)
+        {
+            public readonly List<int> Shown => Count == 0 ? [] : [Count];
+        }
 
         /// <summary>Its constructor leaves the class to Json.NET, which loses the type of the tag.</summary>
         [GenerateSerializer]
@@ -242,6 +310,11 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public List<Address> Places { get; set; } = [];
             public List<Point> Points { get; set; } = [];
             public Part? Part { get; set; }
+            public Point Corner { get; set; }
+            public Frame Frame { get; set; }
+            public Price Price { get; set; }
+            public Size Size { get; set; }
+            public List<Slot> Slots { get; set; } = [];
             public int Debt { get; set; }
             public bool IsActive { get; set; } = true;
             public string? Plan { get; set; } = "trial";
@@ -266,12 +339,29 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
 
         public record struct Point(int X, int Y, int Z);
 
+        public record struct Frame(Point From, Point To);
+
+        [GenerateSerializer]
+        public record struct Price(decimal Net, decimal Tax);
+
+        [method: JsonConstructor]
+        public record struct Size(int Width)
+        {
+            public int Scale { get; init; } = 1;
+        }
+
+        public record struct Slot(int? Count, Dictionary<string, int> Stock, int Row)
+        {
+            public readonly List<int> Shown => Count == 1 ? [Row + 1] : [];
+        }
+
         [GenerateSerializer]
         public sealed class Part(short count)
         {
             [Id(0)] public int Count { get; set; } = count;
             [Id(1)] public object? Tag { get; set; }
             [Id(2)] public int Extra { get; set; }
+            [Id(3)] public object? Note { get; set; }
         }
     }
 }

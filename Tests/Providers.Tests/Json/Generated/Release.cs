@@ -48,7 +48,7 @@ internal sealed class Release : TypeResolver
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Regex.IsMatch(Path.GetFileNameWithoutExtension(path),
                 @"^(System\.(Private\.(CoreLib|Uri)|Runtime(\.Serialization\.Primitives)?|Memory"
-                + @"|Collections.*|Net\.Primitives)|Newtonsoft\.Json"
+                + @"|Collections.*|Net\.Primitives)|Newtonsoft\.Json|Orleans\.Raft\.Grains\.Interfaces"
                 + @"|Orleans\.Serialization(\.Abstractions)?|Microsoft\.Extensions\.(Options|DependencyInjection\.Abstractions))$"))
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];

@@ -16,10 +16,14 @@ internal static class BinaryShape
 {
     private const int MemberBytes = 8;
 
+    /// <summary>A checksum does not give its id back, so the ids up to this one are tried. Orleans derives larger ones
+    /// only for public properties, which the JSON shows too.</summary>
+    private const int MaxTriedId = 2047;
+
     /// <returns>Null if the copy has none of the application's members.</returns>
     public static byte[]? Of(StateCodecs codecs, byte[] copy)
     {
-        Member[] members = MembersOf(codecs, codecs.Binary.Read(copy), copy);
+        Member[] members = MembersOf(ClassesOf(codecs, codecs.Binary.Read(copy), copy));
         byte[] shape = new byte[members.Length * MemberBytes];
         foreach ((int i, Member member) in members.Index())
         {
@@ -31,20 +35,27 @@ internal static class BinaryShape
     }
 
     /// <param name="value">What this build has read from the copy.</param>
+    /// <returns>Whether the copy has members that this build lacks. Its JSON need not show them.</returns>
     /// <exception cref="InvalidDataException">A member has another type now.</exception>
-    public static void Require(StateCodecs codecs, object? value, byte[] copy, byte[] shape)
+    public static bool Require(StateCodecs codecs, object? value, byte[] copy, byte[] shape)
     {
         ILookup<uint, uint> types = shape.Chunk(MemberBytes).Where(pair => pair.Length == MemberBytes).ToLookup(
             pair => BinaryPrimitives.ReadUInt32LittleEndian(pair),
             pair => BinaryPrimitives.ReadUInt32LittleEndian(pair.AsSpan(4)));
-        foreach (Member member in MembersOf(codecs, value, copy))
+        (HashSet<Type> classes, int known) = (ClassesOf(codecs, value, copy), 0);
+        foreach (Member member in MembersOf(classes))
         {
             // A class may have got its alias since.
             uint[] stored = [.. types[member.KeyOf(usesAlias: true)], .. types[member.KeyOf(usesAlias: false)]];
+            if (stored is not []) known++;
             if (stored is [] || stored.Contains(member.TypeOf(usesAlias: true))
                 || stored.Contains(member.TypeOf(usesAlias: false))) continue;
             throw Changed(member.Level, member.Id.Name);
         }
+        // A shape has no names, so only their number tells whether [RemovedMembers] has all the missing members.
+        return known < types.Count && classes.Any(type =>
+            MemberIds.Levels(type).Where(MemberIds.IsOwn).Sum(level => CountMissing(level, types))
+            > UnstoredMembers.RemovedFrom(type).Count());
     }
 
     /// <summary>A copy of 0.5.0 or earlier has no shape. Its members must have the numbers that its JSON shows.
@@ -84,19 +95,37 @@ internal static class BinaryShape
         + "also remove that, to keep only what its JSON shows.");
 
     /// <summary>A comparison with a second read finds the classes of all objects.</summary>
-    private static Member[] MembersOf(StateCodecs codecs, object? value, byte[] copy)
+    private static HashSet<Type> ClassesOf(StateCodecs codecs, object? value, byte[] copy)
     {
         if (value is null) return [];
         var comparison = new StoredComparison(codecs, isBinary: true);
         comparison.FindLostMember(value, codecs.Binary.Read(copy));
-        return [.. from level in comparison.Classes.SelectMany(MemberIds.Levels).Where(MemberIds.IsOwn)
-                       .Select(MemberIds.DefinitionOf).Distinct()
-                   from id in MemberIds.Of(level)
-                   let type = level.GetField(id.Name, StateContracts.Declared)?.FieldType
-                       ?? level.GetProperty(id.Name, StateContracts.Declared)?.PropertyType
-                   where type is not null
-                   select new Member(level, id, type)];
+        return comparison.Classes;
     }
+
+    private static Member[] MembersOf(HashSet<Type> classes) =>
+    [
+        .. from level in classes.SelectMany(MemberIds.Levels).Where(MemberIds.IsOwn)
+               .Select(MemberIds.DefinitionOf).Distinct()
+           from id in MemberIds.Of(level)
+           let type = level.GetField(id.Name, StateContracts.Declared)?.FieldType
+               ?? level.GetProperty(id.Name, StateContracts.Declared)?.PropertyType
+           where type is not null
+           select new Member(level, id, type),
+    ];
+
+    /// <summary>Counts the ids that a shape has for one class of a hierarchy, and that the class lacks.</summary>
+    private static int CountMissing(Type level, ILookup<uint, uint> stored)
+    {
+        Type own = MemberIds.DefinitionOf(level);
+        string[] names = [.. new[] { NameOf(own, usesAlias: true), NameOf(own, usesAlias: false) }.Distinct()];
+        return (from id in Enumerable.Range(0, MaxTriedId + 1)
+                from isParameter in (bool[])[false, true]
+                where names.Any(name => stored.Contains(KeyOf(name, isParameter, id)))
+                select (id, isParameter)).Except(MemberIds.Of(own).Select(one => (one.Id, one.IsParameter))).Count();
+    }
+
+    private static uint KeyOf(string level, bool isParameter, int id) => SumOf($"{level} {isParameter} {(uint)id}");
 
     /// <summary>Types have one name if Orleans reads each of them as the other, or fails.</summary>
     private static string NameOf(Type type, bool usesAlias)
@@ -116,7 +145,7 @@ internal static class BinaryShape
 
     private sealed record Member(Type Level, MemberId Id, Type Type)
     {
-        public uint KeyOf(bool usesAlias) => SumOf($"{NameOf(Level, usesAlias)} {Id.IsParameter} {(uint)Id.Id}");
+        public uint KeyOf(bool usesAlias) => BinaryShape.KeyOf(NameOf(Level, usesAlias), Id.IsParameter, Id.Id);
 
         public uint TypeOf(bool usesAlias) => SumOf(NameOf(Type, usesAlias));
     }

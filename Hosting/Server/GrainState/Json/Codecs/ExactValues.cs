@@ -34,6 +34,9 @@ internal sealed record ExactValue(ExactKind Kind, byte[] Data, int Offset, int S
 
     /// <summary>The <see cref="BinaryShape"/> of a whole value.</summary>
     public byte[]? Shape { get; init; }
+
+    /// <summary>Whether a read has found members in the <see cref="Shape"/> that this build lacks.</summary>
+    public bool HasUnknown { get; init; }
 }
 
 /// <summary>An <see cref="ExactValue"/> as it is stored.</summary>

@@ -10,9 +10,14 @@ namespace Orleans.Raft.Server;
 /// <param name="rememberedOf">Returns the node that an object was last read from or written as.</param>
 /// <param name="isDetached">Whether the state's objects are copies of the stored ones, so that only places count.
 /// </param>
-internal sealed class NodeMatcher(
-    IReadOnlyDictionary<object, StateNode> written, Func<object, StateNode?> rememberedOf, bool isDetached)
+internal sealed class NodeMatcher(IReadOnlyDictionary<object, StateNode> written,
+    Func<object, StateNode?> rememberedOf, OmittedStructs omitted, bool isDetached)
 {
+    /// <summary>The key of an object is its identity, whatever its class takes for equal.</summary>
+    private static readonly EqualityComparer<object?> s_keys = EqualityComparer<object?>.Create(
+        (one, other) => one is string ? one.Equals(other) : one == other,
+        key => key is string ? key.GetHashCode() : ReferenceEqualityComparer.Instance.GetHashCode(key));
+
     private readonly HashSet<StateNode> _visited = [];
 
     /// <summary>The stored node of each copy that has moved to another place.</summary>
@@ -39,7 +44,11 @@ internal sealed class NodeMatcher(
         if (node.Token is not null || !_visited.Add(node)) return;
         StateNode? stored = (node.Live is null ? null : rememberedOf(node.Live))
             ?? placed ?? _moved.GetValueOrDefault(node);
-        if (stored is not null) Matches.Add((node, stored));
+        if (stored is not null)
+        {
+            Matches.Add((node, stored));
+            omitted.AddTo(node, stored);
+        }
 
         foreach ((string place, StateNode inner) in node.Places)
             Match(inner, stored?.Places.GetValueOrDefault(place) is { } old && Continues(inner, old) ? old : null);
@@ -105,10 +114,7 @@ internal sealed class NodeMatcher(
         if (items.Count != stored.Count) return paired;
 
         for (int i = 0; i < items.Count; i++)
-        {
-            if (IsOpen(i) && stored[i].Class?.IsValueType != false && Continues(items[i], stored[i])
-                && free.Remove(stored[i])) paired[i] = stored[i];
-        }
+            if (IsOpen(i) && stored[i].Class?.IsValueType != false && free.Contains(stored[i])) TryPair(i, stored[i]);
         return paired;
 
         bool IsOpen(int i) => paired[i] is null && items[i].Token is null;
@@ -116,18 +122,31 @@ internal sealed class NodeMatcher(
         void PairBy(Func<StateNode, object?> keyOf)
         {
             if (free.Count == 0) return;
-            // The key of an object is its identity, whatever its class takes for equal.
-            var keys = EqualityComparer<object?>.Create(
-                (one, other) => one is string ? one.Equals(other) : one == other,
-                key => key is string ? key.GetHashCode() : ReferenceEqualityComparer.Instance.GetHashCode(key));
-            var candidates = stored.Where(free.Contains).GroupBy(keyOf, keys).Where(same => same.Key is not null)
-                .ToDictionary(same => same.Key!, same => new Queue<StateNode>(same), keys);
-            for (int i = 0; i < items.Count; i++)
+            ILookup<object?, StateNode> candidates = stored.Where(free.Contains).ToLookup(keyOf, s_keys);
+            foreach (IGrouping<object?, int> same in Enumerable.Range(0, items.Count).Where(IsOpen)
+                .ToLookup(i => keyOf(items[i]), s_keys).Where(same => same.Key is not null))
+                PairAlike([.. same], [.. candidates[same.Key]]);
+        }
+
+        void PairAlike(int[] positions, StateNode[] olds)
+        {
+            // Items may have become alike, because this build reads a null as zero, for example. Then their order
+            // does not tell them apart, but their positions do.
+            if (positions.Length != olds.Length && items.Count == stored.Count)
             {
-                if (IsOpen(i) && keyOf(items[i]) is { } key && candidates.TryGetValue(key, out Queue<StateNode>? same)
-                    && same.TryPeek(out StateNode? old) && Continues(items[i], old))
-                    free.Remove(paired[i] = same.Dequeue());
+                HashSet<StateNode> alike = [.. olds];
+                foreach (int i in positions.Where(i => alike.Contains(stored[i]))) TryPair(i, stored[i]);
             }
+            var open = new Queue<StateNode>(olds.Where(free.Contains));
+            foreach (int i in positions.Where(IsOpen))
+                if (open.TryPeek(out StateNode? old) && TryPair(i, old)) open.Dequeue();
+        }
+
+        bool TryPair(int i, StateNode old)
+        {
+            if (!Continues(items[i], old)) return false;
+            free.Remove(paired[i] = old);
+            return true;
         }
     }
 }

@@ -6,13 +6,18 @@ namespace Orleans.Raft.Server;
 /// </summary>
 /// <param name="written">The nodes of the state that is written, by their objects.</param>
 /// <param name="lastId">The highest <c>$id</c> in that state.</param>
-internal sealed class NodeMerger(StateCodecs codecs, IReadOnlyDictionary<object, StateNode> written, int lastId)
+/// <param name="valueOf">Returns the object or struct that a node was written from; null if that is not known.</param>
+internal sealed class NodeMerger(
+    StateCodecs codecs, IReadOnlyDictionary<object, StateNode> written, int lastId, Func<StateNode, object?> valueOf)
 {
     private readonly Dictionary<StateNode, StateNode> _copies = [];
     private readonly Dictionary<StateNode, int> _offsets = [];
     private readonly List<ExactValue> _exact = [];
     private readonly JsonOutput _output = new();
     private int _lastId = lastId;
+
+    /// <summary>Whether a value that needs no binary copy in this build has got its stored one.</summary>
+    public bool HasAddedCopy { get; private set; }
 
     /// <exception cref="ArgumentException">A binary copy would hide unknown members.</exception>
     public (byte[] Json, ExactValue[] Exact) Merge(
@@ -26,7 +31,13 @@ internal sealed class NodeMerger(StateCodecs codecs, IReadOnlyDictionary<object,
         }
         foreach ((StateNode node, StateNode stored) in matches.Where(match => match.Written.HoldsUnknown))
         {
-            if (node.Exact is { Kind: ExactKind.Value } copy) node.Exact = StoredCopyOf(node, copy, stored);
+            if (node.Exact is { Kind: ExactKind.Value } copy) node.Exact = StoredCopyOf(node, copy.Data, stored);
+            else if (stored.Exact is { Kind: ExactKind.Value })
+            {
+                // The unknown members may be the reason for the copy, so their JSON may not tell all.
+                node.Exact = StoredCopyOf(node, valueOf(node) is { } value ? codecs.ExactCopyOf(value) : null, stored);
+                HasAddedCopy = true;
+            }
             AddUnknown(node, stored);
         }
         Write(root);
@@ -39,10 +50,11 @@ internal sealed class NodeMerger(StateCodecs codecs, IReadOnlyDictionary<object,
         + "in [RemovedMembers] to drop them.");
 
     /// <summary>A read prefers a binary copy to its JSON, and only the stored copy has the unknown members.</summary>
-    private ExactValue StoredCopyOf(StateNode node, ExactValue copy, StateNode stored) =>
-        stored.Exact is { Kind: ExactKind.Value } old
+    /// <param name="copy">The value as it is now; null if the binary format cannot keep it.</param>
+    private ExactValue StoredCopyOf(StateNode node, byte[]? copy, StateNode stored) =>
+        copy is not null && stored.Exact is { Kind: ExactKind.Value } old
         && codecs.Binary.TryWrite(ApplicationCode.ResultOf(() => codecs.Binary.Read(old.Data))) is { } known
-        && known.AsSpan().SequenceEqual(codecs.Binary.TryWrite(codecs.Binary.Read(copy.Data)))
+        && known.AsSpan().SequenceEqual(codecs.Binary.TryWrite(codecs.Binary.Read(copy)))
             ? old
             : throw RefuseBinary(node.Class ?? node.Live?.GetType());
 

@@ -17,7 +17,10 @@ internal sealed class StateGraph(StateCodecs codecs, ReadOnlyMemory<byte> json, 
     /// <summary>False for JSON that this build has just written.</summary>
     public bool MayHaveUnknown { get; init; }
 
-    public int LastId => _byId.Keys.DefaultIfEmpty().Max();
+    /// <summary>Is added to each <c>$id</c>, for a value that becomes a part of another state.</summary>
+    public int IdOffset { get; init; }
+
+    public int LastId => IdOffset + _byId.Keys.DefaultIfEmpty().Max();
 
     public IEnumerable<StateNode> Nodes => _byOffset.Values;
 
@@ -61,7 +64,7 @@ internal sealed class StateGraph(StateCodecs codecs, ReadOnlyMemory<byte> json, 
         {
             Token = value.IsOneToken ? json[value.Start..value.End].ToArray() : null,
             IsArray = value.Kind == JsonTokenType.StartArray,
-            Id = id,
+            Id = id == 0 ? 0 : IdOffset + id,
             Live = liveOf(id, value.Start) is { } live and not ValueType ? live : null,
         };
         foreach (ExactValue entry in exact[value.Start])
@@ -108,7 +111,7 @@ internal sealed class StateGraph(StateCodecs codecs, ReadOnlyMemory<byte> json, 
 
     private void DescribeMembers(StateNode node, StoredValue value, JsonObjectContract owner)
     {
-        node.Class = owner.CreatedType;
+        (node.Class, node.Derived) = (owner.CreatedType, UnstoredMembers.DerivedOf(owner));
         node.FirstMember = owner.Properties.FirstOrDefault(one => !one.Ignored && IsRead(one, owner))?.PropertyName;
         List<StoredMember> unknown = [];
         foreach ((JsonProperty member, StoredMember found) in names.Match(value, owner, unknown))
@@ -143,7 +146,7 @@ internal sealed class StateGraph(StateCodecs codecs, ReadOnlyMemory<byte> json, 
             }
             return;
         }
-        foreach (StoredValue part in value.Parts.Where(part => !part.IsOneToken))
+        foreach (StoredValue part in value.Parts.Where(one => one is not { Name: "$id" or "$type", IsOneToken: true }))
             Describe(node.Places[names.PresentKeyOf(key, part.Name!)] = NodeOf(part), item);
     }
 

@@ -38,6 +38,9 @@ internal sealed class StateNode
     /// <summary>The members that this build stores, by their present names, or the values of a dictionary.</summary>
     public Dictionary<string, StateNode> Places => field ??= [];
 
+    /// <summary>The members that only show other ones. Another build may compute them in another way.</summary>
+    public IReadOnlySet<string>? Derived { get; set; }
+
     /// <summary>The items, if this build reads the value as a list.</summary>
     public List<StateNode> Items => field ??= [];
 
@@ -47,7 +50,8 @@ internal sealed class StateNode
     /// <summary>Whether the value, or one of its places or items, has an unknown member.</summary>
     public bool HoldsUnknown { get; set; }
 
-    public bool HasOwnUnknown => UnknownDefaults is not [] || Parts.Exists(part => part.IsUnknown);
+    public bool HasOwnUnknown =>
+        UnknownDefaults is not [] || Exact?.HasUnknown == true || Parts.Exists(part => part.IsUnknown);
 
     public bool HasUnknownBelow => Places.Values.Concat(Items).Any(inner => inner.HoldsUnknown);
 
@@ -58,7 +62,8 @@ internal sealed class StateNode
         null => "",
         { Token: { } token } => Encoding.UTF8.GetString(token),
         _ when levels == 0 => "{}",
-        _ => string.Concat(node.Places.OrderBy(place => place.Key, StringComparer.Ordinal)
+        _ => string.Concat(node.Places.Where(place => node.Derived?.Contains(place.Key) != true)
+            .OrderBy(place => place.Key, StringComparer.Ordinal)
             .Select(place => $"{place.Key}:{ContentOf(place.Value, levels - 1)},")
             .Concat(node.Items.Select(item => $"{ContentOf(item, levels - 1)},")).Prepend("{").Append("}")),
     };

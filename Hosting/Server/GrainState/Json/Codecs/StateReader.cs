@@ -187,9 +187,10 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             codecs.Log.Loses($"{declared.Type}", failure.Message.TrimEnd('.'));
             return null;
         }
-        if (exact.Shape is not null) BinaryShape.Require(codecs, value, exact.Data, exact.Shape);
-        else if (exact.Kind == ExactKind.Value && stored.Span[exact.Offset] == '{')
+        if (exact is { Shape: null, Kind: ExactKind.Value } && stored.Span[exact.Offset] == '{')
             BinaryShape.RequireNumbers(codecs, value, StoredValue.Parse(stored, exact.Offset));
+        else if (exact.Shape is not null && BinaryShape.Require(codecs, value, exact.Data, exact.Shape))
+            _exact![exact.Offset] = exact with { HasUnknown = true };
         // An enum that has been renamed reads as its number, as with Orleans' binary format.
         return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)
             && codecs.Resolve(exact.Enum) is { IsEnum: true } type ? Enum.ToObject(type, value) : value;

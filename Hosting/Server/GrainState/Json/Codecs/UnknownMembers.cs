@@ -102,14 +102,18 @@ internal sealed class UnknownMembers(StateCodecs codecs)
         foreach (StateNode node in graph.Nodes.Where(node => node.Live is not null)) nodes.TryAdd(node.Live!, node);
 
         bool isDetached = origin?.IsDetached == true;
-        var matcher = new NodeMatcher(nodes, live => OriginOf(live)?.Node, isDetached);
+        var omitted = new OmittedStructs(codecs, graph.LastId);
+        var matcher = new NodeMatcher(nodes, live => OriginOf(live)?.Node, omitted, isDetached);
         matcher.MatchRoot(root, origin?.Node.Class == root.Class ? origin?.Node : null);
         WrittenState merged = written;
         if (root.HoldsUnknown)
         {
-            (byte[] json, ExactValue[] exact) =
-                new NodeMerger(codecs, nodes, graph.LastId).Merge(root, matcher.Matches, isDetached);
-            merged = written with { Json = json, Exact = exact, HasUnknown = true };
+            var merger = new NodeMerger(codecs, nodes, omitted.LastId,
+                node => node == root ? written.State : node.Live ?? byId.GetValueOrDefault(node.Id));
+            (byte[] json, ExactValue[] exact) = merger.Merge(root, matcher.Matches, isDetached);
+            // A binary copy may part its value from the objects that it shares with the rest of the state.
+            bool isInDoubt = written.IsInDoubt || omitted.IsInDoubt || merger.HasAddedCopy;
+            merged = written with { Json = json, Exact = exact, IsInDoubt = isInDoubt, HasUnknown = true };
         }
         foreach ((object live, StateNode node) in nodes.Where(one => AreIn(one.Key))) Set(live, node);
         Set(holder, root);
