@@ -13,13 +13,6 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
 {
     private const int PairsInTest = 100, MostPairs = 2000;
 
-    /// <summary>
-    /// Only the thorough tier draws fresh pairs, because about one pair in a hundred still fails. Known ones, for
-    /// ORLEANS_RAFT_PAIRS: 6666088 loses an unknown member of a renamed struct, 9422067 a null that only the binary copy
-    /// holds, and 22050 changes the order of a list.
-    /// </summary>
-    private static readonly int s_seed = Effort.Of(222, thorough: Effort.Seed);
-
     private int _compared;
 
     public static TheoryData<int> Parts => [.. Enumerable.Range(0, Effort.Of(1, thorough: MostPairs / PairsInTest))];
@@ -29,7 +22,7 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
     {
         ClassPair[] pairs = [.. (Environment.GetEnvironmentVariable("ORLEANS_RAFT_PAIRS")?.Split(',').Select(int.Parse)
                 ?? Enumerable.Range(part * PairsInTest, PairsInTest)
-                    .Select(n => unchecked((s_seed * MostPairs) + n)))
+                    .Select(n => unchecked((Effort.Seed * MostPairs) + n)))
             .Select(seed => new ClassPair(seed))];
         Release[] releases = [.. Enumerable.Range(0, 2).Select(i =>
             new Release($"TurnsOf{pairs[0].Namespace}", pairs.Select(pair => pair.Sources[i]), cluster.Silo))];
@@ -44,18 +37,41 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
     }
 
     /// <summary>Describes each member that the other release lacks, by its path.</summary>
-    private static IEnumerable<string> FactsOf(object? value, string path, Release other)
+    private static IEnumerable<string> FactsOf(object? value, string path, Release other, Predicate<FieldInfo> counts)
     {
         if (value is IDictionary pairs)
-            return pairs.Keys.Cast<object>().SelectMany(key => FactsOf(pairs[key], $"{path}[{key}]", other));
+            return pairs.Keys.Cast<object>().SelectMany(key => FactsOf(pairs[key], $"{path}[{key}]", other, counts));
         if (value is IList items)
-            return items.Cast<object>().SelectMany((item, i) => FactsOf(item, $"{path}[{i}]", other));
+            return items.Cast<object>().SelectMany((item, i) => FactsOf(item, $"{path}[{i}]", other, counts));
         if (value is null or Enum || !MemberIds.IsOwn(value.GetType())) return [];
-        return MemberIds.FieldsOf(value.GetType()).SelectMany(field => Lacks(other, field)
-            ? [$"{path}.{Values.NameOf(field)}={Values.Describe(field.GetValue(value), "ABNX", seen: null)}"]
+        return Array.FindAll(MemberIds.FieldsOf(value.GetType()), counts).SelectMany(field => Lacks(other, field)
+            ? [$"{path}.{Values.NameOf(field)}={Values.Describe(field.GetValue(value), "ABNX", seen: null, counts)}"]
             // The other release may be told to ignore such a member.
             : Values.NameOf(field)[0] == 'X' ? []
-            : FactsOf(field.GetValue(value), $"{path}.{Values.NameOf(field)}", other));
+            : FactsOf(field.GetValue(value), $"{path}.{Values.NameOf(field)}", other, counts));
+    }
+
+    /// <summary>Whether another value of the field would be a loss.</summary>
+    /// <param name="written">What the field's release has stored.</param>
+    private static bool Counts(FieldInfo field, string written, Release other)
+    {
+        (Type owner, string name) = (field.DeclaringType!, Values.NameOf(field));
+        Type its = other.ResolveType(owner.FullName!);
+        if (!Lacks(other, field))
+        {
+            // An unknown member may share a Part with a known one. The other release then writes that Part, and may
+            // ignore a member of it, or read a null as zero.
+            return owner.Name != "Part" || !(written.Contains("\"$ref\"") || written.Contains(",\"Same\","))
+                || (name[0] != 'X' && its.GetFields(StateContracts.Declared)
+                    .Any(one => Values.NameOf(one)[1..] == name[1..] && $"{one.FieldType}" == $"{field.FieldType}"));
+        }
+        PropertyInfo? property = owner.GetProperty(name, StateContracts.Declared);
+        bool isIgnored = (property is not null && MemberIds.IsIgnored(property))
+            || (MemberIds.IsIgnored(field) && property?.SetMethod is null);
+        // Only a binary copy or a getter can store an ignored member, and the other release may have a getter of that
+        // name too. In a Part, the value also depends on whether the read runs a constructor or fills an object.
+        return !isIgnored || written.Contains(",\"Value\",")
+            || (owner.Name != "Part" && its.GetProperty($"ShownBy{owner.Name}") is null);
     }
 
     private static bool Lacks(Release other, FieldInfo field) => Values.NameOf(field)[0] == 'X'
@@ -96,8 +112,14 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
         try
         {
             stored.Add(await other.WriteAsync(state, dropsUnknown));
-            stored.Add(await one.WriteAsync(await one.ReadAsync(stored[1]), dropsUnknown));
-            stored.Add(await other.WriteAsync(await other.ReadAsync(stored[2]), dropsUnknown));
+            foreach (IBuild build in new[] { one, other })
+            {
+                state = await build.ReadAsync(stored[^1]);
+                // A constructor may object to the loss of a member that the other release is told to ignore.
+                if (await Record.ExceptionAsync(() => build.WriteAsync(state, dropsUnknown: true)) is ArgumentException)
+                    return null;
+                stored.Add(await build.WriteAsync(state, dropsUnknown));
+            }
             return await CompareAsync(one, stored[0], second) ?? await CompareAsync(other, stored[1], first);
         }
         catch (Exception failure) when (failure is ArgumentException or Newtonsoft.Json.JsonException)
@@ -110,11 +132,15 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
 
         async Task<string?> CompareAsync(IBuild build, string written, Release lacking)
         {
-            string[] before = [.. FactsOf(await build.ReadAsync(written), "", lacking)];
-            string[] after = [.. FactsOf(await build.ReadAsync(stored[^1]), "", lacking)];
+            // A setter may compute another value at each read. So the release has one turn here too, but alone.
+            string alone = await build.WriteAsync(await build.ReadAsync(written), dropsUnknown: true);
+            string[] before = [.. FactsOf(await build.ReadAsync(alone), "", lacking, IsCompared)];
+            string[] after = [.. FactsOf(await build.ReadAsync(stored[^1]), "", lacking, IsCompared)];
             _compared += before.Length;
             return before.Except(after).FirstOrDefault() is { } lost
                 ? $"{lost} is not in {string.Join(' ', after)}" : null;
+
+            bool IsCompared(FieldInfo field) => Counts(field, written, lacking);
         }
     }
 

@@ -14,7 +14,9 @@ internal sealed class Values(Random random, bool shares)
     private readonly Dictionary<Type, object> _drawn = [];
 
     /// <param name="letters">The first letters of the members that count.</param>
-    public static string Describe(object? value, string letters, Dictionary<object, int>? seen)
+    /// <param name="counts">Tells which of those members count; null for all.</param>
+    public static string Describe(
+        object? value, string letters, Dictionary<object, int>? seen, Predicate<FieldInfo>? counts = null)
     {
         if (value is not (null or ValueType or string or Array { Length: 0 } or ImmutableList<int>)
             && seen?.TryAdd(value, seen.Count) == false) return $"#{seen[value]}";
@@ -27,10 +29,11 @@ internal sealed class Values(Random random, bool shares)
             IDictionary pairs => $"[{string.Join(", ", pairs.Keys.Cast<object>().Select(key => $"{Of(key)}: {Of(pairs[key])}"))}]",
             IEnumerable items => $"{value.GetType().Name}[{string.Join(", ", items.Cast<object>().Select(Of))}]",
             _ => $"{{{string.Join(", ", FieldsOf(value.GetType()).Where(field => letters.Contains(NameOf(field)[0]))
+                .Where(field => counts?.Invoke(field) != false)
                 .OrderBy(NameOf).Select(field => $"{NameOf(field)}={Of(field.GetValue(value))}"))}}}",
         };
 
-        string Of(object? part) => Describe(part, letters, seen);
+        string Of(object? part) => Describe(part, letters, seen, counts);
     }
 
     public object Draw(Type type)
