@@ -31,12 +31,12 @@ public static class OrleansRaftJournalingExtensions
     {
         TestedAlpha.Require(typeof(IJournalStorage).Assembly, typeof(DurableJobsOptions).Assembly);
         ProviderServices.RequireStore(builder).AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Journals + name))
-            .PostConfigure<JsonJournalOptions>(KeepReflection);
+            .AddTypeCheck().PostConfigure<JsonJournalOptions>(KeepReflection);
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
-            token => services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token),
+            token => RequireReadableAsync(services, name, token),
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping));
     }
 
@@ -54,6 +54,13 @@ public static class OrleansRaftJournalingExtensions
             configure?.Invoke(options);
         }).ConfigureServices(services =>
             services.AddOptions<DurableJobsOptions>().PostConfigure<IServiceProvider>(KeepRefusedJobs));
+
+    /// <summary>A grain can activate before the checks of its silo's start have run.</summary>
+    private static async Task RequireReadableAsync(IServiceProvider services, string name, CancellationToken token)
+    {
+        await services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token);
+        await services.GetRequiredService<ITypeCheck>().RequirePassedAsync(token);
+    }
 
     /// <summary>During a demotion the store still takes writes, so a job whose grain is refused could be dropped for good.</summary>
     private static void KeepRefusedJobs(DurableJobsOptions options, IServiceProvider services)

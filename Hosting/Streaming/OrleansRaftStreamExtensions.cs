@@ -107,6 +107,7 @@ public static class OrleansRaftStreamExtensions
 
     private static void AddAgentServices(IServiceCollection services, string name)
     {
+        services.AddSingleton(new OwnStreamProvider(name));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => AdapterOf(provider, name));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new Announcement(provider.GetRequiredService<IOptions<ClusterOptions>>(), name));

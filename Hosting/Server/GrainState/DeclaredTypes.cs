@@ -27,16 +27,31 @@ internal sealed class DeclaredTypes(StateCodecs codecs, Type[] marked)
     public static DeclaredTypes Of(StateCodecs codecs, IServiceProvider services)
     {
         Type[] grains = [.. services.GetOptions<GrainTypeOptions>().Classes.Where(grain => IsOwn(grain.Assembly))];
-        Type[] marked = [.. services.GetOptions<Serialization.Configuration.TypeManifestOptions>().Serializers
-            .SelectMany(codec => codec.GetInterfaces()).SelectMany(kind => kind.GenericTypeArguments)
-            .Where(type => !type.ContainsGenericParameters && IsOwn(type.Assembly) && MemberIds.IsMarked(type))
-            .Distinct()];
         IEnumerable<Type> journaled = grains.SelectMany(MemberIds.Levels)
-            .Where(level => level.Namespace == "Orleans.EventSourcing").SelectMany(level => level.GenericTypeArguments);
-        var types = new DeclaredTypes(codecs, marked);
+            .Where(level => level.Namespace == "Orleans.EventSourcing").SelectMany(level => level.GenericTypeArguments)
+            .Concat(grains.SelectMany(DurableStates.ValuesOf));
+        DeclaredTypes types = Empty(codecs, services);
         foreach (Type state in DeclaredState.FindAll(services).Select(state => state.StateClass).Concat(journaled))
             types.Add(state);
         return types;
+    }
+
+    public static DeclaredTypes Empty(StateCodecs codecs, IServiceProvider services) => new(codecs,
+        [.. services.GetOptions<Serialization.Configuration.TypeManifestOptions>().Serializers
+            .SelectMany(codec => codec.GetInterfaces()).SelectMany(kind => kind.GenericTypeArguments)
+            .Where(type => !type.ContainsGenericParameters && IsOwn(type.Assembly) && MemberIds.IsMarked(type))
+            .Distinct()]);
+
+    /// <summary>Adds the rows of these types to those that the silo stores with the names of members.</summary>
+    public void Describe()
+    {
+        foreach (JsonObjectContract owner in Classes)
+        {
+            Array.ForEach(ClassRow.Of(owner), codecs.Names.Add);
+            codecs.Names.Types.Add(owner);
+        }
+        foreach (Type type in Enums.Keys) codecs.Names.Types.AddEnum(type);
+        foreach (Type key in Keys) codecs.Classes.NamesOfKeys(key);
     }
 
     public void Add(Type type) => Add(type, storesNumbers: true, depth: 0);

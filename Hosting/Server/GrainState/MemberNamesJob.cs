@@ -11,19 +11,21 @@ namespace Orleans.Raft.Server;
 internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-names", TimeSpan.FromSeconds(1))
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
-    private static readonly string[] Kinds = ["grains", "state", "transactional", "events"];
+    private static readonly string[] Kinds =
+        ["grains", "state", "transactional", "events", "journals", "reminders", "streams"];
 
     private bool _hasRecorded;
 
-    private StateCodecs Codecs => ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
-        OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
+    /// <summary>Null if the silo keeps only its reminders in the store.</summary>
+    private StateCodecs? Codecs => (services.GetKeyedService<IGrainStorageSerializer>(
+        OrleansRaftStateOptions.JsonSerializerKey) as StateJson)?.Codecs;
 
     public override async Task RunAsync(CancellationToken token)
     {
         if (await MayWriteAsync(token))
         {
             if (!_hasRecorded) await RecordBuildAsync(token);
-            await Codecs.Names.SaveAllAsync(token);
+            if (Codecs is { } codecs) await codecs.Names.SaveAllAsync(token);
         }
         // A new store soon gets its first state, and its first build should be known even if it serves only briefly.
         Pause = _hasRecorded || Pause >= LongestPause / 2 ? LongestPause : 2 * Pause;
@@ -31,7 +33,7 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
 
     private async Task RecordBuildAsync(CancellationToken token)
     {
-        await services.GetRequiredService<ITypeCheck>().RecordAsync(token);
+        if (services.GetService<ITypeCheck>() is { } types) await types.RecordAsync(token);
         if (services.GetService<DeclaredKinds>() is { } kinds) await kinds.RecordAsync(token);
         _hasRecorded = true;
     }

@@ -58,6 +58,7 @@ internal sealed class UnfinishedMoves(SiloStates states, OtherProviders? others,
     {
         if (IsReadable(provider)) return;
         if (await LeavesBehindAsync(provider, token)) throw new InvalidOperationException(UnmovableProviders.Explain(provider));
+        if (silo is not null) await silo.RequireAcceptedAsync(token);
         _readable[provider] = true;
     }
 

@@ -61,7 +61,7 @@ public static class OrleansRaftProviderExtensions
     /// <summary>Turns reminders on and keeps them in the store, where they survive a restart of all silos.</summary>
     public static ISiloBuilder UseOrleansRaftReminders(this ISiloBuilder builder)
     {
-        ProviderServices.RequireStore(builder).AddSingleton<IReminderTable>(services =>
+        ProviderServices.RequireStore(builder).AddJob<MemberNamesJob>().AddSingleton<IReminderTable>(services =>
             new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
                 services.GetRequiredService<ProviderRuntime>(), BackupServices.GateOf(services, ServingPhase.Starting)));
         builder.Services.AddSingleton(new OwnProvider(builder.Services[^1]));

@@ -78,10 +78,7 @@ internal static class ProviderServices
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         services.AddCheckedOptions(name, configure, options => options.Validate());
-        services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
-        services.TryAddSingleton<TypeCheck>();
-        services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
-        services.AddJob<MemberNamesJob>();
+        services.AddTypeCheck();
         // A copier of the application stays. Orleans adds its own only if there is none.
         if (services.LastOrDefault(service => service.ServiceType == typeof(ITransactionDataCopier<>)) is not { } copier
             || copier.ImplementationType?.Assembly == typeof(ITransactionDataCopier<>).Assembly)
@@ -95,6 +92,16 @@ internal static class ProviderServices
             options.FormerSerializerOf ??=
                 options.DefaultFormerSerializerOf = FormerSerializers.Of(options.GrainStorageSerializer, provider);
         });
+    }
+
+    /// <summary>Makes the silo store its types, and compare them with the stored ones when it starts.</summary>
+    public static IServiceCollection AddTypeCheck(this IServiceCollection services)
+    {
+        services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
+        services.TryAddSingleton<TypeCheck>();
+        services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
+        services.TryAddSingleton<IEventTypes, EventTypes>();
+        return services.AddJob<MemberNamesJob>();
     }
 
     /// <summary>Whether a provider of the given kind and name is registered.</summary>

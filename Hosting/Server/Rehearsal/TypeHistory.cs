@@ -119,7 +119,13 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
             return build.Owner is null || old.Id == "" || own.Id == "" || (build.IsOfParameters && !isDropped) ? null
                 : $"it had the id {old.Id}, and now has {own.Id}";
         }
-        if (!Continues(own, old) || build.Members.Any(other => other.Name == old.Name)) return null;
+        if (build.Members.Any(other => other.Name == old.Name)) return null;
+        if (own.Id == "" && old.Id == "" && !isDropped && GeneratedIds.AreMissing(build.Type))
+        {
+            return $"it would not get the values of {old.Name}, because the ids of its class cannot be read (keep that "
+                + "name, or if this is no rename, remove the one member and add the other in two deployments)";
+        }
+        if (!Continues(own, old)) return null;
         if (isDropped || UnstoredMembers.IsRemoved(build.Type, old.Name))
             return $"it would get the values of the removed member {old.Name.TrimStart('#')}";
         return old.Form == own.Form || old.Form == ValueForm.Any || own.Form == ValueForm.Any ? null

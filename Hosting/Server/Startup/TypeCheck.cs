@@ -139,13 +139,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
                 NextRowOf(comparison, one.Shape, stored.HistoryOf(one.Shape.Rows[0]), one.IsAccepted) is not null)
             .Select(one => SaveAsync(comparison, one.Shape, one.IsAccepted, token)));
 
-        foreach (var owner in types.Classes)
-        {
-            Array.ForEach(ClassRow.Of(owner), Codecs.Names.Add);
-            Codecs.Names.Types.Add(owner);
-        }
-        foreach (Type type in types.Enums.Keys) Codecs.Names.Types.AddEnum(type);
-        foreach (Type key in types.Keys) Codecs.Classes.NamesOfKeys(key);
+        types.Describe();
         await Codecs.Names.SaveAsync(token);
     }
 

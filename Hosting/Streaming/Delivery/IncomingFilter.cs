@@ -50,6 +50,8 @@ internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrain
     {
         try
         {
+            batch.Types = publisher.Types;
+            if (batch.Types is not null) await batch.Types.RequireAcceptedAsync(default);
             if (batch.HasChanges) await batch.DecodeChangesAsync(services.GetRequiredService<IFeedDecoder>());
             await context.Invoke();
         }

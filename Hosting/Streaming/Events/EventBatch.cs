@@ -34,6 +34,10 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     [field: NonSerialized]
     public bool WasRead { get; private set; }
 
+    /// <summary>Gets the events that the subscriber reads, because a client may have published them.</summary>
+    [field: NonSerialized]
+    public IEventTypes? Types { get; set; }
+
     public int Count => _events.Count;
 
     public (EventPosition Position, byte[] Bytes) First =>
@@ -50,7 +54,7 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     public IEnumerable<Tuple<T, StreamSequenceToken>> GetEvents<T>()
     {
         WasRead = true;
-        return _events.Select((stored, i) => Tuple.Create((T)(_changes?[i] ?? _serializer.Deserialize<object>(stored.Bytes)!),
+        return _events.Select((stored, i) => Tuple.Create((T)(_changes?[i] ?? Read(stored.Bytes)),
             (StreamSequenceToken)_progress.At(new(stored.Sequence, stored.Index))));
     }
 
@@ -59,4 +63,11 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
 
     void IOnDeserialized.OnDeserialized(DeserializationContext context) =>
         _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
+
+    private object Read(byte[] bytes)
+    {
+        object item = _serializer.Deserialize<object>(bytes)!;
+        Types?.Add(item);
+        return item;
+    }
 }

@@ -43,6 +43,9 @@ internal sealed class Publisher(IServiceProvider services, string provider)
 
     public Serializer Serializer { get; } = services.GetRequiredService<Serializer>();
 
+    /// <summary>Null on a client.</summary>
+    public IEventTypes? Types { get; } = services.GetService<IEventTypes>();
+
     public ILogger Logger { get; } = services.GetRequiredService<ILoggerFactory>()
         .CreateLogger("Orleans.Raft.Streaming");
 
@@ -64,12 +67,13 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             context = context.Where(entry => entry.Key is not (StartPass.Key or DrainingKey)).ToDictionary();
         return new EventRow(stream.ToName(), Runtime.Now,
             context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
-            [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);
+            [.. events.Select(item => SerializeEvent(item))]);
     }
 
     public async Task PublishAsync(EventRow row)
     {
         byte[] bytes = row.Encode();
+        if (row.Events.Length > 0 && Types is not null) await Types.SaveAsync(default);
         Queues queues = await GetQueuesAsync();
         queues.CheckSize(row.Stream, bytes.Length);
         int number = queues.NumberOf(row.Stream);
@@ -101,6 +105,13 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             // The subscription stands here too, and works once a silo has the provider.
             StreamLog.NotServed(Logger, stream, failure.Message);
         }
+    }
+
+    private byte[] SerializeEvent(object? item)
+    {
+        byte[] bytes = Serializer.SerializeToArray(item);
+        Types?.Add(item);
+        return bytes;
     }
 
     private async Task<Queues> LoadAsync()
