@@ -58,6 +58,17 @@ internal sealed record DeclaredState(
         }
     }
 
+    public static bool IsTransactional(Type state) =>
+        state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>);
+
+    /// <summary>Null unless the class is a <c>JournaledGrain</c>. That is named by text, because a silo may lack its
+    /// package.</summary>
+    public static string? FindEventProvider(Type grain) =>
+        MemberIds.Levels(grain).Any(level => level is { Namespace: "Orleans.EventSourcing", Name: "JournaledGrain`2" })
+            ? grain.GetCustomAttribute<LogConsistencyProviderAttribute>()?.ProviderName
+                ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+            : null;
+
     private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
         StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name, state.Provider));
 

@@ -17,7 +17,7 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
 
     /// <summary>Searches until one search has a result. Call it only when the store answers.</summary>
     /// <returns>Null if the silo may serve.</returns>
-    /// <exception cref="KeyValueException">There is evidence, which the store cannot confirm yet.</exception>
+    /// <exception cref="KeyValueException">The store cannot answer the search yet.</exception>
     public Task<string?> FindRefusalAsync(CancellationToken token)
     {
         // The first caller may be a grain, whose scheduler and token must not serve the others.
@@ -57,10 +57,12 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
                 LogWaived(logger, evidence.Finding, evidence.Waiver);
             }
         }
-        catch (KeyValueException failure) when (!hasEvidence)
+        catch (KeyValueException) when (!hasEvidence)
         {
-            // One group that is down must not keep the silo from serving the others.
-            LogNotChecked(logger, service, failure.Message);
+            // One group that is down must not keep a build that has passed this check from serving the others.
+            var kinds = services.GetRequiredService<DeclaredKinds>();
+            Dictionary<DeclaredKind, bool> served = await kinds.ReadAsync(Consistency.Stale, default);
+            if (served.Count == 0 || !kinds.Own.All(served.ContainsKey)) throw;
         }
         return null;
     }
@@ -68,8 +70,4 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
     [LoggerMessage(166, LogLevel.Warning,
         "{Finding}. That data stays behind, because BeginEmpty has '{Waiver}'. Remove that after this deployment.")]
     private static partial void LogWaived(ILogger logger, string finding, string waiver);
-
-    [LoggerMessage(167, LogLevel.Information, "This silo starts without checking that the store's data belongs to its "
-        + "service id '{ServiceId}' and to its providers. {Reason}")]
-    private static partial void LogNotChecked(ILogger logger, string serviceId, string reason);
 }

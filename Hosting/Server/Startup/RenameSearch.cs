@@ -1,10 +1,7 @@
-using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Providers;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Transactions;
 
 namespace Orleans.Raft.Server;
 
@@ -16,7 +13,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
 {
     /// <summary>The rows whose keys continue with the service id.</summary>
     private static readonly string[] s_folders =
-        ["grains", "state", "transactional", "reminders", "events", "journals"];
+        ["grains", "state", "transactional", "reminders", "events", "journals", "declared"];
 
     /// <summary>The providers whose keys are <c>FOLDER/SERVICE/PROVIDER/HASH/GRAIN TYPE/...</c>.</summary>
     private static readonly (string Prefix, string Folder, string Data)[] s_byGrain =
@@ -26,21 +23,21 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
     ];
 
     private readonly string _service = services.GetCluster().ServiceId;
-    private readonly IKeyValueStore _store = services.GetStore();
-    private readonly SiloStates _states = services.GetRequiredService<SiloStates>();
+    private readonly StoredData _data = new(services.GetStore(), consistency);
+    private readonly DeclaredKinds _kinds = services.GetRequiredService<DeclaredKinds>();
 
     /// <summary>Returns each finding with a name for the data that would be left behind.</summary>
     public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync() => FindServicesAsync()
-        .Concat(FindStatesAsync()).Concat(FindRenamedStatesAsync())
+        .Concat(FindStatesAsync()).Concat(FindRenamesAsync())
         .Concat(s_byGrain.ToAsyncEnumerable().SelectMany(FindByGrainAsync));
 
     private async IAsyncEnumerable<(Evidence, string)> FindServicesAsync()
     {
         foreach (string folder in s_folders)
-            if (await FindKeyAsync(KeyRange.Prefix(ProviderKeys.Prefix(folder, _service))) is not null) yield break;
+            if (await _data.HasKeyAsync(ProviderKeys.Prefix(folder, _service))) yield break;
         var others = new SortedSet<string>(StringComparer.Ordinal);
         foreach (string folder in s_folders)
-            others.UnionWith((await ListAsync(ProviderKeys.Prefix(folder))).Select(parts => parts[0]));
+            others.UnionWith((await _data.ListAsync(ProviderKeys.Prefix(folder))).Select(parts => parts[0]));
         // Another silo may have written the first state meanwhile.
         if (others.Count > 0 && !others.Contains(ProviderKeys.Part(_service)))
             yield return (Evidence.OtherService(_service, others.Select(TextOf)), "service");
@@ -49,42 +46,64 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
     /// <summary>Finds the states that a grain class declares in one storage, and that lie only in another.</summary>
     private async IAsyncEnumerable<(Evidence, string)> FindStatesAsync()
     {
-        List<string[]> storages = await ListAsync(ProviderKeys.Prefix("grains", _service));
-        ILookup<StateKind, DeclaredState> declared = DeclaredState.FindAll(services).Where(IsInGrainStorage)
-            .ToLookup(state => _states.KindOf(state.Provider, state.GrainType, state.Name));
-        foreach (StateKind own in declared.Select(kind => kind.Key).Where(kind => _states.OptionsOf(kind) is not null))
+        List<string[]> storages = await _data.ListAsync(ProviderKeys.Prefix("grains", _service));
+        var declared = _kinds.All.Select(kind => kind.Path).ToHashSet();
+        foreach (DeclaredKind own in _kinds.Own.Where(kind => kind.Folder == DeclaredKind.Grains))
         {
-            foreach (StateKind other in storages.Select(parts => own with { Provider = parts[0] }))
+            foreach (string storage in storages.Select(parts => parts[0]))
             {
-                if (declared.Contains(other) || !await HasStatesAsync(other) || await HasStatesAsync(own)) continue;
-                DeclaredState state = declared[own].First();
-                string data = $"the states '{state.Name}' of {state.GrainClass.Name}";
-                yield return (Evidence.OtherProvider(state.Provider, TextOf(other.Provider), data), other.Prefix);
+                DeclaredKind other = own with { Kind = own.Kind with { Provider = storage } };
+                if (declared.Contains(other.Path)) continue;
+                if (!await _data.HasAsync(other) || await _data.HasAsync(own)) continue;
+                string data = $"the states '{own.Names.Name}' of the grain type '{own.Names.Type}'";
+                yield return (Evidence.OtherProvider(TextOf(own.Kind.Provider), TextOf(storage), data), other.Path);
             }
         }
     }
 
-    /// <summary>Finds a state that no build has had, beside stored states of its class that this build lacks.</summary>
-    private async IAsyncEnumerable<(Evidence, string)> FindRenamedStatesAsync()
+    /// <summary>Finds stored data that this build lacks, beside an empty kind that no build has had.</summary>
+    private async IAsyncEnumerable<(Evidence, string)> FindRenamesAsync()
     {
-        var kinds = services.GetRequiredService<DeclaredKinds>();
-        List<DeclaredKind> served = await kinds.ReadAsync(consistency, default);
-        if (served is []) yield break;
+        Dictionary<DeclaredKind, bool> served = await _kinds.ReadAsync(consistency, default);
         // A state that has only changed its provider is another finding.
-        var ownNames = DeclaredState.FindAll(services)
-            .Select(state => NamesOf(_states.KindOf(state.Provider, state.GrainType, state.Name))).ToHashSet();
-        foreach (DeclaredKind own in kinds.Own)
+        DeclaredKind[] added = [.. _kinds.Own.ExceptBy(served.Keys.Select(kind => kind.Names), kind => kind.Names)];
+        var declared = _kinds.All.Select(kind => kind.Names).ToHashSet();
+        foreach (DeclaredKind other in served.Keys.Where(kind => !declared.Contains(kind.Names)))
         {
-            if (served.Exists(known => NamesOf(known.Kind) == NamesOf(own.Kind))) continue;
-            foreach (StateKind other in served.Where(known => known.Class == own.Class).Select(known => known.Kind))
-            {
-                if (ownNames.Contains(NamesOf(other))) continue;
-                if (await HasStatesAsync(other) && !await HasStatesAsync(own.Kind))
-                    yield return (Evidence.OtherName(NamesOf(own.Kind), NamesOf(other)), other.Prefix);
-            }
+            // Only the most likely successor is named, so one waiver is enough for a class that was really removed.
+            DeclaredKind[] successors = [.. added.Where(own => MayReplace(own, other))
+                .OrderByDescending(own => (HaveOneClass(own, other), own.Kind.Name == other.Kind.Name))
+                .ThenBy(own => own.Path, StringComparer.Ordinal)];
+            if (successors is [] || !await _data.HasAsync(other)) continue;
+            if (await successors.ToAsyncEnumerable().FirstOrDefaultAsync(IsEmptyAsync) is { } successor)
+                yield return (Describe(successor, other), other.Path);
+
+            // A client may have published to the new provider, and a journal's keys do not show its states.
+            async ValueTask<bool> IsEmptyAsync(DeclaredKind own, CancellationToken _) =>
+                (own.Folder is DeclaredKind.Streams or DeclaredKind.Journals && own.Kind.Type == other.Kind.Type)
+                || !await _data.HasAsync(own);
         }
 
-        static (string, string) NamesOf(StateKind kind) => (TextOf(kind.Type), TextOf(kind.Name));
+        // Without the same class, one deployment must replace a state within its grain type, or a whole grain type.
+        bool MayReplace(DeclaredKind own, DeclaredKind other) => own.Folder == other.Folder
+            && (HaveOneClass(own, other) || (!served[other] && (own.Kind.Type == other.Kind.Type
+                || (!served.Keys.Any(kind => kind.Kind.Type == own.Kind.Type)
+                    && !_kinds.All.Any(kind => kind.Kind.Type == other.Kind.Type)))));
+    }
+
+    private static bool HaveOneClass(DeclaredKind own, DeclaredKind other) =>
+        own.Class == other.Class && own.Class != "";
+
+    private static Evidence Describe(DeclaredKind own, DeclaredKind other)
+    {
+        if (own.IsProvider) return Evidence.OtherProvider(own.Names.Name, other.Names.Name, own.Folder);
+        var rename = Evidence.OtherName(own.Names, other.Names);
+        string finding = $"This build adds {DataOf(own)}, and lacks {DataOf(other)}, which the store has";
+        return HaveOneClass(own, other) ? rename : rename with { Finding = finding };
+
+        static string DataOf(DeclaredKind kind) =>
+            $"the {(kind.Names.Name == "" ? kind.Folder : $"states '{kind.Names.Name}'")} "
+            + $"of the grain type '{kind.Names.Type}'";
     }
 
     /// <summary>Finds an empty provider beside a missing one that has rows which this silo looks for.</summary>
@@ -94,7 +113,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
         string[] own = [.. services.GetServices<OwnUnmovableProvider>().Select(provider => provider.Name)
             .Where(name => name.StartsWith(kind.Prefix, StringComparison.Ordinal))];
         if (own is []) yield break;
-        List<string[]> stored = await ListAsync(ProviderKeys.Prefix(kind.Folder, _service));
+        List<string[]> stored = await _data.ListAsync(ProviderKeys.Prefix(kind.Folder, _service));
         foreach (string empty in own.Except(stored.Select(NameOf)))
         {
             foreach (string[] parts in stored.Where(parts => !own.Contains(NameOf(parts))))
@@ -114,51 +133,12 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
             return null;
         if (prefix == ElsewhereRow.Transactions)
         {
-            return DeclaredState.FindOf(new GrainType(bytes), services)
-                .FirstOrDefault(state => IsTransactional(state) && ProviderKeys.Part(state.Name) == name)?.Provider;
+            return DeclaredState.FindOf(new GrainType(bytes), services).FirstOrDefault(state =>
+                DeclaredState.IsTransactional(state.StateClass) && ProviderKeys.Part(state.Name) == name)?.Provider;
         }
-        return DeclaredState.FindClass(new GrainType(bytes), services) is { } grain && IsJournaled(grain)
-            ? grain.GetCustomAttribute<LogConsistencyProviderAttribute>()?.ProviderName
-                ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
+        return DeclaredState.FindClass(new GrainType(bytes), services) is { } grain
+            ? DeclaredState.FindEventProvider(grain)
             : null;
-    }
-
-    /// <summary>The class is named by text, because a silo may lack its package.</summary>
-    private static bool IsJournaled(Type? grain) => grain is not null
-        && (grain is { Namespace: "Orleans.EventSourcing", Name: "JournaledGrain`2" } || IsJournaled(grain.BaseType));
-
-    private static bool IsTransactional(DeclaredState state) => state.StateClass.IsGenericType
-        && state.StateClass.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>);
-
-    /// <summary>Orleans chooses the storage of subscriptions itself, and transactions may have a provider.</summary>
-    private bool IsInGrainStorage(DeclaredState state) => !OtherProviders.IsOfOrleans(state.GrainClass)
-        && !(IsTransactional(state)
-            && services.GetServices<OwnUnmovableProvider>().Contains(new(ElsewhereRow.Transactions + state.Provider)));
-
-    /// <summary>Only the confirming search tells states from the rows that lie beside them.</summary>
-    private async Task<bool> HasStatesAsync(StateKind kind) => consistency == Consistency.Stale
-        ? await FindKeyAsync(KeyRange.Prefix(kind.Prefix)) is not null
-        : await new StateBrowser(_store).ScanAsync(kind.Prefix, keysOnly: true, after: null, default).AnyAsync();
-
-    /// <summary>Reads the first key of each folder below a prefix, and returns its parts after that prefix.</summary>
-    private async Task<List<string[]>> ListAsync(string prefix)
-    {
-        List<string[]> found = [];
-        for (var rest = KeyRange.Prefix(prefix); await FindKeyAsync(rest) is { } key;)
-        {
-            int slash = key.Span[prefix.Length..].IndexOf((byte)'/');
-            if (slash >= 0) found.Add(ProviderKeys.Describe(key[prefix.Length..]).Split('/'));
-            ReadOnlyMemory<byte> folder = key[..(prefix.Length + slash + 1)];
-            rest = rest with { Start = slash < 0 ? KeyRange.NextKey(key.Span) : KeyRange.Prefix(folder).End };
-        }
-        return found;
-    }
-
-    private async Task<ReadOnlyMemory<byte>?> FindKeyAsync(KeyRange range)
-    {
-        var first = new ScanOptions(Consistency: consistency, Limit: 1) { KeysOnly = true };
-        await foreach (KeyValueEntry row in _store.ScanAsync(range, first)) return row.Key;
-        return null;
     }
 
     private static string TextOf(string part) => ProviderKeys.TextOf(part) ?? part;

@@ -35,6 +35,10 @@ internal static class ProviderKeys
     /// <summary>Grain ids are bytes, which need not be valid UTF-8.</summary>
     public static string Part(ReadOnlySpan<byte> id) => Part(Encoding.Latin1.GetString(id));
 
+    /// <summary>What the parts of all strings with this beginning start with, even the shortened ones.</summary>
+    public static string StartOf(string text) =>
+        Part(text) is var part && part.Length > KeptLength ? part[..KeptLength] : part;
+
     /// <summary>A shortened part is shown as it is stored, so it is also accepted so.</summary>
     public static string PartOrSelf(string text) => IsShortened(text) ? text : Part(text);
 

@@ -46,8 +46,8 @@ public sealed class RenamedDataTests : IAsyncLifetime
         // This stands for a build whose grain names the storage 'Old'.
         await DeployAsync(withOld, work: silo => WriteAsync(silo, "draft"));
 
-        Assert.Contains("the states 'draft' of DraftGrain in the provider 'Default', which has none, but the store has "
-            + "some under 'Old'", await RefusalAsync(_ => { }));
+        Assert.Contains("the states 'draft' of the grain type 'draft' in the provider 'Default', which has none, but "
+            + "the store has some under 'Old'", await RefusalAsync(_ => { }));
 
         await DeployAsync(_ => { }, beginEmpty: "Default");
         await DeployAsync(_ => { });

@@ -1,0 +1,23 @@
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Data that a build finds by names in its code: a state of a grain type, a grain type's events, journals or
+/// reminders, or all that a provider of streams or journals has.</summary>
+/// <param name="Folder">The first part of the data's keys.</param>
+/// <param name="Kind">A generic grain type has no type arguments. A whole provider has no grain type, and its name is
+/// the one that <c>BeginEmpty</c> takes. Other parts that do not apply are empty too.</param>
+/// <param name="Class">The alias of a state's class, or else its name, as a part of a key.</param>
+internal sealed record DeclaredKind(string Folder, StateKind Kind, string Class)
+{
+    public const string Grains = "grains", Transactional = "transactional", Events = "events", Journals = "journals",
+        Reminders = "reminders", Streams = "streams";
+
+    public bool IsProvider => Kind.Type == "";
+
+    /// <summary>These stay the same if a state only changes its provider.</summary>
+    public (string Type, string Name) Names =>
+        (ProviderKeys.TextOf(Kind.Type) ?? Kind.Type, ProviderKeys.TextOf(Kind.Name) ?? Kind.Name);
+
+    public string Path => $"{Folder}/{Kind.Provider}/{Kind.Type}/{Kind.Name}";
+}

@@ -1,0 +1,199 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Configuration;
+using Orleans.Metadata;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
+using Orleans.Raft.Testing;
+using Orleans.Storage;
+using static Orleans.Raft.Providers.Tests.DeploymentTests;
+
+namespace Orleans.Raft.Providers.Tests;
+
+/// <summary>A build gives another name to a grain class or a provider, whatever kind of data that has.</summary>
+[Trait(Tier.Name, Tier.All)]
+public sealed class RenamedKindTests : IAsyncLifetime
+{
+    private readonly MovingCluster _cluster = new();
+
+    private IGrainFactory Grains => _cluster.Grains;
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData(typeof(BasketGrain<>), true, "the stored states 'order' of 'basket`1'")]
+    [InlineData(typeof(LedgerGrain), true, "the stored states 'sums' of 'ledger'")]
+    [InlineData(typeof(MovedJournal), true, "the events of the grain type 'movedjournal'")]
+    [InlineData(typeof(MovedJournal), false, "Tests.MovedJournal' of the grain type 'movedjournal'")]
+    [InlineData(typeof(CollectionsGrain), true, "the journals of the grain type 'collections'")]
+    [InlineData(typeof(RemindedNote), true, "the reminders of the grain type 'remindednote'")]
+    public async Task A_renamed_grain_class_is_refused_once_it_has_data(Type grain, bool hasEventStore, string lacked)
+    {
+        string type = grain.IsGenericType ? "renamed`1" : "renamed";
+        await DeployAsync(Providers);
+        await Grains.GetGrain<IRemarkGrain>("a").Write();
+        await RecordAsync();
+        await (grain == typeof(LedgerGrain) ? Grains.GetGrain<ILedgerGrain>("a").Rename("first", fails: false)
+            : grain == typeof(MovedJournal) ? Grains.GetGrain<IMovedJournal>(1).Raise()
+            : grain == typeof(CollectionsGrain) ? Grains.GetGrain<ICollectionsGrain>(Guid.NewGuid()).Add(0, 1)
+            : grain == typeof(RemindedNote) ? Grains.GetGrain<IRemindedNote>("a").Write("ring")
+            : Grains.GetGrain<IBasketGrain<int>>("a").Write(new("first")));
+
+        string refusal = await RefusalAsync(Renamed(grain, type) + Providers);
+
+        Assert.Contains(lacked, refusal);
+        Assert.Contains($"add 'grain:{type}'", refusal);
+
+        void Providers(ISiloBuilder silo)
+        {
+            silo.UseTransactions().AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftJournalStorage();
+            if (hasEventStore) silo.AddOrleansRaftEventStoreAsDefault();
+            else silo.AddStateStorageBasedLogConsistencyProviderAsDefault();
+        }
+    }
+
+    [Fact]
+    public async Task A_renamed_grain_class_without_data_starts_beside_the_data_of_other_classes()
+    {
+        await DeployAsync(_ => { });
+        await Grains.GetGrain<IRemindedNote>("a").Write("ring");
+        await RecordAsync();
+
+        await DeployAsync(Renamed(typeof(CustomerGrain), "renamed") + Renamed(typeof(BasketGrain<>), "renamed`1"));
+    }
+
+    [Fact]
+    public async Task A_generic_grain_whose_states_lie_in_another_storage_is_refused()
+    {
+        await DeployAsync(silo => silo.AddOrleansRaftGrainStorage("Old"));
+        await _cluster.Silo.GetRequiredKeyedService<IGrainStorage>("Old").WriteStateAsync(
+            "order", Grains.GetGrain<IBasketGrain<int>>("a").GetGrainId(), new GrainState<Purchase>(new("first")));
+
+        Assert.Contains("'basket`1' in the provider 'Default', which has none", await RefusalAsync(_ => { }));
+    }
+
+    [Fact]
+    public async Task A_class_that_is_renamed_with_the_class_of_its_state_needs_one_waiver_and_can_be_rolled_back()
+    {
+        Action<ISiloBuilder> old = Without(typeof(UserGrain)), next = Without(typeof(RemarkGrain));
+        await DeployAsync(old);
+        await Grains.GetGrain<IRemarkGrain>("a").Write();
+        await RecordAsync();
+
+        Assert.Matches(
+            "lacks the states 'state' of the grain type 'remark'.*add 'grain:user'", await RefusalAsync(next));
+
+        await AddSiloAsync(next + MovingCluster.BeginEmpty("grain:user"));
+        await AddSiloAsync(next);
+        await RecordAsync();
+        await AddSiloAsync(old);
+    }
+
+    [Fact]
+    public async Task A_class_may_be_added_in_the_deployment_after_another_was_removed()
+    {
+        await DeployAsync(Without(typeof(UserGrain)));
+        await Grains.GetGrain<IRemarkGrain>("a").Write();
+        await RecordAsync();
+
+        await DeployAsync(Without(typeof(UserGrain), typeof(RemarkGrain)));
+        await DeployAsync(Without(typeof(RemarkGrain)));
+    }
+
+    [Fact]
+    public async Task A_renamed_stream_provider_is_refused_but_an_added_or_removed_one_is_not()
+    {
+        await DeployAsync(Streams("shop"));
+        await DeployAsync(Streams("shop") + Streams("news"));
+        await DeployAsync(Streams("shop"));
+        await DeployAsync(Streams("shop") + Streams("mail"));
+
+        Assert.Contains("some under 'streams:shop'", await RefusalAsync(Streams("orders") + Streams("mail")));
+    }
+
+    [Fact]
+    public async Task Another_service_id_is_refused_if_the_application_has_only_streams()
+    {
+        await DeployAsync(Streams("shop"));
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.DeployAsync(
+            Streams("shop") + (silo => silo.Services.PostConfigure<ClusterOptions>(ids => ids.ServiceId = "other"))));
+
+        Assert.Contains("add 'service:other'", refusal.Message);
+    }
+
+    [Fact]
+    public async Task A_renamed_storage_of_durable_jobs_is_refused()
+    {
+        await DeployAsync(silo => silo.UseOrleansRaftDurableJobs(name: "a"));
+        await Grains.GetGrain<IJobGrain>(Guid.NewGuid()).Schedule(TimeSpan.FromDays(1));
+        await RecordAsync();
+
+        Assert.Matches("some under 'journals:a'.*add 'journals:b'",
+            await RefusalAsync(silo => silo.UseOrleansRaftDurableJobs(name: "b")));
+    }
+
+    [Fact]
+    public async Task A_failed_search_is_repeated_unless_the_build_has_served_before()
+    {
+        await DeployAsync(_ => { });
+        var check = new RenameCheck(new StatesOutage(_cluster.Silo), NullLogger<RenameCheck>.Instance);
+        await Assert.ThrowsAsync<UnavailableException>(() => check.FindRefusalAsync(default));
+
+        await _cluster.Silo.GetRequiredService<DeclaredKinds>().RecordAsync(default);
+
+        Assert.Null(await check.FindRefusalAsync(default));
+    }
+
+    private static Action<ISiloBuilder> Streams(string name) =>
+        silo => silo.AddOrleansRaftStreams(name, SharedCluster.Quick);
+
+    private static Action<ISiloBuilder> Without(params Type[] grains) =>
+        silo => silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.ExceptWith(grains));
+
+    private static Action<ISiloBuilder> Renamed(Type grain, string type) =>
+        silo => silo.Services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider>(new NewName(grain, type)));
+
+    /// <summary>Orleans' test host names the application after its silo.</summary>
+    private static void NameApplication(ISiloBuilder silo) => silo.Services.Where(service => !service.IsKeyedService)
+        .Select(service => service.ImplementationInstance).OfType<IHostEnvironment>().Last().ApplicationName = "Shop";
+
+    private Task AddSiloAsync(Action<ISiloBuilder> build) => _cluster.AddSiloAsync(build + NameApplication);
+
+    private async Task DeployAsync(Action<ISiloBuilder> build)
+    {
+        await _cluster.DeployAsync(build + NameApplication);
+        await RecordAsync();
+    }
+
+    private Task RecordAsync() => new MemberNamesJob(_cluster.Silo).RunAsync(default);
+
+    private async Task<string> RefusalAsync(Action<ISiloBuilder> build) =>
+        (await Assert.ThrowsAnyAsync<Exception>(() => AddSiloAsync(build))).Message;
+
+    private sealed class NewName(Type grain, string name) : IGrainTypeProvider
+    {
+        public bool TryGetGrainType(Type type, out GrainType grainType)
+        {
+            grainType = GrainType.Create(name);
+            return type == grain;
+        }
+    }
+
+    /// <summary>A silo's services, with a store whose group of states does not answer.</summary>
+    private sealed class StatesOutage(IServiceProvider silo) : FakeStore(silo.GetStore()), IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(IKeyValueStore) ? this : silo.GetService(serviceType);
+
+        public override IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
+            ScanOptions options = default, CancellationToken cancellationToken = default) =>
+            start.Span.StartsWith(ProviderKeys.Encode(StateKind.Root))
+                ? throw new UnavailableException("no replica")
+                : Inner.ScanAsync(start, end, options, cancellationToken);
+    }
+}
