@@ -64,7 +64,9 @@ internal static class SiloHost
         // No grain depends on the store, so the start does not wait for it. The gateway and the dashboard then also
         // work in a cluster that cannot serve.
         silo.AddStore((store, _) => PlaceStore(store, settings));
-        if (DirectoryEvidence.Find(settings) is { } evidence) silo.Services.AddSingleton(evidence);
+        Surroundings around = DirectoryEvidence.SurroundingsOf(settings);
+        silo.Services.AddSingleton(around);
+        if (DirectoryEvidence.Find(settings, around) is { } evidence) silo.Services.AddSingleton(evidence);
         if (settings is { Slots: not null, Own.Database: { } database })
             silo.AddAdoNetGrainStorage(OrleansRaftOptions.SlotStorage, options =>
             {

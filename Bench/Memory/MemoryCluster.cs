@@ -15,6 +15,7 @@ internal sealed class MemoryCluster : IDisposable
     {
         if (!OperatingSystem.IsLinux()) throw new BenchException("This measurement needs Linux.");
         _data = ScratchDirectory.Create(parentDirectory, "memory");
+        if (backsUp) Directory.CreateDirectory(BackupFolder);
         Silos = new ApplicationProcesses(_data.Path, s_deadline, _ =>
         {
             ProcessStartInfo start = ChildProcess.Self(MemorySilo.StepName, "{}");

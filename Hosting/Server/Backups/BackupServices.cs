@@ -1,4 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
@@ -14,7 +16,11 @@ internal static class BackupServices
         IServiceCollection services = silo.Services;
         DeferringLifecycle.AddTo(silo);
         HeldGrainCalls.AddTo(services);
-        services.AddSingleton(provider => SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>()));
+        // The Silo program has its own sign of development, and registers its surroundings.
+        services.TryAddSingleton(
+            provider => Surroundings.Find(provider.GetService<IHostEnvironment>()?.IsDevelopment() == true));
+        services.AddSingleton(provider => provider.GetRequiredService<Surroundings>()
+            .Judge(SettingsOf(provider.GetOptions<OrleansRaftSiloOptions>())));
         services.AddSingleton<BackupHealth>().AddJob<BackupSchedule>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ServingDriver>(provider,
             provider.GetRequiredService<SiloStore>().CreateRestoreClient(), provider.GetRequiredService<ILogger<ServingDriver>>()));

@@ -28,15 +28,16 @@ internal static partial class BackupPlace
     public static bool IsMeantForCloud(string text) => CloudText().IsMatch(text) && CloudAddress.Parse(text) is null;
 
     /// <summary>Sends nothing to the place yet.</summary>
+    /// <param name="createsRoot">See <see cref="FolderPlace"/>.</param>
     /// <exception cref="BackupException">The text names no place, or the package for its cloud is missing.</exception>
-    public static IBackupPlace Open(string text)
+    public static IBackupPlace Open(string text, bool createsRoot = true)
     {
         if (IsNearMiss(text)) throw new BackupException("BadArgument", NearMissAdvice);
         if (!IsValid(text)) throw new BackupException("BadArgument", $"the destination of backups must be {Rule}");
-        return IsUrl(text) ? Open(CloudAddress.Parse(text)!) : new FolderPlace(text);
+        return IsUrl(text) ? Open(CloudAddress.Parse(text)!) : new FolderPlace(text, createsRoot);
     }
 
-    /// <inheritdoc cref="Open(string)"/>
+    /// <inheritdoc cref="Open(string, bool)"/>
     public static IBackupPlace Open(CloudAddress address)
     {
         string cloud = address is S3Address ? "S3" : "Azure", package = $"Orleans.Raft.Backups.{cloud}";

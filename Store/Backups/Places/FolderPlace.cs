@@ -4,7 +4,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Backups;
 
 /// <summary>A folder of this machine, or one that is mounted here. On Unix, only its owner can read the files.</summary>
-internal sealed class FolderPlace(string path) : IBackupPlace
+/// <param name="createsRoot">Whether a store's first backup may create the folder itself.</param>
+internal sealed class FolderPlace(string path, bool createsRoot = true) : IBackupPlace
 {
     private const string Unfinished = ".partial";
 
@@ -54,7 +55,7 @@ internal sealed class FolderPlace(string path) : IBackupPlace
         SystemFolder.RefuseNew(_root);
         await CallAsync(() =>
         {
-            if (!mayCreate) RequireRoot();
+            if (!mayCreate || !createsRoot) RequireRoot();
             foreach (FileInfo file in FilesIn(Directory.CreateDirectory(Describe(folder)), isDeep: true))
                 if (file.Extension == Unfinished) Busy.Run(file.Delete);
         }, token);

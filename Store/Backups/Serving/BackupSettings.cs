@@ -18,6 +18,12 @@ internal record BackupSettings(
     /// <summary>The words of the setting <c>BeginEmpty</c>.</summary>
     public string[] BeginEmpty { get; init; } = [];
 
+    /// <summary>Whether a missing folder in <see cref="To"/> is created. If not, it may be an unmounted one.</summary>
+    public bool CreatesFolder { get; init; }
+
+    /// <summary>What speaks against the folder in <see cref="To"/> for a new store; null if nothing does.</summary>
+    public Evidence? FolderEvidence { get; init; }
+
     public FaultPoints Faults { get; init; }
 
     public StoreSource Source =>
@@ -29,5 +35,5 @@ internal record BackupSettings(
     /// <summary>Opens <see cref="RestoreFrom"/> or <see cref="Follow"/>, one of which must be set.</summary>
     public virtual BackupSource OpenSource() => new(RestoreFrom ?? Follow!, ReadKey());
 
-    public virtual IBackupPlace OpenPlace(string address) => BackupPlace.Open(address);
+    public virtual IBackupPlace OpenPlace(string address) => BackupPlace.Open(address, CreatesFolder);
 }

@@ -11,7 +11,8 @@ internal sealed class DestinationEvidence(KvClient client, OwnFolder folder)
     /// For a store that would begin empty. The backups of every store count, not only those with this cluster's seeds,
     /// because the hosts that replace lost ones often have other names.
     /// </summary>
-    public async Task<Evidence?> FindBackupsAsync(CancellationToken token)
+    /// <param name="createsFolder">See <see cref="BackupSettings.CreatesFolder"/>.</param>
+    public async Task<Evidence?> FindBackupsAsync(bool createsFolder, CancellationToken token)
     {
         try
         {
@@ -22,8 +23,7 @@ internal sealed class DestinationEvidence(KvClient client, OwnFolder folder)
         }
         catch (DirectoryNotFoundException)
         {
-            // The first backup creates the folder.
-            return null;
+            return createsFolder ? null : Evidence.MissingDestination(Address);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or BackupException)
         {

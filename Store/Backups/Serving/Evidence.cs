@@ -33,6 +33,19 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
         $"The store is new, and '{place}', which may hold its backups, cannot be read ({reason.TrimEnd('.')})",
         "Repair that, or correct OrleansRaft:Backup:To", UnreadableDestinationWaiver);
 
+    public static Evidence MissingDestination(string place) => new(
+        $"The store is new, and the folder '{place}', which may hold its backups, does not exist",
+        "Mount the backups' volume, or correct OrleansRaft:Backup:To. For a cluster's first start, create the folder",
+        UnreadableDestinationWaiver);
+
+    public static Evidence RelativeDestination(string place) => new(
+        $"The store is new, and the folder of its backups, '{place}', depends on the working directory",
+        "Set OrleansRaft:Backup:To to the absolute path of a folder that all silos share", "relative-destination");
+
+    public static Evidence DestinationWithoutVolume(string place) => new(
+        $"The store is new, and '{place}' is on no mounted volume, so its backups would be lost with this container",
+        "Mount a volume there, or correct OrleansRaft:Backup:To", "destination-without-volume");
+
     public static Evidence Backups(string place, Guid[] stores) => new(
         $"The store is new, but '{place}' holds the backups of an earlier one",
         "To get that data back, set OrleansRaft:RestoreFrom to that destination on all silos. If it is another "
@@ -46,6 +59,11 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     public static Evidence UnreadableRestore(string reason) => new(
         $"The store may be half restored, because its restore record cannot be read ({reason.TrimEnd('.')})",
         "Start the version that wrote it, or restore into empty data directories", "unreadable-restore");
+
+    public static Evidence UnfinishedRestore() => new(
+        "The store holds only a part of a backup, because 'kv restore' has not finished",
+        "Let that command finish, or run it again. If no silo runs, begin with empty data directories, and set "
+        + "OrleansRaft:RestoreFrom", "unfinished-restore");
 
     public static Evidence OtherService(string own, IEnumerable<string> others) => new(
         $"The store has no grain state or reminder of this silo's service id '{own}', but it has some of "

@@ -12,7 +12,7 @@ internal sealed partial class ServingDriver
 
     /// <summary>Refuses the silo unless the evidence is waived.</summary>
     /// <param name="evidence">Null if there is none.</param>
-    private bool Accepts(Evidence? evidence)
+    public bool Accepts(Evidence? evidence)
     {
         if (evidence is null) return true;
         string? refusal = ServingRules.WhyRefused(evidence, settings);
@@ -23,8 +23,8 @@ internal sealed partial class ServingDriver
 
     /// <summary>It comes before a restore's first write, after which the store is no longer new.</summary>
     private async Task<bool> AcceptsDirectoryAsync(CancellationToken token) => _isDirectoryAccepted =
-        _isDirectoryAccepted || host.DirectoryEvidence is not { } evidence || !await IsNewAsync(token)
-        || Accepts(evidence);
+        _isDirectoryAccepted || (host.DirectoryEvidence ?? settings.FolderEvidence) is null || !await IsNewAsync(token)
+        || (Accepts(host.DirectoryEvidence) && Accepts(settings.FolderEvidence));
 
     /// <summary>For a silo without a source, which would serve a new store as it is.</summary>
     private async Task<bool> AcceptsEmptyStoreAsync(bool hadLeaders, CancellationToken token)
@@ -44,7 +44,8 @@ internal sealed partial class ServingDriver
                 .FindLaterBackupsAsync(backup, settings.RestoreAt is null ? null : source, token));
 
     private async Task<bool> AcceptsDestinationAsync(CancellationToken token) =>
-        settings.To is null || Accepts(await new DestinationEvidence(client, Folder).FindBackupsAsync(token));
+        settings.To is null
+        || Accepts(await new DestinationEvidence(client, Folder).FindBackupsAsync(settings.CreatesFolder, token));
 
     private async Task<bool> IsNewAsync(CancellationToken token) =>
         !host.Replicas.Any(replica => replica.KeyValueBytes > 0)

@@ -61,7 +61,7 @@ internal sealed class ApplicationWriter(string release, string folder)
             if (name == "b" && StoreWriter.IsAtLeast(release, "0.3.0")) settings["Engine"] = "Memory";
             if (HasStandbys)
             {
-                settings["Backup:To"] = Path.Combine(folder, "backups");
+                settings["Backup:To"] = Directory.CreateDirectory(Path.Combine(folder, "backups")).FullName;
                 settings["Backup:KeyFile"] = Path.Combine(folder, "backup.key");
                 settings["Backup:Continuous"] = "true";
             }

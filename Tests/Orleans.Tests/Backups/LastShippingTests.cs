@@ -28,7 +28,7 @@ public sealed class LastShippingTests(PostgresFixture server) : IClassFixture<Po
 
     private async Task StopAsync(string[] arguments)
     {
-        string place = Path.Combine(_directory, "backups");
+        string place = Directory.CreateDirectory(Path.Combine(_directory, "backups")).FullName;
         using var silos = new SiloCluster(_directory,
             [.. arguments, "--groups", "1", "--backup-to", place, "--backup-continuous", "true", "--backup-ship-every", "1m"]);
         silos.StartMissing();

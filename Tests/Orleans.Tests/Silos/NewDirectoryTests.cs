@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
@@ -22,16 +23,62 @@ public sealed class NewDirectoryTests : IDisposable
     [InlineData("Seeds=127.0.0.1 DataDirectory=own", false)]
     [InlineData("Seeds=127.0.0.1 StoresData=false", false)]
     public void The_program_needs_a_chosen_directory_unless_its_clustering_is_for_development(
-        string settings, bool isRefused) =>
-        Assert.Equal(isRefused, DirectoryEvidence.Find(Read(settings.Split(' ')), mountPoints: null) is not null);
+        string settings, bool isRefused)
+    {
+        SiloSettings read = Read(settings.Split(' '));
+        Surroundings around = DirectoryEvidence.SurroundingsOf(read) with { IsOurImage = false };
+        Assert.Equal(isRefused, DirectoryEvidence.Find(read, around) is not null);
+    }
+
+    [UnixFact]
+    public void A_folder_for_backups_is_created_only_where_that_hides_no_missing_volume()
+    {
+        Surroundings host = new(IsDevelopment: false, IsOurImage: false, []), image = Image("/", "/no-such");
+        Assert.Equal((false, null), Judge(host, "/no-such/shop"));
+        Assert.Equal((false, "relative-destination"), Judge(host, "backups"));
+        Assert.Equal((false, null), Judge(image, "s3://bucket/shop"));
+        Assert.Equal((true, null), Judge(host with { IsDevelopment = true }, "backups"));
+        Assert.Equal((true, null), Judge(image, "/no-such/shop/"));
+        Assert.Equal((true, null), Judge(image with { IsOurImage = false }, "/no-such/shop"));
+        Assert.Equal((false, "destination-without-volume"), Judge(image, "/no-such-either"));
+
+        static (bool, string?) Judge(Surroundings around, string to)
+        {
+            var settings = around.Judge(BackupServices.SettingsOf(new() { Backup = { To = to } }));
+            return (settings.CreatesFolder, settings.FolderEvidence?.Waiver);
+        }
+    }
+
+    [Theory, InlineData(false), InlineData(true), Trait(Tier.Name, Tier.All)]
+    public async Task A_missing_folder_for_backups_refuses_a_new_store_and_is_never_created(bool isContinuous)
+    {
+        await using var silos = new ApplicationSilos();
+        string place = silos.DirectoryOf("unmounted");
+        Assert.Contains("does not exist", await RefusalAsync(place));
+        Assert.Contains("add 'relative-destination'", await RefusalAsync(Path.GetRelativePath(".", _directory)));
+        IHost first = await silos.StartShippingAsync("a", place: null, isContinuous: false);
+        await first.Store().PutAsync("key", "value");
+        await silos.StopAsync(first);
+
+        IHost served = await StartAsync(place);
+
+        await RaftTestCluster.WaitAsync("the backup fails", async () =>
+            (await served.RunAsync(["backups"])).Contains(@"no\x20folder", StringComparison.Ordinal));
+        Assert.False(Directory.Exists(place));
+
+        async Task<string> RefusalAsync(string to) =>
+            (await Assert.ThrowsAnyAsync<IOException>(() => StartAsync(to))).Message;
+
+        Task<IHost> StartAsync(string to) => silos.StartShippingAsync("a", to, isContinuous);
+    }
 
     [UnixFact]
     public void Our_image_needs_a_volume_at_or_above_the_store()
     {
         SiloSettings settings = Read(["Name=silo-1", "Data=/no-such/app"]);
-        Assert.Equal("Mount a volume there", DirectoryEvidence.Find(settings, ["/", "/proc", "/no-such/a"])?.Remedy);
-        Assert.Null(DirectoryEvidence.Find(settings, ["/", "/no-such"]));
-        Assert.Null(DirectoryEvidence.Find(settings, ["/", "/no-such/app/silo-1"]));
+        Assert.Equal("no-volume", DirectoryEvidence.Find(settings, Image("/", "/proc", "/no-such/a"))?.Waiver);
+        Assert.Null(DirectoryEvidence.Find(settings, Image("/", "/no-such")));
+        Assert.Null(DirectoryEvidence.Find(settings, Image("/", "/no-such/app/silo-1")));
     }
 
     [UnixFact]
@@ -39,8 +86,8 @@ public sealed class NewDirectoryTests : IDisposable
     {
         string link = Directory.CreateSymbolicLink(Path.Combine(_directory, "link"), "/usr/lib").FullName;
         SiloSettings settings = Read(["Name=silo-1", $"Data={link}/data"]);
-        Assert.Null(DirectoryEvidence.Find(settings, ["/", "/usr"]));
-        Assert.NotNull(DirectoryEvidence.Find(settings, ["/", _directory]));
+        Assert.Null(DirectoryEvidence.Find(settings, Image("/", "/usr")));
+        Assert.NotNull(DirectoryEvidence.Find(settings, Image("/", _directory)));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -107,6 +154,8 @@ public sealed class NewDirectoryTests : IDisposable
         File.WriteAllText(Path.Combine(_directory, "silo.state"), """{"Version":1,"Name":"old","HasStore":true}""");
         Assert.True(new SiloFolder(_directory).HasServed);
     }
+
+    private static Surroundings Image(params string[] mounts) => new(IsDevelopment: false, IsOurImage: true, mounts);
 
     private static SiloSettings Read(string[] settings) => SiloSettings.Read(new ConfigurationBuilder()
         .AddCommandLine([.. settings.Select(setting => $"OrleansRaft:{setting}")]).Build(), out _)!;
