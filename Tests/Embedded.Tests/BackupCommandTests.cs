@@ -36,7 +36,7 @@ public sealed class BackupCommandTests : ShellTests
         await LinesAsync($"backup {Quoted("full")}\ndel --prefix k\nput k7 2\nbackup {Quoted("next")} --since {Quoted("full")}");
         Assert.Contains(" rows=1 deletions=0 ", (await LinesAsync($"backup --verify {Quoted("next")}"))[0]);
         await LinesAsync($"del --range '' ''\nrestore {Quoted("full")} {Quoted("next")}");
-        await ExpectAsync(["scan '' ''"], "k7\t2", "z\t1", "(2 rows)");
+        await ExpectAsync(["scan '' '~'"], "k7\t2", "z\t1", "(2 rows)");
     }
 
     [Fact]

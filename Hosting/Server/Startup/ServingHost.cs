@@ -231,9 +231,25 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         }
         // Side by side, an outage of the store delays the start only once.
         await Task.WhenAll(services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
+            services.GetService<SiloStates>() is null ? Task.CompletedTask : CheckRestoreAsync(token),
             services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<TypeCheck>()?.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
+    }
+
+    /// <summary>An application must not start on a store that <c>kv restore</c> has filled only in part.</summary>
+    private async Task CheckRestoreAsync(CancellationToken token)
+    {
+        try
+        {
+            var stale = new ReadOptions(Consistency: Consistency.Stale);
+            if (await services.GetStore().GetAsync(ClusterRestore.MarkerKey, stale, token) is not null)
+                Driver.Accepts(Evidence.UnfinishedRestore());
+        }
+        catch (UnavailableException)
+        {
+            // No replica of that group runs. A silo starts in an outage, because it may be needed to end it.
+        }
     }
 
     /// <summary>Asks all silos, because any of them may be doing the work, or be unable to read the backup.</summary>

@@ -34,7 +34,7 @@ public sealed class RestoreTests
         Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(_cluster, First, "A40", new(4)).Status);
         _cluster.RunUntil(() => running.HasEnded, Seconds(60), "the restore has ended");
         Assert.Equal(Rows.Length, running.Result);
-        Assert.Equal(Rows.Select(Describe), _cluster.Read(_cluster.TakeImage()).Select(Describe));
+        Assert.Equal(Rows.Select(Describe), ReadData().Select(Describe));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class RestoreTests
         Restore("first", Row("A") with { TimeToLiveMilliseconds = 10_000 });
         KvClient client = _cluster.CreateClient();
         _cluster.RunFor(Seconds(6));
-        Assert.InRange(Assert.Single(_cluster.Read(_cluster.TakeImage())).TimeToLiveMilliseconds, 3500, 4100);
+        Assert.InRange(Assert.Single(ReadData()).TimeToLiveMilliseconds, 3500, 4100);
         _cluster.RunFor(Seconds(5));
         Assert.Null(_cluster.Get(client, "A"));
         _cluster.Put(client, "z", "new");
@@ -87,7 +87,7 @@ public sealed class RestoreTests
         _cluster.Run(() => restore.RunAsync());
         Assert.True(restore.MetNewerRows);
         Assert.Equal("acknowledged", _cluster.Get(client, "A10"));
-        Assert.Equal(Rows.Skip(1).Select(Describe), _cluster.Read(_cluster.TakeImage()).Skip(1).Select(Describe));
+        Assert.Equal(Rows.Skip(1).Select(Describe), ReadData().Skip(1).Select(Describe));
     }
 
     [Theory]
@@ -195,7 +195,7 @@ public sealed class RestoreTests
         _cluster.Put(_cluster.CreateClient(), "~orleans/leaders/a", "new");
         Restore("first",
             Row("~orleans/directory/a"), Row("~orleans/leaders/a"), Row("~orleans/locks/a"), Row("~orleans/state/a"));
-        _cluster.Require(_cluster.TakeImage(), "~orleans/leaders/a=new ~orleans/state/a=old");
+        _cluster.Require(_cluster.TakeImage(), "~orleans/backup/ended=1 ~orleans/leaders/a=new ~orleans/state/a=old");
     }
 
     [Fact]
@@ -236,6 +236,9 @@ public sealed class RestoreTests
 
     private static string Describe(BackupRow row) =>
         $"{Bytes.Text(row.Key.Span)} {row.Family} {row.Value.Length} {row.Version}";
+
+    private IEnumerable<BackupRow> ReadData() =>
+        _cluster.Read(_cluster.TakeImage()).Where(row => !row.Key.Span.SequenceEqual(StoreRecords.EndedKey));
 
     private void Restore(string name, params BackupRow[] rows) =>
         _cluster.Run(() => new ClusterRestore(_cluster.CreateClient(), new ListedBackup(name, rows)).RunAsync());

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -71,9 +70,7 @@ public sealed class OldApplicationTests : IAsyncLifetime
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task A_backup_of_the_second_release_is_restored_and_its_watchers_start_again()
     {
-        IHost silo = await StartAsync("new");
-        var shell = new ShellSession(silo.Get<IKeyValueStore>(), null!, null, null, new ShellOptions());
-        Assert.Equal(0, await shell.ExecuteAsync(["restore", _silos.DirectoryOf("backup.bak")], Stream.Null));
+        IHost silo = await StartAsync("new", restoreFrom: _silos.DirectoryOf("backup.bak"));
         Assert.Equal(ChangeKind.Start, (await ResumeAsync(silo)).Kind);
         await RequireRowsAsync(silo);
     }
@@ -98,8 +95,8 @@ public sealed class OldApplicationTests : IAsyncLifetime
         Assert.Equal(("1", 12), (early!.Text, early.Version));
     }
 
-    private Task<IHost> StartAsync(string folder, StoreEngine? engine = null) => _silos.StartAsync(folder,
-        options => options.Engine = engine, builder => builder
+    private Task<IHost> StartAsync(string folder, StoreEngine? engine = null, string? restoreFrom = null) =>
+        _silos.StartAsync(folder, options => (options.Engine, options.RestoreFrom) = (engine, restoreFrom), silo => silo
         .UseOrleansRaft().AddOrleansRaftGrainDirectory(NoteGrain.DirectoryName).AddOrleansRaftDistributedCache()
         .AddOrleansRaftTransactionalStateStorageAsDefault().UseTransactions()
         // Orleans would remove the old silo's row, which is over a week old.

@@ -25,6 +25,9 @@ internal sealed class ClusterRestore(KvClient client, IBackup backup)
     /// <summary>If set, <see cref="FillAsync"/> lets the replicas read the backup, once all nodes can.</summary>
     internal GroupFiller? Filler { get; init; }
 
+    /// <summary><see cref="RunAsync"/> calls this before its first write to a cluster. It may throw.</summary>
+    public Func<Task> CheckBegin { get; init; } = () => Task.CompletedTask;
+
     private string MarkerPrefix => $"{backup.Name} floor=";
 
     /// <summary>Checks the whole backup and the cluster, and then writes the rows that the cluster lacks.</summary>
@@ -37,6 +40,9 @@ internal sealed class ClusterRestore(KvClient client, IBackup backup)
         long baseVersion = await client.GetAsync(MarkerKey, default, cancellationToken) is { } marker
             ? BaseVersionOf(marker)
             : await BeginAsync(cancellationToken);
+        HasBegun = true;
+        // The cluster serves already, so locks must wait from now on.
+        await RestoreEnd.Record(new StoreTransaction(client)).CommitAsync(cancellationToken);
         await LoadAsync(baseVersion, OperationKind.Load, progress, cancellationToken);
         await client.DeleteAsync(MarkerKey, default, cancellationToken);
         return total;
@@ -165,6 +171,7 @@ internal sealed class ClusterRestore(KvClient client, IBackup backup)
     {
         long baseVersion =
             Math.Max(Math.Max(VersionOfNow(), backup.HighestVersion), await RequireNoOtherDataAsync(token));
+        await CheckBegin();
         await RaiseVersionsAsync(baseVersion, token);
         // Check again: a row written between the first check and the raising of versions is below the base version, so
         // the restore would overwrite it.

@@ -16,7 +16,7 @@ internal sealed class RestoreCommand : ShellCommand
     public override string Details => """
         Rows keep their versions, column families and the time that they had left. - is standard input.
         A backup taken with --since needs the earlier ones: name them too, or keep them in the same folder.
-        If a restore is interrupted, run it again.
+        If a restore is interrupted, run it again. An application's silos restore their grains with RestoreFrom instead.
         PLACE is a destination, a folder or a bucket's URL. Of its backups the latest counts, or the last one up to --at.
         TIME is like 2026-03-01T14:30:00Z, '2026-03-01 23:30 +09' or '10m ago'. Without a zone it is UTC.
         --prefix brings only those keys back, into a running cluster and with new versions. It prints what it would
@@ -49,6 +49,23 @@ internal sealed class RestoreCommand : ShellCommand
         await RestorePrefixAsync(context, backup, prefix.Value, arguments.Has("yes"), cancellationToken);
     }
 
+    /// <summary>Grains and reminders would take the rows that are still to come for absent.</summary>
+    private static async Task RequireNoApplicationAsync(
+        ShellContext context, BackupFile backup, CancellationToken token)
+    {
+        ClusterStatus status = await context.GetStatusAsync(token);
+        if (status.Jobs.FirstOrDefault(job => job.Name == ChunkSweeper.JobName) is { Silo: var silo }
+            && await NamedBackup.ReadAsync(() => backup.ReadAsync(token).AnyAsync(IsOfProviders, token).AsTask()))
+        {
+            throw new ShellException("Refused", $"{silo} runs an application, whose grains would use states that are "
+                + "not restored yet; nothing was written. Stop all silos, and start them with empty data directories "
+                + "and with OrleansRaft:RestoreFrom set to this backup");
+        }
+
+        static bool IsOfProviders(BackupRow row) =>
+            ReservedKeyTable.IsReserved(row.Key.Span) && ReservedKeyTable.IsRestored(row.Key.Span);
+    }
+
     private static async Task RestorePrefixAsync(
         ShellContext context, NamedBackup backup, Word prefix, bool writes, CancellationToken token)
     {
@@ -68,15 +85,17 @@ internal sealed class RestoreCommand : ShellCommand
     private static async Task<long> RestoreAsync(
         ShellContext context, BackupFile backup, IProgressSink progress, CancellationToken cancellationToken)
     {
-        var restore = new ClusterRestore(context.RequireClient(), backup);
+        var restore = new ClusterRestore(context.RequireClient(), backup)
+        {
+            CheckBegin = () => RequireNoApplicationAsync(context, backup, cancellationToken),
+        };
         try
         {
             long rows = await restore.RunAsync(
                 (done, total) => progress.Report((double)done / total, $"{done} rows"), cancellationToken);
-            if (restore.MetNewerRows)
-                await context.Options.Log.WriteLineAsync("Warning: some keys were written during the restore. They "
-                    + "keep those values, so the cluster differs from the backup.");
-            return rows;
+            return !restore.MetNewerRows ? rows : throw new ShellException("RestoreDiffers", "the restore has ended, "
+                + "but clients wrote some of the backup's keys meanwhile, and those keep the clients' values. To get "
+                + "exactly the backup, stop the clients, and restore into a new cluster");
         }
         catch (Exception failure) when (restore.HasBegun
             && failure is KeyValueException or BackupException or IOException or OperationCanceledException)
