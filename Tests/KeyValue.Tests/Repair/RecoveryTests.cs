@@ -35,6 +35,24 @@ public sealed class RecoveryTests
     }
 
     [Fact]
+    public void A_recovered_store_grants_no_lock_for_a_lease()
+    {
+        StoreCluster cluster = Start();
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "z", "early");
+        cluster.RunFor(Seconds(100));
+        cluster.Crash(Lost);
+
+        cluster.Recover();
+
+        Assert.InRange(FindWait(), Seconds(50), Seconds(60));
+        cluster.RunFor(Seconds(61));
+        Assert.Equal(TimeSpan.Zero, FindWait());
+
+        TimeSpan FindWait() => cluster.Run(() => RestoreEnd.FindWaitAsync(client, Seconds(60), default));
+    }
+
+    [Fact]
     public void A_watcher_starts_again_after_a_recovery_has_taken_a_change_back()
     {
         StoreCluster cluster = Start();

@@ -1,16 +1,15 @@
 namespace Orleans.Raft.KeyValue;
 
 /// <summary>
-/// Tells how long ago a store was restored or promoted. Locks and leases are not restored, but their holders may still
-/// run. Invariant: the store grants none until the time of such a lease has passed since then.
+/// Tells how long ago a store was restored, promoted or recovered. The rows of locks and leases may be gone then, while
+/// their holders still run. Invariant: the store grants none until the time of such a lease has passed since then.
 /// </summary>
 /// <remarks>The time comes from a row's time to live, so no wall clock matters.</remarks>
 internal static class RestoreEnd
 {
-    /// <summary>The longest lease of a lock.</summary>
-    private static readonly TimeSpan Life = TimeSpan.FromDays(1);
+    private static readonly TimeSpan Life = StoreRecords.EndedLife;
 
-    private static readonly byte[] s_key = [.. StoreRecords.Prefix, .. "ended"u8];
+    private static readonly byte[] s_key = [.. StoreRecords.EndedKey];
 
     /// <summary>Commit this before the store serves, and not before the earlier store has stopped.</summary>
     public static StoreTransaction Record(StoreTransaction write) =>

@@ -5,6 +5,12 @@ internal static class StoreRecords
 {
     public static ReadOnlySpan<byte> Prefix => "~orleans/backup/"u8;
 
+    /// <summary>The row whose time to live tells when the store was last restored, promoted or recovered.</summary>
+    public static ReadOnlySpan<byte> EndedKey => "~orleans/backup/ended"u8;
+
+    /// <summary>The longest lease of a lock.</summary>
+    public static TimeSpan EndedLife => TimeSpan.FromDays(1);
+
     /// <summary>Whether a well-formed operation is a transaction on such rows alone.</summary>
     public static bool IsWriteOf(in ParsedOperation operation)
     {

@@ -40,6 +40,12 @@ internal sealed partial class GroupState
         // Any higher level must come from the cluster, some of whose nodes may not know it.
         Raise(FeatureLevel.Of(FeatureLevel.Versions), (ulong)lastVersion);
         Change(group);
+        // The rows of held locks may be lost. This row must be there before a waiting caller gets its next answer.
+        if (group.Group != GroupId.Meta && group.Contains(StoreRecords.EndedKey))
+        {
+            long deadline = DeadlineAfter(_time.LoggedMilliseconds, (long)StoreRecords.EndedLife.TotalMilliseconds);
+            Rows.Set(ColumnFamily.Default, StoreRecords.EndedKey, "1"u8, new RowHeader(TakeVersion(), deadline));
+        }
         LastApplied = last;
     }
 }

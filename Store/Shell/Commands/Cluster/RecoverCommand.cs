@@ -57,6 +57,7 @@ internal sealed class RecoverCommand : ShellCommand
         await context.Output.FlushAsync();
         request = request with { Consent = plan.Consent };
         foreach (Word key in givenUp) request = request.GiveUp(key.Bytes.Span);
+        await HoldLocksBackAsync(context, cancellationToken);
         try
         {
             await CompleteAsync(context, request, command, cancellationToken);
@@ -67,6 +68,22 @@ internal sealed class RecoverCommand : ShellCommand
                 $"{failure.Message} The recovery is not finished; repeat it, which is safe: {accepting}");
         }
         context.Output.Ok();
+    }
+
+    /// <summary>A held lock's row may be lost, so no lock must be granted for a lease.</summary>
+    private static async Task HoldLocksBackAsync(ShellContext context, CancellationToken token)
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2), context.Options.TimeProvider);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        try
+        {
+            await RestoreEnd.Record(context.Store.Transaction()).CommitAsync(limit.Token);
+        }
+        catch (Exception failure)
+            when (failure is KeyValueException or OperationCanceledException && !token.IsCancellationRequested)
+        {
+            // The record's own group has no majority. Its recovery writes the record.
+        }
     }
 
     /// <summary>Checks that the nodes which the plan calls lost are not running. A node that is cut off believes that
