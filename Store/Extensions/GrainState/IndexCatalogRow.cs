@@ -66,6 +66,23 @@ internal sealed class IndexCatalogRow(IKeyValueStore store, string service, Prov
         }
     }
 
+    /// <summary>Makes an operator's changes in one commit, and then does the upkeep.</summary>
+    public async Task ChangeAndKeepUpAsync<T>(
+        IEnumerable<T> items, Func<IndexCatalog, T, IndexCatalog> change, CancellationToken token)
+    {
+        await ChangeAsync(catalog => items.Aggregate(catalog, change), token);
+        try
+        {
+            await KeepUpAsync(token);
+        }
+        catch (KeyValueException failure)
+        {
+            // Any other code would say that nothing has changed.
+            throw new OutcomeUnknownException(
+                $"The change is stored, and the silos will finish it. A later step failed: {failure.Message}", failure);
+        }
+    }
+
     /// <summary>Writes the guards that are due, and then deletes dropped indexes. Any silos may do that at once.
     /// </summary>
     public async Task<IndexCatalog> KeepUpAsync(CancellationToken token)

@@ -64,13 +64,11 @@ internal sealed class IndexOperations(IOperationCaller caller, CancellationToken
     private async Task ChangeAsync(
         string action, IndexFilter filter, Func<IndexCatalog, IndexShape, IndexCatalog> change)
     {
-        foreach ((string service, StoredIndex found) in await FindAsync(filter))
-        {
-            caller.Audited = AuditedAction.OfIndex(action, service, found.Shape);
-            var row = new IndexCatalogRow(caller.Store, service);
-            await row.ChangeAsync(catalog => change(catalog, found.Shape), token);
-            await row.KeepUpAsync(token);
-        }
+        List<(string Service, StoredIndex Index)> found = await FindAsync(filter);
+        (string service, StoredIndex last) = found[^1];
+        caller.Audited = AuditedAction.OfIndex(action, service, last.Shape);
+        await new IndexCatalogRow(caller.Store, service)
+            .ChangeAndKeepUpAsync(found.Select(one => one.Index.Shape), change, token);
     }
 
     private async Task<(string Service, IndexShape Shape)> FindForSearchAsync(IndexFilter filter, IndexSearch search)

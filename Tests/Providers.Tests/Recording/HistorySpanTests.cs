@@ -25,7 +25,7 @@ public sealed class HistorySpanTests(SharedCluster cluster)
         time.Advance(TimeSpan.FromDays(1));
         await Assert.ThrowsAsync<NoHistoryException>(() => history.FindAsOfAsync(first, default));
         Assert.NotNull(await history.FindAsOfAsync(second, default));
-        await new RecorderKeeper(rows).StopAsync(new("class", Feed: null), default);
+        await new RecorderKeeper(rows).StopAsync([new("class", Feed: null)], default);
         await KeepAsync(days: 3);
         await Assert.ThrowsAsync<NoHistoryException>(() => history.FindAsOfAsync(second, default));
 

@@ -47,7 +47,7 @@ internal sealed class RecordingModel(StateWorld world)
     public async Task SendExistingAsync(StateRows rows, bool resends)
     {
         var keeper = new RecorderKeeper(rows);
-        if (resends) await keeper.ResendAsync(Recorders[1], default);
+        if (resends) await keeper.ResendAsync([Recorders[1]], default);
         while ((await Together.AllAsync(ExistingStates.ListDue(rows, await keeper.FinishAsync(default))
             .Select(due => due.TryAdvanceAsync(first => CheckResentAsync(due.Kind, first), default)))).Contains(true))
             continue;

@@ -12,18 +12,18 @@ internal sealed class RecorderKeeper(StateRows rows)
         catalog.Recorders.Where(one => one.Class == stateClass).Aggregate(catalog, (all, one) => Add(all, one, kinds)), token);
 
     /// <summary>Ends the recording. What it has stored stays for its time.</summary>
-    public Task StopAsync(Recorder recorder, CancellationToken token) => ChangeAsync(catalog =>
-        Array.Find(catalog.Recorders, recorder.IsSame) is { } stored
+    public Task StopAsync(Recorder[] recorders, CancellationToken token) => rows.Catalog.ChangeAndKeepUpAsync(recorders,
+        (catalog, recorder) => Array.Find(catalog.Recorders, recorder.IsSame) is { } stored
             ? catalog.Reguard(Array.ConvertAll(stored.Kinds, kind => kind.Prefix)) with
             {
                 Recorders = Array.FindAll(catalog.Recorders, other => !stored.IsSame(other)),
             }
             : catalog, token);
 
-    /// <summary>Makes a feed send all existing states again.</summary>
-    public Task ResendAsync(Recorder feed, CancellationToken token) => ChangeAsync(catalog =>
-        catalog.Reguard([]).ChangeKinds((one, kind) => one.IsSame(feed) ? kind with { Epoch = catalog.Epoch + 1, SentThrough = "" } : kind),
-        token);
+    /// <summary>Makes feeds send all existing states again.</summary>
+    public Task ResendAsync(Recorder[] feeds, CancellationToken token) => rows.Catalog.ChangeAndKeepUpAsync(feeds,
+        (catalog, feed) => catalog.Reguard([]).ChangeKinds(
+            (one, kind) => one.IsSame(feed) ? kind with { Epoch = catalog.Epoch + 1, SentThrough = "" } : kind), token);
 
     /// <summary>Writes the guards that are due, and notes from when the recording of their kinds is complete.</summary>
     /// <remarks>Only a silo may call this, because only a silo knows whether states still change in another provider.</remarks>
@@ -56,12 +56,6 @@ internal sealed class RecorderKeeper(StateRows rows)
         };
 
         RecordedKind Begin(string prefix) => new(prefix, catalog.Epoch + 1) { SentThrough = sends ? "" : null };
-    }
-
-    private async Task ChangeAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)
-    {
-        await rows.Catalog.ChangeAsync(change, token);
-        await rows.Catalog.KeepUpAsync(token);
     }
 
     private async Task ChangeAndFinishAsync(Func<IndexCatalog, IndexCatalog> change, CancellationToken token)

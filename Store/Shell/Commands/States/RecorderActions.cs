@@ -17,11 +17,11 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
         context.Output.Line($"({all.Count} rows)");
     }
 
-    public Task StopHistoryAsync() => ChangeAsync("history", (keeper, history) => keeper.StopAsync(history, token));
+    public Task StopHistoryAsync() => ChangeAsync("history", (keeper, found) => keeper.StopAsync(found, token));
 
-    public Task StopFeedAsync() => ChangeAsync("feed", (keeper, feed) => keeper.StopAsync(feed, token));
+    public Task StopFeedAsync() => ChangeAsync("feed", (keeper, found) => keeper.StopAsync(found, token));
 
-    public Task ResendFeedAsync() => ChangeAsync("feed", (keeper, feed) => keeper.ResendAsync(feed, token));
+    public Task ResendFeedAsync() => ChangeAsync("feed", (keeper, found) => keeper.ResendAsync(found, token));
 
     private static bool IsSending(Recorder feed) => feed.Kinds.Any(kind => kind.SentThrough is not null);
 
@@ -38,7 +38,7 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
         else json.Text("provider", feed.Provider).Text("namespace", feed.Namespace).Flag("sendingExisting", IsSending(recorder));
     }
 
-    private async Task ChangeAsync(string kind, Func<RecorderKeeper, Recorder, Task> change)
+    private async Task ChangeAsync(string kind, Func<RecorderKeeper, Recorder[], Task> change)
     {
         string name = arguments[1].ToText("the class");
         List<(string Service, Recorder Recorder)> found = (await ReadAllAsync()).FindAll(one => one.Recorder.Class == name
@@ -52,8 +52,8 @@ internal sealed class RecorderActions(ShellContext context, CommandArguments arg
         }
         context.Audited =
             new($"state {arguments[0].ToText("the verb")}", Describe(found[0].Service, found[0].Recorder));
-        foreach ((string service, Recorder recorder) in found)
-            await change(new RecorderKeeper(HandEdits.RowsOf(context.Store, service)), recorder);
+        var keeper = new RecorderKeeper(HandEdits.RowsOf(context.Store, found[0].Service));
+        await change(keeper, [.. found.Select(one => one.Recorder)]);
         context.Output.Ok();
     }
 
