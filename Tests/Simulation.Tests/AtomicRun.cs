@@ -151,7 +151,7 @@ internal sealed class AtomicRun
     {
         public StateRows Rows => rows;
 
-        public RecentReceipts Receipts { get; } = new();
+        public RecentReceipts Receipts { get; } = new(new());
 
         public Task<int?> Queue { get; set; } = Task.FromResult<int?>(null);
 

@@ -11,7 +11,6 @@ namespace Orleans.Raft.Server;
 internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) : IAtomicGrain
 {
     private readonly List<AtomicState> _states = [];
-    private readonly RecentReceipts _receipts = new();
 
     /// <summary>The key beside which the grain's receipts lie; null until a call has needed it.</summary>
     private string? _place;
@@ -35,6 +34,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     private ActivationWrites Writes => writes;
 
     private SiloStates Silo => field ??= grain.ActivationServices.GetRequiredService<SiloStates>();
+
+    private RecentReceipts Receipts => field ??= new(Silo.Receipts);
 
     private Serializer<Response> Replies =>
         field ??= grain.ActivationServices.GetRequiredService<Serializer<Response>>();
@@ -136,7 +137,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     }
 
     private sealed class Attempt(AtomicGrain own, AtomicRequest request, string? id)
-        : AtomicAttempt<Response>(own.Silo.Rows.Records, own._receipts), AtomicCall.IRunningCall
+        : AtomicAttempt<Response>(own.Silo.Rows.Records, own.Receipts), AtomicCall.IRunningCall
     {
         private List<AtomicState> _changed = [];
 

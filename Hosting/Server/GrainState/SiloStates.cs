@@ -50,6 +50,8 @@ internal sealed class SiloStates(
 
     public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
 
+    public ReceiptCache Receipts { get; } = new();
+
     public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);
 
     public string[] Storages =>

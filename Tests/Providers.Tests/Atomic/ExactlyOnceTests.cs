@@ -21,7 +21,7 @@ public sealed class ExactlyOnceTests(AtomicCluster cluster)
     [Fact]
     public void An_activation_remembers_receipts_only_while_calls_are_repeated()
     {
-        var recent = new Extensions.RecentReceipts();
+        var recent = new Extensions.RecentReceipts(new());
         Serve(1, isRepeat: false);
         Assert.False(Serve(1, isRepeat: true));
         Serve(2, isRepeat: false);
@@ -36,6 +36,24 @@ public sealed class ExactlyOnceTests(AtomicCluster cluster)
             recent.Add(call, new([], []));
             return isKnown;
         }
+    }
+
+    [Fact]
+    public void The_activations_of_a_silo_share_one_limit_for_their_receipts()
+    {
+        var cache = new Extensions.ReceiptCache();
+        var call = Extensions.CallIdentity.Generated("place", "1", "slot", isRepeat: true, TimeSpan.Zero);
+        Extensions.RecentReceipts[] activations =
+            [.. Enumerable.Range(0, 40_000).Select(_ => new Extensions.RecentReceipts(cache))];
+        foreach (Extensions.RecentReceipts recent in activations)
+        {
+            Assert.Null(recent.Find(call));
+            recent.Add(call, new([], new byte[1024]));
+        }
+
+        Assert.NotNull(activations[^1].Find(call));
+        Assert.InRange(activations.Sum(recent => recent.Find(call)?.Outcome.Length ?? 0),
+            Extensions.ReceiptCache.MaxBytes / 4, Extensions.ReceiptCache.MaxBytes);
     }
 
     [Fact]
