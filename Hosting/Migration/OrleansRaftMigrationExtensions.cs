@@ -63,7 +63,7 @@ public static class OrleansRaftMigrationExtensions
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
-        if (direction == MoveDirection.In) services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
+        services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
         ServiceDescriptor? states = WrapStorage(services, name), reminders = name == Default ? WrapReminders(services) : null;
         services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name, services, states, reminders));
         if (name != Default) return builder;

@@ -29,8 +29,7 @@ public sealed class GrainStateMove
     /// <summary>Begins the move although some silos do not take part. Those must never use the provider.</summary>
     public async Task BeginAsync(CancellationToken cancellationToken = default)
     {
-        if (_stages.Direction == MoveDirection.In)
-            await _stages.Store.PutAsync(_stages.Keys.Partial, "1"u8.ToArray(), cancellationToken: cancellationToken);
+        await _stages.Store.PutAsync(_stages.Keys.Partial, "1"u8.ToArray(), cancellationToken: cancellationToken);
         await _stages.BeginAsync(cancellationToken);
     }
 

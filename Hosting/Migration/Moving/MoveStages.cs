@@ -46,6 +46,8 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
 
+    public MoveExit Exit => field ??= new(services, name, this);
+
     public async Task<MoveStage> ReadAsync(CancellationToken token)
     {
         if (_isFinished) return MoveStage.Finished;

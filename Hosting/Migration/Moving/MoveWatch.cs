@@ -43,8 +43,14 @@ internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"
 {
     public override async Task RunAsync(CancellationToken token)
     {
+        var stages = services.GetRequiredKeyedService<MoveStages>(name);
+        if (stages.Direction == MoveDirection.Out)
+        {
+            await stages.Exit.NoteAsync(token);
+            return;
+        }
         await NoteOutsidersAsync(services, name, token);
-        HasEnded = services.GetRequiredKeyedService<MoveStages>(name).IsKnownFinished;
+        HasEnded = stages.IsKnownFinished;
     }
 
     /// <returns>Whether such a silo runs now.</returns>

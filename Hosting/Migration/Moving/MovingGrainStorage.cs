@@ -44,6 +44,7 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
             _fromOther.AddOrUpdate(grainState, null);
             return;
         }
+        await _stages.Exit.RequireStoreIsCurrentAsync(cancellationToken);
         await ImportIfMissingAsync<T>(new StateRecord(grainId, stateName), cancellationToken);
         await Own.ReadStateAsync(stateName, grainId, grainState, cancellationToken);
         _fromOther.Remove(grainState);
@@ -85,6 +86,7 @@ internal sealed class MovingGrainStorage(IServiceProvider services, string name,
                 await _stages.IsPreparedAsync(token) ? grainState.ETag : await TakeOverAsync(state, grainState, token));
             return;
         }
+        await _stages.Exit.RequireStoreIsCurrentAsync(token);
         if (_fromOther.TryGetValue(grainState, out _)) await TakeOverAsync(state, grainState, token);
         else if (string.IsNullOrEmpty(grainState.ETag)) await ImportIfMissingAsync<T>(state, token);
         await change(Own);

@@ -81,6 +81,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
         {
             // In this order, the other provider's ETag refuses an export that a newer one has overtaken.
             GrainState<T> theirs = await ReadOtherAsync<T>(state, token);
+            if (writes) await stages.Exit.RequireStoreIsCurrentAsync(token);
             StoredRecord? own = await states.ReadAsync(state, token);
             if (own is null && !hasAll) return PairOutcome.Missing;
             if (own is null && await states.Kept.FindAsync(state, token) is not null)

@@ -36,12 +36,15 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
     /// <summary>The names, as in <see cref="SiloProvider"/>, whose data may stay behind.</summary>
     public string[] BeginningEmpty => services.GetRequiredService<BackupSettings>().BeginEmpty;
 
-    /// <summary>The store's own registrations, also those that the application has since replaced with a wrapper.</summary>
-    private IEnumerable<ServiceDescriptor> Own => registered.Where(service => !service.IsKeyedService)
-        .Select(service => service.ImplementationInstance).OfType<OwnProvider>().Select(own => own.Registration);
+    private IEnumerable<ServiceDescriptor> Own => OwnAmong(registered);
 
     private ServiceDescriptor? ReminderTable =>
         registered.LastOrDefault(service => service.ServiceType == typeof(IReminderTable) && !service.IsKeyedService);
+
+    /// <summary>The store's own registrations, also those that the application has replaced with a wrapper.</summary>
+    public static IEnumerable<ServiceDescriptor> OwnAmong(IServiceCollection all) => all
+        .Where(service => !service.IsKeyedService)
+        .Select(service => service.ImplementationInstance).OfType<OwnProvider>().Select(own => own.Registration);
 
     public static string HowToBeginEmpty(string name) => $"To do without them, add '{name}' to the setting "
         + $"{OrleansRaftSiloOptions.Section}:{nameof(OrleansRaftSiloOptions.BeginEmpty)}.";

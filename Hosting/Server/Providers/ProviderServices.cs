@@ -70,6 +70,7 @@ internal static class ProviderServices
         services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
+        services.AddSingleton<Metadata.IGrainPropertiesProvider>(new StorageManifest(services));
         AtomicClasses.AddTo(services);
     }
 

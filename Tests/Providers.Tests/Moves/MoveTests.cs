@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Migration;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Testing;
+using Orleans.Storage;
 using Orleans.TestingHost;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -131,6 +132,48 @@ public sealed class MoveTests
         Assert.Equal([null, 2, null], await Task.WhenAll(keys.Select(async key => (await User(key).Read())?.Age)));
     }
 
+    [Fact]
+    public async Task A_move_out_stops_serving_once_a_silo_has_run_with_only_the_other_provider()
+    {
+        var other = new SharedStorage();
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
+        (IServiceProvider old, GrainStateMove move) = (Silo, Move);
+        var state = new GrainState<User>(new() { Age = 1 });
+        await StorageOf(old).WriteStateAsync("user", Reminded, state);
+
+        // A build that gives the move up still uses the store.
+        await RunBesideAsync(_ => { }, () => StorageOf(old).WriteStateAsync("user", Reminded, state));
+        await RunBesideAsync(other.AddTo, async () =>
+        {
+            var newer = new GrainState<User>(new());
+            await StorageOf(Silo).ReadStateAsync("user", Reminded, newer);
+            newer.State!.Age = 2;
+            await StorageOf(Silo).WriteStateAsync("user", Reminded, newer);
+            await RequireRefusalAsync(() => StorageOf(old).ReadStateAsync("user", Reminded, state));
+        });
+
+        await RequireRefusalAsync(() => StorageOf(old).WriteStateAsync("user", Reminded, state));
+        await move.BeginAsync();
+        await StorageOf(old).ReadStateAsync("user", Reminded, state);
+
+        static IGrainStorage StorageOf(IServiceProvider silo) =>
+            silo.GetRequiredKeyedService<IGrainStorage>("Default");
+
+        static async Task RequireRefusalAsync(Func<Task> call) => Assert.Contains(
+            "Finish the deployment", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message);
+
+        async Task RunBesideAsync(Action<ISiloBuilder> deployment, Func<Task> check)
+        {
+            _deployment = deployment;
+            InProcessSiloHandle added = await cluster.StartAdditionalSiloAsync();
+            var manifests = old.GetRequiredService<IClusterManifestProvider>();
+            await Wait.UntilAsync(() => Task.FromResult(manifests.Current.Silos.ContainsKey(added.SiloAddress)));
+            await check();
+            await cluster.StopSiloAsync(added);
+        }
+    }
+
     private IUserGrain User(string key) => Grains.GetGrain<IUserGrain>(key);
 
     private async Task<string> RunAsync(string line)
@@ -236,5 +279,25 @@ public sealed class MoveTests
             await Grains.GetGrain<ITransactionalNote>("t", typeof(TransactionalNote).FullName).Append("b"));
         Assert.Equal(reminders, string.Join(' ',
             (await Reminders.ReadRows(Reminded)).Reminders.Select(entry => entry.ReminderName).Order()));
+    }
+
+    /// <summary>Another provider that all silos reach. It keeps one state.</summary>
+    private sealed class SharedStorage : IGrainStorage
+    {
+        private volatile object? _state;
+
+        public void AddTo(ISiloBuilder silo) => silo.Services.AddKeyedSingleton<IGrainStorage>("Default", this);
+
+        public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
+        {
+            if (_state is T stored) (grainState.State, grainState.RecordExists) = (stored, true);
+            return Task.CompletedTask;
+        }
+
+        public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+            Task.FromResult(_state = grainState.State);
+
+        public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+            Task.FromResult(_state = null);
     }
 }

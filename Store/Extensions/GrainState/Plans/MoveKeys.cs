@@ -22,5 +22,8 @@ internal readonly record struct MoveKeys(string Service, string Provider)
     /// <summary>Names silos that have run without the move since the last copy began.</summary>
     public byte[] Outsiders => Of("outsiders");
 
+    /// <summary>Present once a silo has run with only the other provider during a move out.</summary>
+    public byte[] Left => Of("left");
+
     public byte[] Of(string row) => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/{row}");
 }
