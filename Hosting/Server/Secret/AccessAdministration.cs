@@ -65,6 +65,9 @@ internal sealed class AccessAdministration(
             .. ClosingRules.FindSilosBehind(reports, current), .. survey.Absent!,
             .. ClosingRules.FindOldSecrets(reports, current), .. isOpen ? DescribeWait(reports) : [],
         ];
+        // A lone silo goes back with one restart.
+        if (!isOpen && reports.Length > 1 && keeper.MayRollBack && !security.AdmitsCertificates)
+            obstacles.Add(SecretStatus.BarsOldSilos);
         await Tokens.SyncAsync();
         if (Tokens.SealedFor is [_, ..] ids && !ids.Contains(current))
             obstacles.Add($"the tokens are encrypted with the secret {ids[0]}, which this silo lacks");

@@ -31,6 +31,7 @@ internal sealed class SiloSecurity : IDisposable
         if (options.UsesTls || options.TlsOptionalClientCert)
             Certificates = new AuthorityTls(options, isSilo: true, servesOnlyHttp);
         AuthorityTls? authority = servesOnlyHttp ? null : Certificates;
+        AdmitsCertificates = authority is not null;
         Tls = new ClusterTls(authority, () => keys,
             authority is null ? ClosingRules.AtStart(before, isLoopback, Secret.ListsNone) : new(Closing.Closed))
         {
@@ -57,6 +58,9 @@ internal sealed class SiloSecurity : IDisposable
 
     /// <summary>Null without <c>TlsCert</c>.</summary>
     public AuthorityTls? Certificates { get; }
+
+    /// <summary>Whether a silo without the secret can join with its certificate.</summary>
+    public bool AdmitsCertificates { get; }
 
     public AccessRules Rules { get; }
 

@@ -21,7 +21,9 @@ public sealed class UpgradeScriptTests : IDisposable
     [InlineData("[[ $* != *--without* ]]", "--allow-pause", "wait a wait wait b wait wait c wait", "")]
     [InlineData("echo ERR Unavailable; [ $1 = wait ]", "--back --version 0.7.0", "wait status", "formats are unknown")]
     [InlineData("echo formats 0.10.0", "--back --version 0.7.0", "wait status", "uses the new formats of 0.10.0")]
-    [InlineData("echo formats 0.7.0", "--back --version 0.7.0 --from c", "wait status c wait status", "")]
+    [InlineData("echo formats 0.7.0", "--back --version 0.7.0 --from c", "wait status upgrade c wait status", "")]
+    [InlineData("echo formats 0.7.0: kept, but the cluster cannot go back silo by silo", "--back --version 0.7.0",
+        "wait status upgrade", "silo by silo\nFinished: none")]
     [InlineData("echo ERR Start; [ $(wc -l <steps) != 3 ]", "--from c", "wait c wait wait", "")]
     [InlineData("echo node a state=up", "--version 0.7.0", "wait a wait status", "a reports no version")]
     [InlineData("echo node s up silo=c; echo health s version=2", "--version 3 --from c",

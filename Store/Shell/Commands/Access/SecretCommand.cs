@@ -33,6 +33,7 @@ internal sealed class SecretCommand : ShellCommand
             return;
         }
         SecretStatus status = await context.RequireAccess().DescribeAsync();
+        status = status with { Obstacles = [.. status.Obstacles.Where(one => one != SecretStatus.BarsOldSilos)] };
         if (context.Output.Json is { } json)
         {
             json.Flag("closed", status.IsClosed).Texts("secrets", status.Secrets).Texts("waits", status.Obstacles);

@@ -23,7 +23,7 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public IAuditLog? AuditLog { get; init; }
 
     /// <summary>Null if there are no silos to ask.</summary>
-    public IAccessAdministration? Access { private get; init; }
+    public IAccessAdministration? Access { get; init; }
 
     public AuditedAction? Audited { get; set; }
 
