@@ -64,7 +64,35 @@ public sealed class IgnoredFieldTests(SharedCluster cluster)
         Assert.Equal(8, (int)(await ChangeAsync(newer, dropping, (object)state, old => old.Visits = 8)).Visits);
     }
 
-    private static async Task<dynamic> ChangeAsync(Release newer, Release older, object state, Action<dynamic> change)
+    [Theory]
+    [InlineData("", "[Id(2), JsonIgnore] private List<int> _items = [1]; public List<int> Items => _items;")]
+    [InlineData(": List<int>", "[Id(2)] private List<int> _items = [1]; public List<int> Items => _items;")]
+    public async Task A_name_that_was_removed_long_ago_does_not_hide_a_member_of_a_binary_copy(
+        string parent, string added)
+    {
+        string source = $$"""
+            [Immutable, GenerateSerializer, Orleans.Raft.Grains.Interfaces.RemovedMembers("Old")]
+            {{(parent == "" ? "[JsonObject(ItemReferenceLoopHandling = 0)]" : "")}} public sealed class State {{parent}}
+            {
+                [Id(0)] public int Visits { get; set; }
+                ADDED
+            }
+            """;
+        Release older = Build(source.Replace("ADDED", ""));
+        Release newer = Build(source.Replace("ADDED", added + " public void Close() => _items = null;"));
+        Release dropping = Build(source.Replace("ADDED", "").Replace("\"Old\"", "\"Items\", \"_items\""));
+        dynamic state = Activator.CreateInstance(newer.ResolveType("State"))!;
+        state.Close();
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(
+            () => ChangeAsync(newer, older, (object)state, old => old.Visits = 8));
+        Assert.Contains("[RemovedMembers]", refusal.Message);
+        Assert.Equal(8, (int)(await ChangeAsync(newer, dropping, (object)state, old => old.Visits = 8)).Visits);
+    }
+
+    /// <summary>The older build reads the newer one's state, changes and writes it. The newer one reads it again.
+    /// </summary>
+    internal static async Task<dynamic> ChangeAsync(Release newer, Release older, object state, Action<dynamic> change)
     {
         var holder = new object();
         BinaryData stored = newer.Silo.Json.Serialize(state);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Numerics;
 using System.Reflection;
@@ -20,10 +21,16 @@ internal static class BinaryShape
     /// only for public properties, which the JSON shows too.</summary>
     private const int MaxTriedId = 2047;
 
+    private static readonly ConcurrentDictionary<Type, Dictionary<uint, (int Id, bool IsParameter)>> s_unusedIds = [];
+
     /// <returns>Null if the copy has none of the application's members.</returns>
     public static byte[]? Of(StateCodecs codecs, byte[] copy)
     {
-        Member[] members = MembersOf(ClassesOf(codecs, codecs.Binary.Read(copy), copy));
+        HashSet<Type> classes = ClassesOf(codecs, codecs.Binary.Read(copy), copy);
+        // A shape has no names, so the store gets those of the ids. The JSON need not have all of these classes.
+        foreach (Type type in classes.Where(type => MemberIds.IsOwn(type) && MemberIds.IsMarked(type)))
+            codecs.Classes.NamesOf(type);
+        Member[] members = MembersOf(classes);
         byte[] shape = new byte[members.Length * MemberBytes];
         foreach ((int i, Member member) in members.Index())
         {
@@ -35,9 +42,9 @@ internal static class BinaryShape
     }
 
     /// <param name="value">What this build has read from the copy.</param>
-    /// <returns>Whether the copy has members that this build lacks. Its JSON need not show them.</returns>
+    /// <returns>The members of the copy that this build lacks. Its JSON need not show them.</returns>
     /// <exception cref="InvalidDataException">A member has another type now.</exception>
-    public static bool Require(StateCodecs codecs, object? value, byte[] copy, byte[] shape)
+    public static IEnumerable<MissingId> Require(StateCodecs codecs, object? value, byte[] copy, byte[] shape)
     {
         ILookup<uint, uint> types = shape.Chunk(MemberBytes).Where(pair => pair.Length == MemberBytes).ToLookup(
             pair => BinaryPrimitives.ReadUInt32LittleEndian(pair),
@@ -52,10 +59,13 @@ internal static class BinaryShape
                 || stored.Contains(member.TypeOf(usesAlias: false))) continue;
             throw Changed(member.Level, member.Id.Name);
         }
-        // A shape has no names, so only their number tells whether [RemovedMembers] has all the missing members.
-        return known < types.Count && classes.Any(type =>
-            MemberIds.Levels(type).Where(MemberIds.IsOwn).Sum(level => CountMissing(level, types))
-            > UnstoredMembers.RemovedFrom(type).Count());
+        return known >= types.Count ? []
+            : from owner in classes
+              from level in MemberIds.Levels(owner).Where(MemberIds.IsOwn)
+              let unused = UnusedIdsOf(level)
+              from stored in types
+              where unused.ContainsKey(stored.Key)
+              select new MissingId(owner, level, unused[stored.Key].Id, unused[stored.Key].IsParameter);
     }
 
     /// <summary>A copy of 0.5.0 or earlier has no shape. Its members must have the numbers that its JSON shows.
@@ -114,16 +124,16 @@ internal static class BinaryShape
            select new Member(level, id, type),
     ];
 
-    /// <summary>Counts the ids that a shape has for one class of a hierarchy, and that the class lacks.</summary>
-    private static int CountMissing(Type level, ILookup<uint, uint> stored)
-    {
-        Type own = MemberIds.DefinitionOf(level);
-        string[] names = [.. new[] { NameOf(own, usesAlias: true), NameOf(own, usesAlias: false) }.Distinct()];
-        return (from id in Enumerable.Range(0, MaxTriedId + 1)
-                from isParameter in (bool[])[false, true]
-                where names.Any(name => stored.Contains(KeyOf(name, isParameter, id)))
-                select (id, isParameter)).Except(MemberIds.Of(own).Select(one => (one.Id, one.IsParameter))).Count();
-    }
+    /// <summary>The ids that one class of a hierarchy lacks, by the checksums that a shape would have for them.
+    /// </summary>
+    private static Dictionary<uint, (int Id, bool IsParameter)> UnusedIdsOf(Type level) =>
+        s_unusedIds.GetOrAdd(MemberIds.DefinitionOf(level), static level =>
+            (from name in new[] { NameOf(level, usesAlias: true), NameOf(level, usesAlias: false) }.Distinct()
+             from id in Enumerable.Range(0, MaxTriedId + 1)
+             from isParameter in (bool[])[false, true]
+             where !MemberIds.Of(level).Any(one => one.Id == id && one.IsParameter == isParameter)
+             select (Key: KeyOf(name, isParameter, id), Id: (id, isParameter)))
+            .DistinctBy(one => one.Key).ToDictionary());
 
     private static uint KeyOf(string level, bool isParameter, int id) => SumOf($"{level} {isParameter} {(uint)id}");
 
@@ -150,3 +160,7 @@ internal static class BinaryShape
         public uint TypeOf(bool usesAlias) => SumOf(NameOf(Type, usesAlias));
     }
 }
+
+/// <summary>An id that a binary copy has, and that this build's class lacks.</summary>
+/// <param name="Level">The <paramref name="Owner"/>, or the base class that had the id.</param>
+internal sealed record MissingId(Type Owner, Type Level, int Id, bool IsParameter);

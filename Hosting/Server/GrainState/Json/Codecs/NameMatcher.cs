@@ -68,6 +68,19 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         return isKept;
     }
 
+    /// <summary>Whether <c>[RemovedMembers]</c> names each of these members of a binary copy.</summary>
+    public bool AreRemoved(IEnumerable<MissingId> missing) => missing.GroupBy(one => one.Owner).All(ids =>
+    {
+        string[] removed = [.. UnstoredMembers.RemovedFrom(ids.Key)];
+        if (removed is []) return false;
+        FormerNames names = codecs.Classes.NamesOf(ids.Key);
+        string?[] stored = [.. ids.Select(one => LastNameOf(names, one))];
+        // 0.7.0 has stored names only for the members that JSON has. The other ids can only be counted.
+        return stored.All(name => name is null || UnstoredMembers.IsRemoved(ids.Key, name))
+            && stored.Count(name => name is null)
+            <= removed.Count(name => !names.Members.Any(one => UnstoredMembers.IsSameName(one.Name, name)));
+    });
+
     /// <summary>A member of an enum may be renamed, because Orleans stores its number.</summary>
     public string PresentKeyOf(Type key, string name) => !key.IsEnum || Enum.TryParse(key, name, ignoreCase: true, out _)
         ? name
@@ -97,6 +110,14 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         if (!names.TryFind(name, _loaded.Contains(names), out string? present)) Need(names);
         if (present is not null && names.IsGuessed(name)) codecs.Log.GuessesRename(names.Rows[^1].Class, name, present);
         return present;
+    }
+
+    private string? LastNameOf(FormerNames names, MissingId missing)
+    {
+        string row = ClassRow.NameOf(missing.Level) + (missing.IsParameter ? ClassRow.Parameters : "");
+        // As for a name, the rows are loaded once after the first state that has the id.
+        PresentNameOf(names, $"${row}:{missing.Id}");
+        return names.Members.LastOrDefault(one => one.Class == row && one.Id == missing.Id).Name;
     }
 
     private void Need(FormerNames names)

@@ -189,7 +189,7 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
         if (exact is { Shape: null, Kind: ExactKind.Value } && stored.Span[exact.Offset] == '{')
             BinaryShape.RequireNumbers(codecs, value, StoredValue.Parse(stored, exact.Offset));
-        else if (exact.Shape is not null && BinaryShape.Require(codecs, value, exact.Data, exact.Shape))
+        else if (exact.Shape is { } shape && !names.AreRemoved(BinaryShape.Require(codecs, value, exact.Data, shape)))
             _exact![exact.Offset] = exact with { HasUnknown = true };
         // An enum that has been renamed reads as its number, as with Orleans' binary format.
         return exact.Enum is not null && value?.GetType().IsPrimitive == true && value is not (float or double)

@@ -11,8 +11,10 @@ internal static class UnstoredMembers
     private static readonly ConditionalWeakTable<JsonObjectContract, HashSet<string>> s_derived = [];
 
     /// <summary>Whether the class or one of its base classes declares a stored name as removed.</summary>
-    public static bool IsRemoved(Type owner, string name) => RemovedFrom(owner)
-        .Any(removed => removed.TrimStart('#').Equals(name.TrimStart('#'), StringComparison.OrdinalIgnoreCase));
+    public static bool IsRemoved(Type owner, string name) => RemovedFrom(owner).Any(one => IsSameName(one, name));
+
+    public static bool IsSameName(string one, string other) =>
+        one.TrimStart('#').Equals(other.TrimStart('#'), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The names that the class and its base classes declare as removed.</summary>
     public static IEnumerable<string> RemovedFrom(Type owner) => MemberIds.Levels(owner)

@@ -21,6 +21,10 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// name has the id <see cref="OwnName"/>, which 0.7.0 takes for no member's.</summary>
     public const string Derived = "$derived:";
 
+    /// <summary>Begins <c>$binary:ID:NAME</c>, the name of an id that only binary copies have. Like
+    /// <see cref="Derived"/>, it has the id <see cref="OwnName"/>.</summary>
+    public const string Binary = "$binary:";
+
     /// <summary>Ends the class's name in the row of its constructor's parameters.</summary>
     public const string Parameters = "()";
 
@@ -35,8 +39,20 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     public static ClassRow[] Of(JsonContract contract) => [.. MemberIds.Levels(contract.CreatedType)
         .Where(level => !level.Assembly.IsDefined(typeof(FrameworkPartAttribute)))
         .SelectMany(level =>
-            (contract is JsonObjectContract owner ? RowsOf(level, owner) : [Of(level, ValuesOf(level))])
-            .SkipWhile(row => row.Names is []))];
+            (contract is JsonObjectContract owner ? RowsOf(level, owner)
+                : [Of(level, level.IsEnum ? ValuesOf(level) : BinaryNamesOf(level, null))])
+            // A class that has lost all its ids still needs their names.
+            .SkipWhile(row => row.Names is []
+                && !(MemberIds.IsMarked(level) && UnstoredMembers.RemovedFrom(contract.CreatedType).Any())))];
+
+    /// <summary>The <see cref="Class"/> of the class's own row.</summary>
+    public static string NameOf(Type level) => AliasesOf(level).FirstOrDefault(MemberIds.DefinitionOf(level).FullName!);
+
+    /// <summary>Gives a <see cref="Binary"/> name its member's id.</summary>
+    public static (int Id, string Name) MemberOf((int Id, string Name) entry) =>
+        entry.Id == OwnName && entry.Name.StartsWith(Binary, StringComparison.Ordinal)
+        && entry.Name.Split(':', 3) is [_, var number, var name]
+        && int.TryParse(number, CultureInfo.InvariantCulture, out int id) ? (id, name) : entry;
 
     /// <exception cref="InvalidDataException">The row has another format.</exception>
     public static ClassRow Decode(string name, ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) => new(name,
@@ -51,11 +67,14 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
     /// <summary>Invariant: names are only ever added, so silos of different builds agree on the row.</summary>
     public ClassRow With(ClassRow other) => this with { Names = [.. Names.Union(other.Names)] };
 
+    private static string[] AliasesOf(Type level) =>
+        [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
+
     private static ClassRow Of(Type level, IEnumerable<(int, string)> names, string suffix = "")
     {
         string name = MemberIds.DefinitionOf(level).FullName!;
-        string[] aliases = [.. level.GetCustomAttributes<AliasAttribute>(inherit: false).Select(one => one.Alias)];
-        return new(aliases.FirstOrDefault(name) + suffix,
+        string[] aliases = AliasesOf(level);
+        return new(NameOf(level) + suffix,
             [.. names, .. aliases.Take(1).Where(alias => alias != name && suffix == "").Select(_ => (OwnName, name))])
         {
             OtherClasses = aliases is [] ? [] : [.. aliases.Skip(1).Prepend(name).Select(other => other + suffix)],
@@ -78,7 +97,8 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
             .Where(one => one.DeclaringType == level && byIsParameter.Count > 0)
             .Where(one => UnstoredMembers.IsDerived(one, contract))
             .Select(one => (OwnName, Derived + one.PropertyName));
-        ClassRow own = Of(level, NamesOf([.. byIsParameter[false], .. positions], level, contract).Concat(derived)) with
+        IEnumerable<(int, string)> named = NamesOf([.. byIsParameter[false], .. positions], level, contract);
+        ClassRow own = Of(level, [.. named, .. derived, .. BinaryNamesOf(level, contract)]) with
         {
             Positions = [.. NamesOf(all, level, contract)
                 .Where(one => one.Name is not (Zero or DefaultsMember.Nulls))],
@@ -98,6 +118,17 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
                 yield return (id, Nullable.GetUnderlyingType(member.PropertyType) is null ? Zero : DefaultsMember.Nulls);
         }
     }
+
+    /// <summary>A binary copy has an ignored field only if a property shows it, so the field gets that name.</summary>
+    /// <param name="contract">Null if the JSON has no members, as for a collection.</param>
+    private static IEnumerable<(int, string)> BinaryNamesOf(Type level, JsonObjectContract? contract) =>
+        from id in MemberIds.Of(level)
+        let stored = contract?.Properties.Where(one => !one.Ignored)
+        where !id.IsParameter && stored?.Any(one => one.UnderlyingName == id.Name) != true
+        let name = stored is null ? id.Name : stored.FirstOrDefault(one => id.Name.TrimStart('_')
+            .Equals(one.UnderlyingName?.TrimStart('_'), StringComparison.OrdinalIgnoreCase))?.PropertyName
+        where name is not null
+        select (OwnName, $"{Binary}{id.Id}:{name}");
 
     private static IEnumerable<(int, string)> ValuesOf(Type level) =>
         from value in level.GetFields(BindingFlags.Public | BindingFlags.Static)

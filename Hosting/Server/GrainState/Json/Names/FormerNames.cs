@@ -39,6 +39,13 @@ internal sealed class FormerNames
 
     public IEnumerable<string> Present => _byId.Values;
 
+    /// <summary>All names that the ids have had, oldest first. Needs the loaded rows.</summary>
+    public IEnumerable<(string Class, int Id, string Name)> Members =>
+        from row in _stored
+        from member in row.Names.Select(ClassRow.MemberOf)
+        where member.Id >= 0 && !IsKind(member.Name)
+        select (row.Class, member.Id, member.Name);
+
     public bool IsLoaded => _stored.Length == Rows.Length;
 
     /// <param name="isCurrent">Whether the rows were loaded after the state that has the name.</param>

@@ -27,6 +27,9 @@ internal sealed class StoredClasses(JsonSerializer settings, MemberNames names)
     public FormerNames NamesOf(JsonContract contract) => _names.GetOrAdd(
         contract.CreatedType, static (_, given) => new FormerNames(given.contract, given.names), (contract, names));
 
+    /// <inheritdoc cref="NamesOf(JsonContract)"/>
+    public FormerNames NamesOf(Type type) => NamesOf(settings.ContractResolver.ResolveContract(type));
+
     /// <returns>Null unless a dictionary's keys are an enum, which is stored by its names there.</returns>
     public FormerNames? NamesOfKeys(Type? key) =>
         key is { IsEnum: true } ? NamesOf(settings.ContractResolver.ResolveContract(key)) : null;
