@@ -207,6 +207,40 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_write_is_refused_if_an_object_has_moved_to_a_place_that_would_lose_them()
+    {
+        string json = Convert(_silo.Write(new Newer.Cart { Lines = [new() { Discount = 2 }] }), "Newer", "Older");
+        Older.Cart cart = (await _silo.Json.DeserializeAsync<Older.Cart>(new BinaryData(json), default, this))!;
+        Older.Line line = cart.Lines[0];
+
+        (cart.Lines, cart.Shelf) = ([], new() { Lines = [line] });
+        Assert.Contains("[RemovedMembers]", Assert.Throws<ArgumentException>(Write).Message);
+        Assert.Throws<ArgumentException>(Write);
+
+        (cart.Lines, cart.Shelf) = ([line], null);
+        Assert.Contains("\"Discount\":2", Write());
+        // An object that only an ignored member has is not in the state.
+        (cart.Lines, cart.LastRemoved) = ([], line);
+        Assert.DoesNotContain("Discount", Write());
+
+        string Write() => _silo.Json.SerializeFor(this, cart).ToString();
+    }
+
+    [Fact]
+    public async Task Items_keep_them_after_the_application_has_got_settings_of_its_own()
+    {
+        // Only the codecs read the exact fee, and they identify the objects.
+        string json = _silo.Write(new Newer.Cart { Fee = 0.00m, Lines = [new() { Sku = "a", Discount = 2 }] });
+        _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        Older.Cart? cart = await _silo.Json.DeserializeAsync<Older.Cart>(
+            new BinaryData(Convert(json, "Newer", "Older")), default, this);
+
+        _silo.Json.SerializeFor(this, cart);
+
+        Assert.Contains("\"Discount\":2", _silo.Json.SerializeFor(this, cart).ToString());
+    }
+
+    [Fact]
     public async Task A_state_without_unknown_members_leaves_nothing_to_look_up()
     {
         await _silo.Json.DeserializeAsync<Older.Cart>(_silo.Json.Serialize(new Older.Cart()), default, holder: this);
@@ -264,6 +298,14 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public Price Price { get; set; }
             public Size Size { get; set; }
             public List<Slot> Slots { get; set; } = [];
+            public Shelf? Shelf { get; set; }
+            [JsonIgnore] public Line? LastRemoved { get; set; }
+        }
+
+        /// <summary>Its items get no ids, so a write cannot tell which objects they are.</summary>
+        public sealed class Shelf
+        {
+            [JsonProperty(ItemIsReference = false)] public List<Line> Lines { get; set; } = [];
         }
 
         public sealed class Line

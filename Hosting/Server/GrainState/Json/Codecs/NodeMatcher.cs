@@ -20,25 +20,37 @@ internal sealed class NodeMatcher(IReadOnlyDictionary<object, StateNode> written
 
     private readonly HashSet<StateNode> _visited = [];
 
+    /// <summary>The values of getters, each with the stored node that had its place.</summary>
+    private readonly Queue<(StateNode Node, StateNode? Placed)> _shown = [];
+
     /// <summary>The stored node of each copy that has moved to another place.</summary>
     private Dictionary<StateNode, StateNode> _moved = [];
 
-    /// <summary>Each written node that continues a stored one.</summary>
-    public List<(StateNode Written, StateNode Stored)> Matches { get; } = [];
+    /// <summary>Each written node that continues a stored one. The nodes that only getters show come last.</summary>
+    public List<NodeMatch> Matches { get; } = [];
 
     /// <summary>Also sets <see cref="StateNode.HoldsUnknown"/> of the written nodes.</summary>
     /// <param name="placed">The stored node that it continues by its place; null if there is none.</param>
     public void MatchRoot(StateNode root, StateNode? placed)
     {
-        Match(root, placed);
+        MatchAll(root, placed);
         _moved = FindMoved();
-        if (_moved.Count == 0) return;
-        _visited.Clear();
-        Matches.Clear();
-        Match(root, placed);
+        if (_moved.Count > 0) MatchAll(root, placed);
     }
 
-    private void Match(StateNode node, StateNode? placed)
+    /// <summary>Getters come last, because another build's getter may have shown another object.</summary>
+    private void MatchAll(StateNode root, StateNode? placed)
+    {
+        _visited.Clear();
+        Matches.Clear();
+        Match(root, placed, isShown: false);
+        while (_shown.TryDequeue(out (StateNode Node, StateNode? Placed) next))
+            Match(next.Node, next.Placed, isShown: true);
+        while (_visited.Where(node => !node.HoldsUnknown && node.HasUnknownBelow).ToArray() is [_, ..] outer)
+            foreach (StateNode node in outer) node.HoldsUnknown = true;
+    }
+
+    private void Match(StateNode node, StateNode? placed, bool isShown)
     {
         LargeStack.EnsureRoom();
         if (node.Token is not null || !_visited.Add(node)) return;
@@ -46,14 +58,19 @@ internal sealed class NodeMatcher(IReadOnlyDictionary<object, StateNode> written
             ?? placed ?? _moved.GetValueOrDefault(node);
         if (stored is not null)
         {
-            Matches.Add((node, stored));
+            Matches.Add(new(node, stored, isShown));
             omitted.AddTo(node, stored);
         }
 
         foreach ((string place, StateNode inner) in node.Places)
-            Match(inner, stored?.Places.GetValueOrDefault(place) is { } old && Continues(inner, old) ? old : null);
+        {
+            StateNode? old = stored?.Places.GetValueOrDefault(place);
+            if (old is not null && !Continues(inner, old)) old = null;
+            if (node.Derived?.Contains(place) == true) _shown.Enqueue((inner, old));
+            else Match(inner, old, isShown);
+        }
         StateNode?[] items = PairItems(node.Items, stored?.Items ?? []);
-        for (int i = 0; i < items.Length; i++) Match(node.Items[i], items[i]);
+        for (int i = 0; i < items.Length; i++) Match(node.Items[i], items[i], isShown);
         node.HoldsUnknown = stored?.HasOwnUnknown == true || node.HasUnknownBelow;
     }
 
@@ -150,3 +167,6 @@ internal sealed class NodeMatcher(IReadOnlyDictionary<object, StateNode> written
         }
     }
 }
+
+/// <param name="IsShown">Whether only getters have the written node, so that a read usually skips it.</param>
+internal readonly record struct NodeMatch(StateNode Written, StateNode Stored, bool IsShown);

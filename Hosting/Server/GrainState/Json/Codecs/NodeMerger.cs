@@ -20,17 +20,18 @@ internal sealed class NodeMerger(
     public bool HasAddedCopy { get; private set; }
 
     /// <exception cref="ArgumentException">A binary copy would hide unknown members.</exception>
-    public (byte[] Json, ExactValue[] Exact) Merge(
-        StateNode root, List<(StateNode Written, StateNode Stored)> matches, bool isDetached)
+    public (byte[] Json, ExactValue[] Exact) Merge(StateNode root, List<NodeMatch> matches, bool isDetached)
     {
-        foreach ((StateNode node, StateNode stored) in matches)
+        foreach ((StateNode node, StateNode stored, _) in matches.Where(match => !match.IsShown))
         {
             // Where identities are not known, a shared object is taken to be the one that has its place now.
             bool mayBeShared = stored.IsShared || (stored.Id > 0 && stored.Class?.IsValueType != true);
             if (mayBeShared && (isDetached || stored.Live is null)) _copies.TryAdd(stored, node);
         }
-        foreach ((StateNode node, StateNode stored) in matches.Where(match => match.Written.HoldsUnknown))
+        foreach ((StateNode node, StateNode stored, bool isShown) in matches.Where(match => match.Written.HoldsUnknown))
         {
+            // A getter gets copies of its own, so that no stored member refers to a value that a read skips.
+            if (isShown) _copies.Clear();
             if (node.Exact is { Kind: ExactKind.Value } copy) node.Exact = StoredCopyOf(node, copy.Data, stored);
             else if (stored.Exact is { Kind: ExactKind.Value })
             {
@@ -44,10 +45,12 @@ internal sealed class NodeMerger(
         return (_output.Written.ToArray(), [.. _exact]);
     }
 
-    public static ArgumentException RefuseBinary(Type? type) => new(
-        $"The stored {type} has members that this build lacks. They cannot be kept, because a changed value of it "
-        + "needs Orleans' binary format, so nothing was written. Deploy a build that has those members, or name them "
-        + "in [RemovedMembers] to drop them.");
+    public static ArgumentException RefuseBinary(Type? type) =>
+        Refuse(type, "a changed value of it needs Orleans' binary format");
+
+    public static ArgumentException Refuse(Type? type, string reason) => new(
+        $"The stored {type} has members that this build lacks. They cannot be kept, because {reason}, so nothing was "
+        + "written. Deploy a build that has those members, or name them in [RemovedMembers] to drop them.");
 
     /// <summary>A read prefers a binary copy to its JSON, and only the stored copy has the unknown members.</summary>
     /// <param name="copy">The value as it is now; null if the binary format cannot keep it.</param>
@@ -83,7 +86,11 @@ internal sealed class NodeMerger(
     private StateNode CopyOf(StateNode stored)
     {
         LargeStack.EnsureRoom();
-        if (stored.Live is { } live && written.TryGetValue(live, out StateNode? present)) return Share(present);
+        if (stored.Live is { } live && written.TryGetValue(live, out StateNode? present))
+        {
+            if (present is { Id: 0, Class: not null }) present.Id = ++_lastId;
+            return Share(present);
+        }
         if (_copies.TryGetValue(stored, out StateNode? known)) return Share(known);
 
         StateNode copy = _copies[stored] = new()

@@ -158,13 +158,17 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
         ref Found found = ref _found[member.Index];
         if (found.Name is null || found.IsAssigned) return;
         if (!member.Access.CanAssign
-            && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || reader.HasRead(kept))) return;
+            && (found.IsRead || member.Access.KeptBy(_target) is not { } kept || HasRead(kept))) return;
         if (!TryReadSkipped(member) || found.IsAssigned) return;
         if (member.Parameter >= 0) member.Access.Overwrite(_target, found.Value, arguments);
         else if (member.Access.IsFacade) AssignFacade(member.Access, found.Value);
         else member.Access.Set(_target, found.Value);
         found.IsAssigned = true;
     }
+
+    /// <summary>Whether the object that a getter shows has got its stored value through another member.</summary>
+    private readonly bool HasRead(object shown) =>
+        reader.HasRead(shown) || Array.Exists(_found, other => other.IsAssigned && other.Value == shown);
 
     private readonly void AssignFacade(StateMember facade, object? value)
     {

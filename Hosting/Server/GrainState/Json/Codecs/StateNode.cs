@@ -13,7 +13,7 @@ internal sealed class StateNode
     public bool IsArray { get; init; }
 
     /// <summary>The object's <c>$id</c>, or zero. It is not among the <see cref="Parts"/>.</summary>
-    public int Id { get; init; }
+    public int Id { get; set; }
 
     /// <summary>The object that was read from the value, or written as it. Null if that is not known.</summary>
     public object? Live { get; set; }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Newtonsoft.Json.Serialization;
 
 namespace Orleans.Raft.Server;
 
@@ -99,17 +100,21 @@ internal sealed class UnknownMembers(StateCodecs codecs)
             (id, offset) => byId.GetValueOrDefault(id) ?? byOffset[offset].FirstOrDefault());
         StateNode root = graph.Parse(written.State!, written.Declared);
         Dictionary<object, StateNode> nodes = new(ReferenceEqualityComparer.Instance);
-        foreach (StateNode node in graph.Nodes.Where(node => node.Live is not null)) nodes.TryAdd(node.Live!, node);
+        foreach (StateNode node in graph.Nodes.Where(node => node == root || node.Id > 0))
+            Identify(node, ValueOf(node));
+        foreach (StateNode node in graph.Nodes.Where(node => node.Live is not null).OrderBy(node => node.Id == 0))
+            nodes.TryAdd(node.Live!, node);
 
-        bool isDetached = origin?.IsDetached == true;
+        // If Json.NET has written the whole state, it has not told which object got which id.
+        bool isDetached = origin?.IsDetached == true || !codecs.IsCompiled;
         var omitted = new OmittedStructs(codecs, graph.LastId);
         var matcher = new NodeMatcher(nodes, live => OriginOf(live)?.Node, omitted, isDetached);
         matcher.MatchRoot(root, origin?.Node.Class == root.Class ? origin?.Node : null);
+        RequireMatches(written.State!, matcher.Matches, nodes);
         WrittenState merged = written;
         if (root.HoldsUnknown)
         {
-            var merger = new NodeMerger(codecs, nodes, omitted.LastId,
-                node => node == root ? written.State : node.Live ?? byId.GetValueOrDefault(node.Id));
+            var merger = new NodeMerger(codecs, nodes, omitted.LastId, ValueOf);
             (byte[] json, ExactValue[] exact) = merger.Merge(root, matcher.Matches, isDetached);
             // A binary copy may part its value from the objects that it shares with the rest of the state.
             bool isInDoubt = written.IsInDoubt || omitted.IsInDoubt || merger.HasAddedCopy;
@@ -118,7 +123,43 @@ internal sealed class UnknownMembers(StateCodecs codecs)
         foreach ((object live, StateNode node) in nodes.Where(one => AreIn(one.Key))) Set(live, node);
         Set(holder, root);
         return merged;
+
+        object? ValueOf(StateNode node) => node == root ? written.State : node.Live ?? byId.GetValueOrDefault(node.Id);
     });
+
+    /// <summary>Finds the remembered objects among the members that are written without an <c>$id</c>. Json.NET gives
+    /// none to the value of a member that it does not set itself.</summary>
+    private void Identify(StateNode node, object? value)
+    {
+        LargeStack.EnsureRoom();
+        if (value is null || node.Class?.IsInstanceOfType(value) != true
+            || codecs.Classes.ContractOf(node.Class) is not JsonObjectContract owner) return;
+        foreach ((string name, StateNode inner) in node.Places)
+        {
+            if (inner is not { Id: 0, Live: null, Class: not null }) continue;
+            var member = owner.Properties.GetProperty(name, StringComparison.Ordinal)?.ValueProvider as StateMember;
+            object? part = ApplicationCode.ResultOf(() => member?.Get(value));
+            if (AreIn(part)) inner.Live = part;
+            Identify(inner, part);
+        }
+    }
+
+    /// <summary>Checks the matches against the state's own fields: each object that has unknown members, and is still
+    /// in the state, must have a written node that gets those members.</summary>
+    /// <param name="nodes">Gets the objects that were matched only by their places.</param>
+    private void RequireMatches(object state, List<NodeMatch> matches, Dictionary<object, StateNode> nodes)
+    {
+        ILookup<StateNode, StateNode> byStored =
+            matches.Where(match => !match.IsShown).ToLookup(match => match.Stored, match => match.Written);
+        HashSet<StateNode> matched = [.. byStored.SelectMany(written => written)];
+        foreach (object live in new StoredComparison(codecs).FindObjects(state))
+        {
+            if (OriginOf(live)?.Node is not { HasOwnUnknown: true } stored
+                || (nodes.TryGetValue(live, out StateNode? node) && matched.Contains(node))) continue;
+            nodes[live] = byStored[stored].FirstOrDefault()
+                ?? throw NodeMerger.Refuse(live.GetType(), "its place in the state cannot take them");
+        }
+    }
 
     private void Set(object? key, StateNode node)
     {

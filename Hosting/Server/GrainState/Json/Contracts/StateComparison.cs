@@ -68,6 +68,26 @@ internal class StateComparison
         return Lost.FirstOrDefault();
     }
 
+    /// <summary>Finds the objects of a state that a comparison would look into.</summary>
+    public HashSet<object> FindObjects(object state)
+    {
+        HashSet<object> found = new(ReferenceEqualityComparer.Instance);
+        for (var open = new Stack<object?>([state]); open.TryPop(out object? next);)
+        {
+            if (next is null or byte[] || LayoutOf(next).IsPlain || IsExempt(next, null) || !found.Add(next)
+                || ContentsOf(next) is not null) continue;
+            foreach ((FieldInfo field, _) in LayoutOf(next).Fields)
+                if (Counts(field, next, next)) open.Push(field.GetValue(next));
+            if (!(LayoutOf(next).HasItems || HasOwnItems(next)) || IsUninitialized(next)) continue;
+            foreach ((object? key, object? value) in ItemsOf((IEnumerable)next))
+            {
+                open.Push(key);
+                open.Push(value);
+            }
+        }
+        return found;
+    }
+
     protected virtual StateComparison NewAlike() => new() { Ignored = Ignored, IsExact = IsExact };
 
     protected virtual bool Counts(FieldInfo field, object one, object other) => true;
