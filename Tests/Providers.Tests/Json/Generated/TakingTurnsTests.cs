@@ -13,13 +13,6 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
 {
     private const int PairsInTest = 100, MostPairs = 2000;
 
-    /// <summary>
-    /// Only the thorough tier draws fresh pairs, because a few pairs in ten thousand still fail. Known ones, for
-    /// ORLEANS_RAFT_PAIRS: 3004746 and 6002609 lose an unknown member of an object in a private member, and 5002208
-    /// stores a state that cannot be read.
-    /// </summary>
-    private static readonly int s_seed = Effort.Of(1, thorough: Effort.Seed);
-
     private int _compared;
 
     public static TheoryData<int> Parts => [.. Enumerable.Range(0, Effort.Of(1, thorough: MostPairs / PairsInTest))];
@@ -29,7 +22,7 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
     {
         ClassPair[] pairs = [.. (Environment.GetEnvironmentVariable("ORLEANS_RAFT_PAIRS")?.Split(',').Select(int.Parse)
                 ?? Enumerable.Range(part * PairsInTest, PairsInTest)
-                    .Select(n => unchecked((s_seed * MostPairs) + n)))
+                    .Select(n => unchecked((Effort.Seed * MostPairs) + n)))
             .Select(seed => new ClassPair(seed))];
         Release[] releases = [.. Enumerable.Range(0, 2).Select(i =>
             new Release($"TurnsOf{pairs[0].Namespace}", pairs.Select(pair => pair.Sources[i]), cluster.Silo))];
