@@ -6,6 +6,7 @@ using Orleans.Metadata;
 using Orleans.Providers;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Serialization.Configuration;
 
 namespace Orleans.Raft.Server;
 
@@ -23,19 +24,29 @@ internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services
     private readonly string _prefix = ProviderKeys.Prefix(
         "declared", services.GetCluster().ServiceId, services.GetService<IHostEnvironment>()?.ApplicationName ?? "");
 
-    /// <summary>What this build declares, whichever provider keeps it.</summary>
+    /// <summary>
+    /// What this build declares, whichever provider keeps it. That includes the classes that this silo is told not to
+    /// host, because another silo of the same build may host them.
+    /// </summary>
     public DeclaredKind[] All => field ??=
     [
-        .. services.GetOptions<GrainTypeOptions>().Classes.Where(grain => !OtherProviders.IsOfOrleans(grain))
-            .SelectMany(KindsOf),
+        .. Hosted,
+        .. services.GetOptions<TypeManifestOptions>().InterfaceImplementations
+            .Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(IGrain)))
+            .Except(services.GetOptions<GrainTypeOptions>().Classes).SelectMany(KindsOf),
+    ];
+
+    /// <summary>What this silo keeps in the store.</summary>
+    public DeclaredKind[] Own => field ??= [.. Hosted.Where(IsInStore).Distinct()];
+
+    private DeclaredKind[] Hosted => field ??=
+    [
+        .. services.GetOptions<GrainTypeOptions>().Classes.SelectMany(KindsOf),
         .. services.GetServices<OwnStreamProvider>().Select(provider => KindOf(DeclaredKind.Streams, provider.Name)),
         .. services.GetServices<OwnUnmovableProvider>()
             .Where(provider => provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal))
             .Select(provider => KindOf(DeclaredKind.Journals, provider.Name[ElsewhereRow.Journals.Length..])),
     ];
-
-    /// <summary>What this build keeps in the store.</summary>
-    public DeclaredKind[] Own => field ??= [.. All.Where(IsInStore).Distinct()];
 
     /// <returns>Each kind that a build has served with, and whether the build that has started last lacks it.</returns>
     public async Task<Dictionary<DeclaredKind, bool>> ReadAsync(Consistency consistency, CancellationToken token)
@@ -69,6 +80,7 @@ internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services
 
     private IEnumerable<DeclaredKind> KindsOf(Type grain)
     {
+        if (OtherProviders.IsOfOrleans(grain)) yield break;
         GrainType type = services.GetRequiredService<GrainTypeResolver>().GetGrainType(grain);
         foreach ((Type state, string name, string provider) in DeclaredState.StatesOf(grain))
         {

@@ -7,6 +7,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
+using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -144,7 +145,8 @@ public sealed class RenamedDataTests : IAsyncLifetime
         });
 
     private static void Without<TGrain>(ISiloBuilder silo) =>
-        silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.Remove(typeof(TGrain)));
+        silo.Services.PostConfigure<TypeManifestOptions>(
+            types => types.InterfaceImplementations.Remove(typeof(TGrain)));
 
     private static async Task SaveDraftAndRecordBuildAsync(IHost silo)
     {

@@ -7,6 +7,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
+using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 using static Orleans.Raft.Providers.Tests.DeploymentTests;
 
@@ -94,6 +95,16 @@ public sealed class RenamedKindTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Silos_of_one_build_may_host_different_classes()
+    {
+        await DeployAsync(NotHosting(typeof(UserGrain)));
+        await Grains.GetGrain<IRemarkGrain>("a").Write();
+        await RecordAsync();
+
+        await AddSiloAsync(NotHosting(typeof(RemarkGrain)));
+    }
+
+    [Fact]
     public async Task A_class_may_be_added_in_the_deployment_after_another_was_removed()
     {
         await DeployAsync(Without(typeof(UserGrain)));
@@ -153,7 +164,11 @@ public sealed class RenamedKindTests : IAsyncLifetime
         silo => silo.AddOrleansRaftStreams(name, SharedCluster.Quick);
 
     private static Action<ISiloBuilder> Without(params Type[] grains) =>
-        silo => silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.ExceptWith(grains));
+        silo => silo.Services.PostConfigure<TypeManifestOptions>(
+            types => types.InterfaceImplementations.ExceptWith(grains));
+
+    private static Action<ISiloBuilder> NotHosting(Type grain) =>
+        silo => silo.Services.PostConfigure<GrainTypeOptions>(types => types.Classes.Remove(grain));
 
     private static Action<ISiloBuilder> Renamed(Type grain, string type) =>
         silo => silo.Services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider>(new NewName(grain, type)));
