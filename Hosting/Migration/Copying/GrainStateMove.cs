@@ -29,7 +29,8 @@ public sealed class GrainStateMove
     /// <summary>Begins the move although some silos do not take part. Those must never use the provider.</summary>
     public async Task BeginAsync(CancellationToken cancellationToken = default)
     {
-        await _stages.Store.PutAsync(_stages.Keys.Partial, "1"u8.ToArray(), cancellationToken: cancellationToken);
+        byte[] waiver = _stages.Direction == MoveDirection.In ? _stages.Keys.Partial : _stages.Keys.PartialOut;
+        await _stages.Store.PutAsync(waiver, "1"u8.ToArray(), cancellationToken: cancellationToken);
         await _stages.BeginAsync(cancellationToken);
     }
 

@@ -23,7 +23,7 @@ internal sealed class MoveExit(IServiceProvider services, string name, MoveStage
         if (stages.Direction == MoveDirection.In) return;
         await NoteAsync(token);
         if (!await stages.Rows.HasAsync(stages.Keys.Left, token)
-            || await stages.Rows.HasAsync(stages.Keys.Partial, token)) return;
+            || await stages.Rows.HasAsync(stages.Keys.PartialOut, token)) return;
         throw new InvalidOperationException("A silo has run with only the other provider of the grain storage "
             + $"'{name}', so the states in the store may be out of date. Finish the deployment that removes "
             + "MoveOutOfOrleansRaft. If that silo has never used the provider, call GrainStateMove.BeginAsync.");

@@ -22,6 +22,9 @@ internal readonly record struct MoveKeys(string Service, string Provider)
     /// <summary>Names silos that have run without the move since the last copy began.</summary>
     public byte[] Outsiders => Of("outsiders");
 
+    /// <summary>Like <see cref="Partial"/>, for a move out, which may follow a move in.</summary>
+    public byte[] PartialOut => Of("partial-out");
+
     /// <summary>Present once a silo has run with only the other provider during a move out.</summary>
     public byte[] Left => Of("left");
 
