@@ -70,7 +70,7 @@ internal sealed class RecoverCommand : ShellCommand
         context.Output.Ok();
     }
 
-    /// <summary>A held lock's row may be lost, so no lock must be granted for a lease.</summary>
+    /// <summary>A held lock's row may be lost, so the store must grant no lock for one lease time.</summary>
     private static async Task HoldLocksBackAsync(ShellContext context, CancellationToken token)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2), context.Options.TimeProvider);
