@@ -34,9 +34,9 @@ internal sealed class SteadyCommand(BenchOptions options)
         Description = "A published Orleans.Raft.Silo.dll. The default is the plain build, which is not precompiled.",
     }.AcceptExistingOnly();
 
-    private readonly Option<FileInfo> _control = new Option<FileInfo>("--control")
+    private readonly Option<FileInfo[]> _control = new Option<FileInfo[]>("--control")
     {
-        Description = "The silo of another version, for Start and Idle.",
+        Description = "The silo of another version, for all phases but Grow. May be repeated.",
     }.AcceptExistingOnly();
 
     private readonly Option<bool> _alone = new("--no-etcd") { Description = "Measures only the silos." };
@@ -75,8 +75,8 @@ internal sealed class SteadyCommand(BenchOptions options)
         string program = parsed.GetValue(_silo)?.FullName ?? ProgramFiles.Find("Silo");
         List<Func<ISteadyStore>> kinds = [() => new SteadySilos("this store", program, data)];
         if (!parsed.GetValue(_alone)) kinds.Add(() => new SteadyEtcd(data));
-        int loaded = kinds.Count;
-        if (parsed.GetValue(_control) is { } other) kinds.Add(() => new SteadySilos("control", other.FullName, data));
+        foreach (FileInfo other in parsed.GetValue(_control) ?? [])
+            kinds.Add(() => new SteadySilos($"control {other.Directory!.Name}", other.FullName, data));
         Console.WriteLine(MachineFacts.Describe(data));
         Console.WriteLine("Medians (lowest - highest). A ratio is this store's figure divided by that of the row.");
         if (phases.Contains(SteadyPhase.Start))
@@ -86,7 +86,7 @@ internal sealed class SteadyCommand(BenchOptions options)
         List<(ISteadyStore Store, Stopwatch Age)> stores = [];
         try
         {
-            foreach (Func<ISteadyStore> create in phases.Contains(SteadyPhase.Idle) ? kinds : kinds[..loaded])
+            foreach (Func<ISteadyStore> create in kinds)
             {
                 stores.Add((create(), new Stopwatch()));
                 await stores[^1].Store.StartAsync(token);
@@ -95,12 +95,6 @@ internal sealed class SteadyCommand(BenchOptions options)
             var age = TimeSpan.FromSeconds(parsed.GetValue(_idle));
             if (phases.Contains(SteadyPhase.Idle)) await RestPhases.MeasureIdleAsync(stores, age, Console.Out, token);
             if (phases.Max() == SteadyPhase.Idle) return 0;
-            if (stores.Count > loaded)
-            {
-                ISteadyStore control = stores[loaded].Store;
-                stores.RemoveAt(loaded);
-                await control.DisposeAsync();
-            }
             SteadyLoad[] loads = await FillAsync(parsed, stores.Select(one => one.Store), token);
             return await MeasureLoadsAsync(parsed, loads, token);
         }

@@ -52,6 +52,10 @@ internal sealed class CallTimes
         return merged;
     }
 
+    /// <summary>The slowest call of each second, in milliseconds, which shows when the pauses were.</summary>
+    public string DescribeSeconds() => "the slowest call of each second in ms: " + string.Join(' ', Enumerable
+        .Range(0, Seconds).Select(second => $"{Latency(kind: null, second, second + 1).QuantileMilliseconds(1):0}"));
+
     /// <summary>How many of those calls have failed, by the name of the failure.</summary>
     public Dictionary<string, int> Failures(int start = 0, int end = int.MaxValue) =>
         new(_failures.Where(one => one.Second >= start && one.Second < end).CountBy(one => one.Name));

@@ -88,9 +88,7 @@ internal sealed class EventPhases(int rate, TextWriter progress, CancellationTok
     {
         Task working = work();
         CallTimes times = await load.At(rate).RunAsync(working, token);
-        progress.WriteLine($"{load.Store.Name}, the slowest call of each second in ms: " + string.Join(' ',
-            Enumerable.Range(0, times.Seconds).Select(second =>
-                $"{times.Latency(kind: null, second, second + 1).QuantileMilliseconds(1):0}")));
+        progress.WriteLine($"{load.Store.Name}, {times.DescribeSeconds()}");
         await working;
         return times;
     }

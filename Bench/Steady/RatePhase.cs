@@ -47,8 +47,9 @@ internal sealed class RatePhase(IReadOnlyList<SteadyLoad> loads, TimeSpan durati
         CallTimes times = await load.At(rate).RunAsync(duration, token);
         _turns.Add(new Turn(load.Store.Name, rate, times, load.Store.ProcessorTime - own, UsedByOthers() - others));
         LatencyHistogram all = times.Latency();
-        progress.WriteLine($"{rate} calls/s, {load.Store.Name}: p99 {all.QuantileMilliseconds(0.99):0.0} ms, "
-            + $"slowest {all.QuantileMilliseconds(1):0} ms, servers {_turns[^1].Microseconds:0} us");
+        progress.WriteLine($"{rate} calls/s, {load.Store.Name}: "
+            + $"p99 {all.QuantileMilliseconds(0.99):0.0} ms, p99.9 {all.QuantileMilliseconds(0.999):0.0} ms, "
+            + $"servers {_turns[^1].Microseconds:0} us, {times.DescribeSeconds()}");
 
         TimeSpan UsedByOthers() =>
             TimeSpan.FromTicks(loads.Where(other => other != load).Sum(other => other.Store.ProcessorTime.Ticks));
