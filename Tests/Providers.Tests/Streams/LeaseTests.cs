@@ -18,9 +18,11 @@ public sealed class LeaseTests(SharedCluster cluster)
     {
         AcquireLeaseResult[] results = await _leases.Acquire(
             _category, [new("a", Long), new("a", Long), new("b", Long)]);
+        // The requests of one call run side by side, so either of the first two may win.
+        int winner = results[0].StatusCode == ResponseCode.OK ? 0 : 1;
         Assert.Equal([ResponseCode.OK, ResponseCode.LeaseNotAvailable, ResponseCode.OK],
-            results.Select(result => result.StatusCode));
-        AcquiredLease held = results[0].AcquiredLease!, forged = new("a", Long, "other", DateTime.UtcNow);
+            [results[winner].StatusCode, results[1 - winner].StatusCode, results[2].StatusCode]);
+        AcquiredLease held = results[winner].AcquiredLease!, forged = new("a", Long, "other", DateTime.UtcNow);
         await _leases.Release(_category, [forged]);
         Assert.Equal([ResponseCode.OK, ResponseCode.InvalidToken],
             (await _leases.Renew(_category, [held, forged])).Select(result => result.StatusCode));
