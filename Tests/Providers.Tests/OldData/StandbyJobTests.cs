@@ -17,6 +17,7 @@ public sealed class StandbyJobTests : IDisposable
     [Fact]
     public async Task A_durable_job_that_the_first_cluster_could_not_finish_runs_after_the_promotion()
     {
+        Directory.CreateDirectory(Path.Combine(_folder, "backups"));
         (Guid old, Guid fresh) = (Guid.NewGuid(), Guid.NewGuid());
         Recorders.Of(old).Before = _ => throw new InvalidOperationException("Not in this region.");
         using (IHost first = await StartAsync("first", follows: false))
