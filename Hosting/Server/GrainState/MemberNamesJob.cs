@@ -16,6 +16,9 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
 
     private bool _hasRecorded;
 
+    /// <summary>The next start could not notice a rename if a build that stored data remained unknown.</summary>
+    public override bool RunsAtStop => !_hasRecorded;
+
     /// <summary>Null if the silo keeps only its reminders in the store.</summary>
     private StateCodecs? Codecs => (services.GetKeyedService<IGrainStorageSerializer>(
         OrleansRaftStateOptions.JsonSerializerKey) as StateJson)?.Codecs;

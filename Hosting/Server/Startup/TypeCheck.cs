@@ -57,7 +57,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     }
 
     private static string Explain(TypeChange[] changes) =>
-        "This build does not start, because it would give stored values another meaning. "
+        "This build would give stored values another meaning. "
         + string.Concat(changes.Take(MaxNamed).Select(change => $"{change.Name}: {change.Reason}. "))
         + (changes.Length > MaxNamed ? $"There are {changes.Length - MaxNamed} more changes. " : "")
         + "Let each member keep its number, its [Id] and its type, and give a new member a number or an [Id], and a "

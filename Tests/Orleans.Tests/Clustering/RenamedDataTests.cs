@@ -75,6 +75,14 @@ public sealed class RenamedDataTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_rename_is_refused_also_if_the_earlier_build_stopped_right_after_its_first_write()
+    {
+        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAsync);
+
+        Assert.Contains("add 'grain:alarm'", await RefusalAsync(Without<DraftGrain>));
+    }
+
+    [Fact]
     public async Task Another_application_with_other_grains_and_the_same_class_of_states_starts()
     {
         await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
@@ -148,10 +156,12 @@ public sealed class RenamedDataTests : IAsyncLifetime
         silo.Services.PostConfigure<TypeManifestOptions>(
             types => types.InterfaceImplementations.Remove(typeof(TGrain)));
 
+    private static Task SaveDraftAsync(IHost silo) => silo.Services.GetRequiredKeyedService<IGrainStorage>("Default")
+        .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+
     private static async Task SaveDraftAndRecordBuildAsync(IHost silo)
     {
-        await silo.Services.GetRequiredKeyedService<IGrainStorage>("Default")
-            .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
+        await SaveDraftAsync(silo);
         await new MemberNamesJob(silo.Services).RunAsync(default);
     }
 
