@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.IO.Compression;
+using System.Text;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
@@ -53,8 +54,9 @@ public sealed class OldApplicationTests : IAsyncLifetime
             List<(string Key, string Value, long Version, bool Expires)> rows = [];
             await foreach (KeyValueEntry entry in store.ScanAsync(KeyRange.All))
             {
-                // These rows belong to the running process.
-                if (entry.Key.Span.StartsWith("~orleans/directory/"u8)) continue;
+                // These rows belong to the running process, or describe its build.
+                if (Encoding.UTF8.GetString(entry.Key.Span).Split('/')
+                    is ["~orleans", "directory" or "builds" or "classes" or "declared" or "types", ..]) continue;
                 VersionedValue row = (await store.ReadAsync(entry.Key))!;
                 rows.Add((Convert.ToHexString(entry.Key.Span), Convert.ToHexString(row.Value.Span), row.Version,
                     row.TimeLeft is not null));
