@@ -27,6 +27,8 @@ internal sealed class QueueContext(Publisher publisher, Queues queues, int numbe
 
     public StoreQueue Events { get; } = new(publisher.Store, queues.Keys[number].Events);
 
+    public SegmentTimers Timers => field ??= new(this);
+
     public int QueueCount => queues.Keys.Length;
 
     public long MostRetainedBytes => Options.MaxRetainedBytes / QueueCount;

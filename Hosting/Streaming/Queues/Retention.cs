@@ -50,7 +50,7 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
             bool isHeld = segment.Last.Sequence > index.Stored.Sequence || (segment.Last.Sequence >= firstUndelivered
                 && !(keptBytes > wantedBytes && queue.Runtime.Faults.Has(FaultPoint.SizeRemovesUndelivered)));
             bool goes = segment.Last.Sequence <= index.Removed.Sequence
-                || (!isHeld && (keptBytes > wantedBytes || expires <= now));
+                || (!isHeld && (keptBytes > wantedBytes || (expires <= now && !await queue.Timers.IsYoungAsync(row.Key))));
             if (!goes)
             {
                 if (isHeld) _heldThrough = segment.Last.Sequence;
@@ -76,7 +76,8 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
         foreach ((Guid Hash, long Last)[] some in segments.SelectMany(found => found.Segment.Streams).Chunk(256))
             await Together.AllAsync(some.Select(stream => DeleteRowAsync(queue.Keys.Index(stream.Hash, stream.Last))));
         await queue.Events.TrimAsync(index.Removed.Sequence, queue.Stopping);
-        await Together.AllAsync(segments.Select(found => DeleteRowAsync(found.Key)));
+        await Together.AllAsync(segments.Select(found => queue.Store.Transaction().UseReserve()
+            .Delete(found.Key).Delete(found.Key, SegmentTimers.Family).CommitAsync(queue.Stopping)));
     }
 
     /// <summary>Makes the next round due at once, because a failure or another reader may have left work.</summary>

@@ -129,6 +129,30 @@ public sealed class SubscriptionTests : IAsyncLifetime
         Assert.True(Silo.GetRequiredService<ILoggerFactory>().CreateLogger(category).IsEnabled(LogLevel.Warning));
     }
 
+    [Fact]
+    public async Task A_clock_that_is_a_month_ahead_removes_no_delivered_event()
+    {
+        await StartAsync();
+        IAsyncStream<int> stream = NewStream("explicit");
+        Recorder<int> early = new(), late = new();
+        await stream.SubscribeAsync(early);
+        await stream.OnNextAsync(0);
+        await early.NextAsync(1);
+        await Wait.UntilAsync(async () =>
+            await new StreamInspector(Store).GetQueuesAsync().AllAsync(queue => queue.RowsBehind == 0));
+
+        _clock.Shift = TimeSpan.FromDays(30);
+        // The reader applies the retention between these two events.
+        foreach (int item in new[] { 1, 2 })
+        {
+            await stream.OnNextAsync(item);
+            await early.NextAsync(1);
+        }
+
+        await stream.SubscribeAsync(late, StreamSubscriptionStartPosition.EarliestAvailable);
+        Assert.Equal([0, 1, 2], await late.UntilAsync(2));
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
