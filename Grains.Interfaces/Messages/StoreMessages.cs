@@ -73,6 +73,10 @@ public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [pr
     /// <summary>The background jobs of all silos. Null before the cluster has formed.</summary>
     [Id(2)]
     internal JobMessage[]? Jobs { get; init; }
+
+    /// <summary>The silos that have not told their jobs. Null from a silo of 0.7.0.</summary>
+    [Id(3)]
+    internal string[]? SilentSilos { get; init; }
 }
 
 /// <summary>How a background job has fared on one silo.</summary>

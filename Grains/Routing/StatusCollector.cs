@@ -11,13 +11,14 @@ internal sealed class StatusCollector(SiloNodes nodes, SiloNetwork network, Rout
     {
         if (router.Formation is not { } formation) return new ClusterViewMessage(null, []);
         // A silo without the store has the highest level, and no jobs.
-        Task<JobMessage[][]> jobs = Task.WhenAll(silos.Active.Values
-            .Where(silo => versions.Levels.GetValueOrDefault(silo, int.MaxValue) < int.MaxValue)
-            .Select(silo => network.GetJobsAsync(silo, nodes.Slowness)));
+        Task<(string Silo, JobMessage[]? Jobs)[]> answers = Task.WhenAll(silos.Active
+            .Where(silo => versions.Levels.GetValueOrDefault(silo.Value, int.MaxValue) < int.MaxValue)
+            .Select(async silo => (silo.Key, await network.GetJobsAsync(silo.Value, nodes.Slowness))));
         SiloViewMessage[] views = await Task.WhenAll(formation.Members.Select(n => ViewOfAsync(n.Name)));
         return new ClusterViewMessage(formation.Encode(), views)
         {
-            Jobs = [.. (await jobs).SelectMany(ofSilo => ofSilo)],
+            Jobs = [.. (await answers).SelectMany(answer => answer.Jobs ?? [])],
+            SilentSilos = [.. (await answers).Where(answer => answer.Jobs is null).Select(answer => answer.Silo)],
         };
     }
 

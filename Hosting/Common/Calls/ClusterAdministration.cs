@@ -45,6 +45,7 @@ internal sealed class ClusterAdministration(
             {
                 Jobs = [.. (view.Jobs ?? []).Select(job => new JobStatus(job.Name, job.Silo, job.LastSuccess,
                     FailureText.WithoutStackTrace(job.LastError), job.LastErrorAt, job.IsFailing))],
+                SilentSilos = view.SilentSilos ?? [],
             };
         }
         if (wasAnswered) throw new UnavailableException("The cluster has not formed yet: start all of its silos.");

@@ -28,6 +28,20 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task States_are_not_restored_while_a_silo_does_not_say_what_it_runs()
+    {
+        IHost first = await StartAsync("first"), second = await _silos.StartAsync("second", _ => { }, silo =>
+        {
+            ContinuousSilos.AddApplication(silo);
+            silo.AddOutgoingGrainCallFilter(call => call.MethodName == "GetJobs" ? throw new TimeoutException() : call.Invoke());
+        });
+        await first.Alarm().Arm("monday");
+        await first.RunAsync(["backup", Backup]);
+
+        Assert.Matches("^ERR Refused: .* does not answer", await second.RunAsync(["restore", Backup], exitCode: 1));
+    }
+
+    [Fact]
     public async Task An_interrupted_restore_keeps_an_application_from_starting_and_fails_if_it_meets_a_newer_key()
     {
         IHost first = await StartAsync("first"), second = await StartAsync("second");

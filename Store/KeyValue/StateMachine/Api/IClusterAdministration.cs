@@ -57,6 +57,9 @@ public sealed record ClusterStatus(
 
     /// <summary>The background jobs of the silos that answered.</summary>
     public IReadOnlyList<JobStatus> Jobs { get; init; } = [];
+
+    /// <summary>The running silos whose jobs are unknown, because they did not answer.</summary>
+    internal IReadOnlyList<string> SilentSilos { get; init; } = [];
 }
 
 /// <summary>A group. <paramref name="Leader"/> is null while none is known, or it has no majority.</summary>

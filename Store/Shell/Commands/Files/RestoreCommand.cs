@@ -54,13 +54,15 @@ internal sealed class RestoreCommand : ShellCommand
         ShellContext context, BackupFile backup, CancellationToken token)
     {
         ClusterStatus status = await context.GetStatusAsync(token);
-        if (status.Jobs.FirstOrDefault(job => job.Name == ChunkSweeper.JobName) is { Silo: var silo }
-            && await NamedBackup.ReadAsync(() => backup.ReadAsync(token).AnyAsync(IsOfProviders, token).AsTask()))
-        {
-            throw new ShellException("Refused", $"{silo} runs an application, whose grains would use states that are "
-                + "not restored yet; nothing was written. Stop all silos, and start them with empty data directories "
-                + "and with OrleansRaft:RestoreFrom set to this backup");
-        }
+        string? application = status.Jobs.FirstOrDefault(job => job.Name == ChunkSweeper.JobName)?.Silo;
+        if ((application is null && status.SilentSilos.Count == 0)
+            || !await NamedBackup.ReadAsync(() => backup.ReadAsync(token).AnyAsync(IsOfProviders, token).AsTask())) return;
+        throw new ShellException("Refused", application is null
+            ? $"{status.SilentSilos[0]} does not answer, so it may run an application whose grains would use states "
+                + "that are not restored yet; nothing was written. Try again when it answers or has left the cluster"
+            : $"{application} runs an application, whose grains would use states that are not restored yet; nothing "
+                + "was written. Stop all silos, and start them with empty data directories and with "
+                + "OrleansRaft:RestoreFrom set to this backup");
 
         static bool IsOfProviders(BackupRow row) =>
             ReservedKeyTable.IsReserved(row.Key.Span) && ReservedKeyTable.IsRestored(row.Key.Span);
