@@ -107,7 +107,7 @@ public static class OrleansRaftStreamExtensions
 
     private static void AddAgentServices(IServiceCollection services, string name)
     {
-        services.AddSingleton(new OwnStreamProvider(name));
+        new OwnStreamProvider(name).AddTo(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => AdapterOf(provider, name));
         services.AddSingleton<IGrainPropertiesProvider>(
             provider => new Announcement(provider.GetRequiredService<IOptions<ClusterOptions>>(), name));

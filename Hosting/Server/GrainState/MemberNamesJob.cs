@@ -10,7 +10,6 @@ namespace Orleans.Raft.Server;
 /// next deployment then survives a rename too.</summary>
 internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-names", TimeSpan.FromSeconds(1))
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
     private static readonly string[] Kinds =
         ["grains", "state", "transactional", "events", "journals", "reminders", "streams"];
 
@@ -30,8 +29,8 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
             if (!_hasRecorded) await RecordBuildAsync(token);
             if (Codecs is { } codecs) await codecs.Names.SaveAllAsync(token);
         }
-        // A new store soon gets its first state, and its first build should be known even if it serves only briefly.
-        Pause = _hasRecorded || Pause >= LongestPause / 2 ? LongestPause : 2 * Pause;
+        // A build should be known even if it is killed soon after its first state, so the job runs often until then.
+        if (_hasRecorded || services.GetService<DeclaredKinds>() is not { Own: [_, ..] }) Pause = TimeSpan.FromMinutes(1);
     }
 
     private async Task RecordBuildAsync(CancellationToken token)

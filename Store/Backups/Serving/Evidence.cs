@@ -66,7 +66,7 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
         + "OrleansRaft:RestoreFrom", "unfinished-restore");
 
     public static Evidence OtherService(string own, IEnumerable<string> others) => new(
-        $"The store has no grain state or reminder of this silo's service id '{own}', but it has some of "
+        $"The store has no grain state, reminder or stream of this silo's service id '{own}', but it has some of "
         + $"'{string.Join("', '", others)}'",
         "If that data is this application's, set Orleans:ServiceId to its id", $"service:{own}");
 

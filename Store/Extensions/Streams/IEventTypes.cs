@@ -17,6 +17,3 @@ internal interface IEventTypes
     /// <inheritdoc cref="RequireAcceptedAsync"/>
     ValueTask SaveAsync(CancellationToken token);
 }
-
-/// <summary>The registration of one of the store's stream providers on a silo.</summary>
-internal sealed record OwnStreamProvider(string Name);

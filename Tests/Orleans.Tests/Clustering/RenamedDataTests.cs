@@ -38,6 +38,27 @@ public sealed class RenamedDataTests : IAsyncLifetime
             cluster => cluster.ServiceId = id);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_renamed_stream_provider_is_refused_on_a_silo_without_the_other_providers(bool isStoreFirst)
+    {
+        IHost first = await StartAsync("shop");
+        await new MemberNamesJob(first.Services).RunAsync(default);
+        await _silos.StopAsync(first);
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync("orders"));
+
+        Assert.Contains("some under 'streams:shop'", refusal.Message);
+
+        Task<IHost> StartAsync(string streams) => _silos.StartAsync("a", parts: silo =>
+        {
+            if (isStoreFirst) silo.AddOrleansRaftStore();
+            silo.AddOrleansRaftStreams(streams, options => options.Queues = 1).AddMemoryGrainStorage("PubSubStore")
+                .AddOrleansRaftStore().UseOrleansRaftClustering();
+        });
+    }
+
     [Fact]
     public async Task A_state_that_lies_only_in_another_storage_is_refused_but_a_removed_storage_is_not()
     {
