@@ -46,7 +46,9 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
 
-    public MoveExit Exit => field ??= new(services, name, this);
+    public MoveExit Exit => field ??= new(services, name, this, isOfReminders: false);
+
+    public MoveExit ReminderExit => field ??= new(services, name, this, isOfReminders: true);
 
     public async Task<MoveStage> ReadAsync(CancellationToken token)
     {

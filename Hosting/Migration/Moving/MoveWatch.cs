@@ -47,6 +47,7 @@ internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"
         if (stages.Direction == MoveDirection.Out)
         {
             await stages.Exit.NoteAsync(token);
+            await stages.ReminderExit.NoteAsync(token);
             return;
         }
         await NoteOutsidersAsync(services, name, token);

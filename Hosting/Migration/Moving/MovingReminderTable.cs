@@ -44,6 +44,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     {
         if (await stages.IsPreparedAsync(cancellationToken))
             return await other.ReadRow(grainId, reminderName, cancellationToken);
+        await stages.ReminderExit.RequireStoreIsCurrentAsync(cancellationToken);
         await ImportAsync(grainId, reminderName, cancellationToken);
         return await Own.ReadRow(grainId, reminderName, cancellationToken);
     }
@@ -82,6 +83,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
                 stages.Direction == MoveDirection.Out ? (await Own.ReadRows(begin, end, token)).Reminders : theirs;
             count += own.Count;
             if (!writes || stages.Direction == MoveDirection.In) continue;
+            await stages.ReminderExit.RequireStoreIsCurrentAsync(token);
             await Runtime.ForEachAsync(
                 own.Concat(theirs).Select(entry => (entry.GrainId, entry.ReminderName)).Distinct(),
                 Environment.ProcessorCount, id => ExportAsync(id.GrainId, id.ReminderName, token), token);
@@ -95,6 +97,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
         MoveStage stage = await stages.ReadAsync(token);
         if (stage == MoveStage.Prepared) return await read(other);
         if (stage == MoveStage.Moving) await ImportAsync((await read(other)).Reminders, token);
+        await stages.ReminderExit.RequireStoreIsCurrentAsync(token);
         return await read(Own);
     }
 
@@ -110,6 +113,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
         async Task<T> ChangeOwnAsync()
         {
             if (services.GetService<ISiloVerdict>() is { } silo) await silo.RequireAcceptedAsync(token);
+            await stages.ReminderExit.RequireStoreIsCurrentAsync(token);
             await ImportAsync(grain, name, token);
             T result = await change(Own);
             return await MoveStages.AfterWriteAsync(async () =>

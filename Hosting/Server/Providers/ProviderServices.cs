@@ -48,6 +48,8 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<IFeedDecoder, SiloFeedDecoder>();
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
+        builder.Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<Metadata.IGrainPropertiesProvider>(new StorageManifest(builder.Services)));
         builder.Services.TryAddSingleton<DeclaredKinds>();
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
@@ -70,7 +72,6 @@ internal static class ProviderServices
         services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
-        services.AddSingleton<Metadata.IGrainPropertiesProvider>(new StorageManifest(services));
         AtomicClasses.AddTo(services);
     }
 

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
-using Orleans.Storage;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Shows other silos, in the manifest, which grain storages this one has in the store alone.</summary>
+/// <summary>Shows other silos, in the manifest, which grain storages this one has in the store alone, and whether it
+/// has its reminders there.</summary>
 internal sealed class StorageManifest(IServiceCollection registered) : IGrainPropertiesProvider
 {
     public static bool HasInStore(GrainManifest manifest, string name) =>
@@ -13,10 +14,11 @@ internal sealed class StorageManifest(IServiceCollection registered) : IGrainPro
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
         if (!SiloProperties.AreOn(grainClass)) return;
-        foreach (ServiceDescriptor storage in OtherProviders.OwnAmong(registered))
+        foreach (ServiceDescriptor own in OtherProviders.OwnAmong(registered))
         {
-            if (storage.ServiceKey is string name && storage == registered.LastOrDefault(
-                service => service.ServiceType == typeof(IGrainStorage) && name.Equals(service.ServiceKey)))
+            string? name = own.ServiceType == typeof(IReminderTable) ? ElsewhereRow.Reminders : own.ServiceKey as string;
+            if (name is not null && own == registered.LastOrDefault(
+                service => service.ServiceType == own.ServiceType && Equals(service.ServiceKey, own.ServiceKey)))
                 properties[PropertyOf(name)] = "1";
         }
     }

@@ -159,19 +159,46 @@ public sealed class MoveTests
 
         static IGrainStorage StorageOf(IServiceProvider silo) =>
             silo.GetRequiredKeyedService<IGrainStorage>("Default");
+    }
 
-        static async Task RequireRefusalAsync(Func<Task> call) => Assert.Contains(
-            "Finish the deployment", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message);
+    [ProgramFact("redis-server")]
+    public async Task A_move_out_guards_reminders_even_after_a_move_in_that_some_silos_did_not_join()
+    {
+        await using IOtherProviders other = await RedisProviders.StartAsync();
+        _deployment = other.AddTo;
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
+        await Move.BeginAsync();
+        await Move.CopyInAsync(other.Source);
+        await Move.FinishAsync();
+        await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
+        (IReminderTable old, GrainStateMove move) = (Reminders, Move);
+        await RemindAsync("early");
 
-        async Task RunBesideAsync(Action<ISiloBuilder> deployment, Func<Task> check)
+        await RunBesideAsync(_ => { }, () => old.ReadRows(Reminded));
+        await RunBesideAsync(other.AddTo, async () =>
         {
-            _deployment = deployment;
-            InProcessSiloHandle added = await cluster.StartAdditionalSiloAsync();
-            var manifests = old.GetRequiredService<IClusterManifestProvider>();
-            await Wait.UntilAsync(() => Task.FromResult(manifests.Current.Silos.ContainsKey(added.SiloAddress)));
-            await check();
-            await cluster.StopSiloAsync(added);
-        }
+            await RemindAsync("late");
+            await RequireRefusalAsync(() => old.ReadRow(Reminded, "late"));
+        });
+
+        await RequireRefusalAsync(() => old.ReadRows(Reminded));
+        await RequireRefusalAsync(() => old.RemoveRow(Reminded, "late", "any"));
+        await RequireRefusalAsync(() => move.CopyOutAsync(other.Source));
+    }
+
+    private static async Task RequireRefusalAsync(Func<Task> call) => Assert.Contains(
+        "Finish the deployment", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message);
+
+    /// <summary>Runs a check while one more silo, with another deployment, is known to the first.</summary>
+    private async Task RunBesideAsync(Action<ISiloBuilder> deployment, Func<Task> check)
+    {
+        var manifests = _cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterManifestProvider>();
+        _deployment = deployment;
+        InProcessSiloHandle added = await _cluster.StartAdditionalSiloAsync();
+        await Wait.UntilAsync(() => Task.FromResult(manifests.Current.Silos.ContainsKey(added.SiloAddress)));
+        await check();
+        await _cluster.StopSiloAsync(added);
     }
 
     private IUserGrain User(string key) => Grains.GetGrain<IUserGrain>(key);

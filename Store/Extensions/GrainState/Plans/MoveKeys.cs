@@ -28,5 +28,8 @@ internal readonly record struct MoveKeys(string Service, string Provider)
     /// <summary>Present once a silo has run with only the other provider during a move out.</summary>
     public byte[] Left => Of("left");
 
+    /// <summary>Like <see cref="Left"/>, for the reminders.</summary>
+    public byte[] LeftReminders => Of("left-reminders");
+
     public byte[] Of(string row) => ProviderKeys.Encode($"{ProviderKeys.Root}moves/{Service}/{Provider}/{row}");
 }
