@@ -50,7 +50,7 @@ internal sealed class SiloStates(
 
     public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
 
-    public ReceiptCache Receipts { get; } = new();
+    public ReceiptCache Receipts => field ??= services.GetRequiredService<ReceiptCache>();
 
     public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);
 

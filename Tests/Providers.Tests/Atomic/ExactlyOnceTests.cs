@@ -52,8 +52,9 @@ public sealed class ExactlyOnceTests(AtomicCluster cluster)
         }
 
         Assert.NotNull(activations[^1].Find(call));
-        Assert.InRange(activations.Sum(recent => recent.Find(call)?.Outcome.Length ?? 0),
-            Extensions.ReceiptCache.MaxBytes / 4, Extensions.ReceiptCache.MaxBytes);
+        int kept = activations.Sum(recent => recent.Find(call)?.Outcome.Length ?? 0);
+        Assert.InRange(kept, Extensions.ReceiptCache.MaxBytes / 4, cache.Bytes);
+        Assert.InRange(cache.Bytes, kept, Extensions.ReceiptCache.MaxBytes);
     }
 
     [Fact]

@@ -47,7 +47,9 @@ internal sealed class ReceiptCache
 
     private readonly Lock _lock = new();
     private Dictionary<(object Owner, string Call), CallReceipt> _newer = [], _older = [];
-    private int _newerBytes;
+    private int _newerBytes, _olderBytes;
+
+    public long Bytes => Volatile.Read(ref _newerBytes) + Volatile.Read(ref _olderBytes);
 
     public CallReceipt? Find(object owner, string call)
     {
@@ -59,7 +61,7 @@ internal sealed class ReceiptCache
         int bytes = EntryBytes + (call.Length * sizeof(char)) + receipt.Fingerprint.Length + receipt.Outcome.Length;
         lock (_lock)
         {
-            if (_newerBytes + bytes > MaxBytes / 2) (_newer, _older, _newerBytes) = ([], _newer, 0);
+            if (_newerBytes + bytes > MaxBytes / 2) (_newer, _older, _newerBytes, _olderBytes) = ([], _newer, 0, _newerBytes);
             _newer[(owner, call)] = receipt;
             _newerBytes += bytes;
         }
