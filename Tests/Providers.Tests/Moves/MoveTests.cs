@@ -143,16 +143,17 @@ public sealed class MoveTests
         await StorageOf(old).WriteStateAsync("user", Reminded, state);
 
         // A build that gives the move up still uses the store.
-        await RunBesideAsync(_ => { }, () => StorageOf(old).WriteStateAsync("user", Reminded, state));
-        await RunBesideAsync(other.AddTo, async () =>
-        {
-            var newer = new GrainState<User>(new());
-            await StorageOf(Silo).ReadStateAsync("user", Reminded, newer);
-            newer.State!.Age = 2;
-            await StorageOf(Silo).WriteStateAsync("user", Reminded, newer);
-            await RequireRefusalAsync(() => StorageOf(old).ReadStateAsync("user", Reminded, state));
-        });
+        await AddSiloAsync(_ => { });
+        await StorageOf(old).WriteStateAsync("user", Reminded, state);
 
+        InProcessSiloHandle leaver = await AddSiloAsync(other.AddTo);
+        var newer = new GrainState<User>(new());
+        await StorageOf(Silo).ReadStateAsync("user", Reminded, newer);
+        newer.State!.Age = 2;
+        await StorageOf(Silo).WriteStateAsync("user", Reminded, newer);
+        await RequireRefusalAsync(() => StorageOf(old).ReadStateAsync("user", Reminded, state));
+
+        await cluster.StopSiloAsync(leaver);
         await RequireRefusalAsync(() => StorageOf(old).WriteStateAsync("user", Reminded, state));
         await move.BeginAsync();
         await StorageOf(old).ReadStateAsync("user", Reminded, state);
@@ -167,21 +168,23 @@ public sealed class MoveTests
         await using IOtherProviders other = await RedisProviders.StartAsync();
         _deployment = other.AddTo;
         await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        await WriteAsync(Grains.GetGrain<IIntegerNote>(1), "any");
         await DeployAsync(other.AddTo, silo => silo.MoveIntoOrleansRaft());
         await Move.BeginAsync();
-        await Move.CopyInAsync(other.Source);
+        CopyReport report = await Move.CopyInAsync(other.Source);
+        Assert.True(report.IsComplete, $"{report}");
         await Move.FinishAsync();
         await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
         (IReminderTable old, GrainStateMove move) = (Reminders, Move);
         await RemindAsync("early");
 
-        await RunBesideAsync(_ => { }, () => old.ReadRows(Reminded));
-        await RunBesideAsync(other.AddTo, async () =>
-        {
-            await RemindAsync("late");
-            await RequireRefusalAsync(() => old.ReadRow(Reminded, "late"));
-        });
+        await AddSiloAsync(_ => { });
+        Assert.Single((await old.ReadRows(Reminded)).Reminders);
 
+        await AddSiloAsync(other.AddTo);
+        await RemindAsync("late");
+
+        await RequireRefusalAsync(() => old.ReadRow(Reminded, "late"));
         await RequireRefusalAsync(() => old.ReadRows(Reminded));
         await RequireRefusalAsync(() => old.RemoveRow(Reminded, "late", "any"));
         await RequireRefusalAsync(() => move.CopyOutAsync(other.Source));
@@ -190,15 +193,14 @@ public sealed class MoveTests
     private static async Task RequireRefusalAsync(Func<Task> call) => Assert.Contains(
         "Finish the deployment", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message);
 
-    /// <summary>Runs a check while one more silo, with another deployment, is known to the first.</summary>
-    private async Task RunBesideAsync(Action<ISiloBuilder> deployment, Func<Task> check)
+    /// <summary>Starts a silo with another deployment, and waits until the first silo knows its manifest.</summary>
+    private async Task<InProcessSiloHandle> AddSiloAsync(Action<ISiloBuilder> deployment)
     {
         var manifests = _cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterManifestProvider>();
         _deployment = deployment;
         InProcessSiloHandle added = await _cluster.StartAdditionalSiloAsync();
         await Wait.UntilAsync(() => Task.FromResult(manifests.Current.Silos.ContainsKey(added.SiloAddress)));
-        await check();
-        await _cluster.StopSiloAsync(added);
+        return added;
     }
 
     private IUserGrain User(string key) => Grains.GetGrain<IUserGrain>(key);
