@@ -73,10 +73,35 @@ public sealed class WatchMemoryTests
             Assert.Equal(ChangeKind.Put, changes.Current.Kind);
             Assert.True(told.Add(Convert.ToHexString(changes.Current.Key.Span)));
             cluster.RunFor(Seconds(0.1));
-            Assert.InRange(sender.UnreadBytes, ValueBytes, WatchSender.MaxUnreadBytes);
+            Assert.InRange(sender.UnreadBytes, ValueBytes, WatchSender.MaxUnreadBytes + ValueBytes);
         }
         watcher.End();
         Assert.Equal(0, sender.UnreadBytes);
+    }
+
+    [Fact]
+    public void A_busy_group_starves_no_other_group_of_a_client_without_room()
+    {
+        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Nodes = 1, Groups = 2 });
+        KvClient client = cluster.CreateClient();
+        cluster.Put(client, "!", "0");
+        WatchToken start = cluster.Run(() => client.MarkAsync(KeyRange.All, default));
+        var sender = new WatchSender(client, cluster.Time);
+        sender.CountUnread(WatchSender.MaxUnreadBytes);
+        IAsyncEnumerator<Change> changes =
+            new Watcher(client, sender, KeyRange.All, start).FollowAsync(default).GetAsyncEnumerator();
+
+        List<string> told = [];
+        for (int i = 0; i < 10; i++)
+        {
+            cluster.Put(client, "!", $"{i}");
+            if (i == 1) cluster.Put(client, "z", "once");
+            Assert.True(cluster.Run(() => changes.MoveNextAsync().AsTask()));
+            told.Add(changes.Current.KeyText);
+            cluster.RunFor(Seconds(0.1));
+        }
+
+        Assert.Contains("z", told);
     }
 
     [Fact]

@@ -20,6 +20,9 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
     // The positions whose replies were dropped for lack of room. They count as asked until their turn comes.
     private readonly Queue<WatchPosition> _postponed = new();
     private readonly Lock _lock = new();
+
+    // One resumed position keeps its reply in any case, or a group that always answers sooner would starve the others.
+    private volatile WatchPosition? _favoured;
     private long _unreadBytes;
     private volatile bool _hasEnded;
 
@@ -56,6 +59,7 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
             Ask(begins, mayResume: !answer.IsDropped || !_answers.Reader.TryPeek(out _));
             answer = await _answers.Reader.ReadAsync(cancellationToken);
             if (answer.Failure is { } failure) throw failure;
+            if (answer.Position == _favoured) _favoured = null;
             if (answer.IsDropped) _postponed.Enqueue(answer.Position);
             else answer.Position.IsAsked = false;
             if (answer.Reply is not { Group: null } reply || !_positions.All.Contains(answer.Position)) continue;
@@ -77,15 +81,17 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
     /// <param name="mayResume">Whether one postponed position is asked again.</param>
     private void Ask(bool onlyUnknown, bool mayResume)
     {
+        WatchPosition? resumed = null;
         // Resume first: a position that counts as asked is not divided, and its group may have split meanwhile.
         while ((mayResume || onlyUnknown) && _postponed.TryDequeue(out WatchPosition? next))
-            (next.IsAsked, mayResume) = (false, !_positions.All.Contains(next));
+            (resumed, next.IsAsked, mayResume) = (next, false, !_positions.All.Contains(next));
         RangeMap groups = client.Ranges!;
         _positions.Arrange(groups);
         foreach (WatchPosition position in _positions.All)
         {
             if (position.IsAsked || (onlyUnknown && position.Version is not null)) continue;
             position.IsAsked = true;
+            if (position == resumed) _favoured ??= position;
             _ = AskAsync(position, groups);
         }
     }
@@ -147,8 +153,8 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
             reply.Changes.Sum(change => ChangeOverheadBytes + change.Key.Length + (change.Value?.Length ?? 0L));
         lock (_lock)
         {
-            if (_hasEnded || (bytes > 0 && _unreadBytes > 0 && sender.UnreadBytes + bytes > WatchSender.MaxUnreadBytes))
-                return new Answer(position, null) { IsDropped = true };
+            bool lacksRoom = bytes > 0 && _unreadBytes > 0 && sender.UnreadBytes + bytes > WatchSender.MaxUnreadBytes;
+            if (_hasEnded || (lacksRoom && position != _favoured)) return new Answer(position, null) { IsDropped = true };
             _unreadBytes += bytes;
             sender.CountUnread(bytes);
         }
