@@ -35,6 +35,15 @@ public sealed class CopyPaceTests
     }
 
     [Fact]
+    public void A_copy_for_which_a_replica_waits_runs_at_full_speed_beside_slow_calls()
+    {
+        var node = new ModelNode(seed: 1, default) { IsSlow = () => true };
+        node.Hurry();
+
+        Assert.InRange(node.Copy(400 * Mebibyte), default, Seconds(400.0 * Mebibyte / ModelNode.FullSpeed));
+    }
+
+    [Fact]
     public void A_delay_with_another_cause_slows_copies_only_for_a_while()
     {
         var node = new ModelNode(seed: 1, default) { IsSlow = () => true };
@@ -205,6 +214,8 @@ public sealed class CopyPaceTests
         public int Calls { get; private set; }
 
         public int SlowCalls { get; private set; }
+
+        public void Hurry() => _pace.Hurry();
 
         public void Run(TimeSpan time)
         {

@@ -34,12 +34,16 @@ internal sealed class CopyPace(TimeProvider time, Func<TimeSpan> now, Func<long>
     /// <summary>A replica asks only at its ticks, so a copy may run this far ahead of the rate.</summary>
     private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Longer than a leader needs to send a snapshot again.</summary>
+    private static readonly TimeSpan HurryTime = TimeSpan.FromSeconds(30);
+
     private readonly Lock _lock = new();
     private readonly UsualLatency _usual = new();
     private (TimeSpan Start, int Calls, TimeSpan Slowest, long CopiedBytes) _period;
     private double _bytesPerSecond = MinBytesPerSecond;
     private TimeSpan _callersUntil;
     private TimeSpan _copiesUntil;
+    private TimeSpan _hurriesUntil;
 
     // When the bytes that were copied so far would have finished at the rate.
     private TimeSpan _spentUntil;
@@ -59,6 +63,13 @@ internal sealed class CopyPace(TimeProvider time, Func<TimeSpan> now, Func<long>
     /// <summary>Reports about how much memory an applied entry takes until the next checkpoint.</summary>
     public void NoteWritten(long bytes) => Interlocked.Add(ref _writtenBytes, bytes);
 
+    /// <summary>Lifts the limit for a while, because a replica cannot catch up until a split is copied.</summary>
+    public void Hurry()
+    {
+        TimeSpan at = now();
+        lock (_lock) _hurriesUntil = at + HurryTime;
+    }
+
     public CopyStart Begin() => new(now(), Interlocked.Read(ref _writtenBytes));
 
     /// <summary>Whether a copy may continue now. If it does, <see cref="NoteCopied"/> must follow.</summary>
@@ -72,7 +83,7 @@ internal sealed class CopyPace(TimeProvider time, Func<TimeSpan> now, Func<long>
         lock (_lock)
         {
             Advance(at);
-            return at >= _callersUntil || _spentUntil <= at + Burst;
+            return at >= _callersUntil || at < _hurriesUntil || _spentUntil <= at + Burst;
         }
     }
 

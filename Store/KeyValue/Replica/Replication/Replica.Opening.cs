@@ -67,7 +67,13 @@ internal sealed partial class Replica
         var core = new RaftNode(options, recovered, host.Now);
         bool isSplitOff = own.Base is not null && storage.Recovered.Snapshot is null;
         var replica = new Replica(host, storage, core, state, scheduler, isSplitOff) { AwaitsBase = awaitsBase };
-        if (isSplitOff && own.Base!.Changes is { } changes) replica._changes.Restart(changes);
+        if (isSplitOff && own.Base!.Changes is { } changes)
+        {
+            replica._changes.Restart(changes);
+            // The base lives until its rows are copied, and its changes would count twice meanwhile.
+            own.Base.Changes = null;
+            changes.Dispose();
+        }
         if (isSplitOff) replica.Maintenance.InheritChanges(own.Base!);
         if (FirstCampaigns.TimeFor(host, own, storage.Recovered) is { } time)
             replica._campaigns.Expect(time, host.ReplicaOptions.HeartbeatInterval);

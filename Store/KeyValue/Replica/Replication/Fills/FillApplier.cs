@@ -49,8 +49,8 @@ internal sealed class FillApplier(Replica replica, MemberSnapshots members)
             if (replica.State.FilledRows is not null || replica.State.FindRefusal(fill) is not null) return entries[..1];
             HasHeldEntries = true;
             // After a split, followers may need the last checkpoint, and no new one can be taken. New rows would hide it.
-            if (replica.Snapshots.SplitOff.NeedAppliedEntries()) return default;
-            _ = BuildAsync(_build = new FillBuild(replica, fill), fill, all[0].Id);
+            if (replica.Snapshots.SplitOff.NeedAppliedEntries()) replica.Host.CopyPace.Hurry();
+            else _ = BuildAsync(_build = new FillBuild(replica, fill), fill, all[0].Id);
             return default;
         }
         return entries;

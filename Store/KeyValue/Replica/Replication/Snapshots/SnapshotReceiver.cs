@@ -190,8 +190,13 @@ internal sealed class SnapshotReceiver(Replica replica)
             return;
         }
         // Drop the snapshot if it would replace a log that split-off replicas need. The leader will retry.
-        if (replica.Snapshots.SplitOff.NeedThisLog()) End(receiving);
-        else Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);
+        if (replica.Snapshots.SplitOff.NeedThisLog())
+        {
+            replica.Host.CopyPace.Hurry();
+            End(receiving);
+            return;
+        }
+        Offer(receiving.From, receiving.Term, receiving.Snapshot, receiving.Configuration);
     }
 
     private void OnPartRefused(SnapshotReceiving receiving, SnapshotChunk chunk, string reason)
