@@ -75,8 +75,8 @@ internal sealed class SteadyCommand(BenchOptions options)
         string program = parsed.GetValue(_silo)?.FullName ?? ProgramFiles.Find("Silo");
         List<Func<ISteadyStore>> kinds = [() => new SteadySilos("this store", program, data)];
         if (!parsed.GetValue(_alone)) kinds.Add(() => new SteadyEtcd(data));
-        foreach (FileInfo other in parsed.GetValue(_control) ?? [])
-            kinds.Add(() => new SteadySilos($"control {other.Directory!.Name}", other.FullName, data));
+        foreach ((int index, FileInfo other) in (parsed.GetValue(_control) ?? []).Index())
+            kinds.Add(() => new SteadySilos($"control {index + 1} ({other.Directory!.Name})", other.FullName, data));
         Console.WriteLine(MachineFacts.Describe(data));
         Console.WriteLine("Medians (lowest - highest). A ratio is this store's figure divided by that of the row.");
         if (phases.Contains(SteadyPhase.Start))
@@ -139,7 +139,8 @@ internal sealed class SteadyCommand(BenchOptions options)
                 {
                     await (phase == SteadyPhase.Kill ? events.KillAsync(load) : events.RestartAsync(load));
                     // Restarted silos are cold, which would distort the next phase.
-                    if (phase < phases.Max() && load == loads[0]) await WarmUpAsync(parsed, load, token);
+                    bool runsOn = load == loads[0] ? phase < phases.Max() : phase < SteadyPhase.Kill && phases.Contains(SteadyPhase.Kill);
+                    if (runsOn) await WarmUpAsync(parsed, load, token);
                 }
             }
             var before = TimeSpan.FromSeconds(parsed.GetValue(_before));

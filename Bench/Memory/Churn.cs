@@ -43,7 +43,7 @@ internal static class Churn
         }
         // Sessions outlast their clients by five minutes, so the first half of a run of ten minutes does not count.
         long growth = Enumerable.Range(0, silos).Max(silo =>
-            rests[^3..].Min(rest => rest[silo]) - rests[3..6].Min(rest => rest[silo]));
+            rests[^3..].Min(rest => rest[silo]) - rests[4..7].Min(rest => rest[silo]));
         Console.WriteLine($"From the middle of the run to its end, the rest grew by at most {growth >> 10:N0} KiB.");
         if (growth > NoiseBytes) throw new BenchException("The memory has not levelled off.");
     }

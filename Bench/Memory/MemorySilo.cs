@@ -61,8 +61,12 @@ internal sealed record MemorySilo
         }
     }
 
-    private static long CountedBytes(StoreNode node) =>
-        node.Space.Memory.Budget!.HeldBytes + node.Space.Memory.Changes.Bytes + node.States.Engine!.Cache.Bytes;
+    /// <summary>The logs and the caches. Sessions and transactions must level off like the rest of the heap.</summary>
+    private static long CountedBytes(StoreNode node)
+    {
+        MemoryBudget budget = node.Space.Memory.Budget!;
+        return budget.HeldBytes - budget.DataBytes + node.Space.Memory.Changes.Bytes + node.States.Engine!.Cache.Bytes;
+    }
 
     private static async Task<long> VisitAsync(IGrainFactory grains)
     {
