@@ -12,7 +12,7 @@ internal sealed class WatchSender(KvClient client, TimeProvider time)
     /// <summary>Requests are shared once there are at least this many watchers.</summary>
     internal const int SharedFrom = 20;
 
-    /// <summary>Beyond this size of all unread replies, each watcher keeps only one.</summary>
+    /// <summary>Beyond this size of all unread replies, each watcher keeps at most two.</summary>
     internal const long MaxUnreadBytes = 16 << 20;
 
     private const int MaxRanges = 500;

@@ -91,7 +91,7 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
         {
             if (position.IsAsked || (onlyUnknown && position.Version is not null)) continue;
             position.IsAsked = true;
-            if (position == resumed) _favoured ??= position;
+            if (position.Start == resumed?.Start) _favoured ??= position;
             _ = AskAsync(position, groups);
         }
     }
