@@ -13,8 +13,11 @@ internal static class MembershipServices
         TimeSpan unheardLimit)
     {
         services.AddSingleton(provider => new OneNameMembershipTable(table(provider)));
+        services.AddSingleton(provider => new JoiningMembershipTable(provider.GetRequiredService<OneNameMembershipTable>(),
+            () => provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
+            version => provider.GetRequiredService<IClusterMembershipService>().Refresh(version).AsTask()));
         services.AddSingleton<IMembershipTable>(provider => new HeartbeatMembershipTable(
-            new LocalTimeMembershipTable(provider.GetRequiredService<OneNameMembershipTable>(), TimeProvider.System,
+            new LocalTimeMembershipTable(provider.GetRequiredService<JoiningMembershipTable>(), TimeProvider.System,
                 provider.GetOptions<ClusterMembershipOptions>().NumVotesForDeathDeclaration),
             TimeProvider.System, provider.GetRequiredService<ILogger<HeartbeatMembershipTable>>()));
         services.AddSingleton<SiloIdentity>();
