@@ -4,6 +4,7 @@ namespace Orleans.Raft.Server;
 /// Repeats a starting silo's change of its own status at once, if only other rows have changed since Orleans read the
 /// table. Orleans would pause for 2 to 4 s first, and silos that start together nearly always meet.
 /// </summary>
+/// <remarks>A silo with seeds has its row before Orleans starts, so both of its changes are updates.</remarks>
 /// <param name="refresh">Makes Orleans read the table, until it has this version or a later one.</param>
 internal sealed class JoiningMembershipTable(IMembershipTable inner, Func<SiloAddress> self, Func<MembershipVersion, Task> refresh)
     : ForwardingMembershipTable(inner)

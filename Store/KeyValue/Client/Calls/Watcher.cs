@@ -131,6 +131,8 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
                 if (!isRedirect || failures > 1) await client.BackOffAsync(failures);
                 if (failures % 4 == 0 || answer is not null) await client.LookForRoutesAsync();
                 if (_hasEnded || client.IsDisposed || !ReferenceEquals(groups, client.Ranges)) break;
+                // A group that is down must not keep the favour from the others.
+                if (position == _favoured) break;
             }
             _answers.Writer.TryWrite(new Answer(position, null));
         }

@@ -70,7 +70,8 @@ internal sealed partial class Replica
         if (isSplitOff && own.Base!.Changes is { } changes)
         {
             replica._changes.Restart(changes);
-            // The base lives until its rows are copied, and its changes would count twice meanwhile.
+            // The base lives until its rows are copied, and its changes would count twice meanwhile. If the replica is
+            // opened again in that time, watchers that are behind the split begin again.
             own.Base.Changes = null;
             changes.Dispose();
         }
