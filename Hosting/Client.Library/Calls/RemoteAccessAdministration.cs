@@ -50,6 +50,11 @@ internal sealed class RemoteAccessAdministration(IGrainFactory grains, Func<bool
                 _ => new UnavailableException($"{failure.Message} The command can be repeated."),
             };
         }
+        // The gateway could not read the call.
+        catch (TypeLoadException)
+        {
+            throw new AdministrationRefusedException("A silo runs 0.7.0, which has no secret. Upgrade all silos first.");
+        }
         catch (Exception failure) when (failure.IsOfTransport())
         {
             throw new UnavailableException("The silo has not answered. The command can be repeated.");
