@@ -46,6 +46,7 @@ public static class OrleansRaftHostingExtensions
         Action<OrleansRaftSiloOptions>? configure = null)
     {
         AddOptions(builder, configure).AddApplicationStore();
+        ProviderServices.RequireStoreForStreams(builder);
         return builder;
     }
 

@@ -60,8 +60,13 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
         RehearsalGate.AddTo(builder.Services, builder.Configuration);
+        OwnStreamProvider.WhenAdded(builder.Services, () => builder.Services.AddJob<MemberNamesJob>());
         return builder.Services.AddJob<ChunkSweeper>();
     }
+
+    /// <summary>Streams are a provider too, but their package cannot call <see cref="RequireStore"/>.</summary>
+    public static void RequireStoreForStreams(ISiloBuilder builder) =>
+        OwnStreamProvider.WhenAdded(builder.Services, () => RequireStore(builder));
 
     /// <summary>Adds what a grain storage needs, beside the storage itself.</summary>
     public static void AddStateStore(

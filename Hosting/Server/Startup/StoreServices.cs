@@ -63,7 +63,6 @@ internal static class StoreServices
             .Add(Check("backup", HealthStatus.Degraded, (health, _) => health.WhyNotBackedUp, health => health.BackupSummary))
             .Add(Check("jobs", HealthStatus.Degraded, (_, provider) => provider.GetRequiredService<JobBoard>().Problem))
             .Add(Check("redundancy", HealthStatus.Degraded, (health, _) => health.WhyNotRedundant));
-        OwnStreamProvider.WhenAdded(services, () => ProviderServices.RequireStore(builder).AddJob<MemberNamesJob>());
     }
 
     /// <summary>Makes the silo refuse to join silos with which it cannot work.</summary>
