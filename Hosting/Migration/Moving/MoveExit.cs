@@ -5,51 +5,64 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Migration;
 
-/// <summary>
-/// Guards the last step of a move out, for its states or for its reminders. Once a silo runs with only the other
-/// provider, the store's data may be older than that provider's. The remaining silos must then neither serve nor mirror it.
-/// </summary>
-internal sealed class MoveExit(IServiceProvider services, string name, MoveStages stages, bool isOfReminders)
-{
-    private readonly FoundMove _part = new(MoveStage.Finished, HasStates: !isOfReminders, HasReminders: isOfReminders);
-    private readonly byte[] _left = isOfReminders ? stages.Keys.LeftReminders : stages.Keys.Left;
+/// <summary>The states or the reminders of a move.</summary>
+/// <param name="Provider">The name under which a silo's manifest shows that it has this data in the store.</param>
+/// <param name="Left">The row that says that a silo has run with only the other provider of this data.</param>
+/// <param name="Move">A move that has only this part.</param>
+internal sealed record MovedPart(string Description, string Provider, byte[] Left, FoundMove Move, bool IsMoved);
 
+/// <summary>
+/// Guards the last step of a move out. Once a silo runs with only the other provider, the store's data may be older
+/// than that provider's. The remaining silos must then neither serve nor mirror it.
+/// </summary>
+internal sealed class MoveExit(IServiceProvider services, string name, MoveStages stages, MovedPart part)
+{
     /// <summary>The last manifest in which all silos have used the store.</summary>
     private volatile ClusterManifest? _checked;
 
     private IClusterMembershipService Membership => services.GetRequiredService<IClusterMembershipService>();
 
-    private bool IsMoved => isOfReminders ? stages.MovesReminders : stages.MovesStates;
+    private IClusterManifestProvider Manifests => services.GetRequiredService<IClusterManifestProvider>();
 
     public async Task RequireStoreIsCurrentAsync(CancellationToken token)
     {
         if (stages.Direction == MoveDirection.In) return;
         await NoteAsync(token);
-        if (!await stages.Rows.HasAsync(_left, token) || await stages.Rows.HasAsync(stages.Keys.PartialOut, token)) return;
-        string data = isOfReminders ? "the reminders" : $"the grain storage '{name}'";
-        throw new InvalidOperationException($"A silo has run with only the other provider of {data}, so the data in "
-            + "the store may be out of date. Finish the deployment that removes MoveOutOfOrleansRaft. If that silo has "
-            + "never used the provider, call GrainStateMove.BeginAsync.");
+        if (!await stages.Rows.HasAsync(part.Left, token)
+            || await stages.Rows.HasAsync(stages.Keys.PartialOut, token)) return;
+        throw new InvalidOperationException($"A silo has run with only the other provider of {part.Description}, so "
+            + "the data in the store may be out of date. Finish the deployment that removes MoveOutOfOrleansRaft. If "
+            + "that silo has never used the provider, call GrainStateMove.BeginAsync.");
     }
 
     /// <summary>Stores that such a silo runs, because its writes stay if it stops again.</summary>
     public async Task NoteAsync(CancellationToken token)
     {
-        if (!IsMoved || !HasLeaver() || !await stages.MirrorsAsync(token) || await stages.Rows.HasAsync(_left, token)) return;
+        if (!part.IsMoved || !await HasLeaverAsync(token) || !await stages.MirrorsAsync(token)
+            || await stages.Rows.HasAsync(part.Left, token)) return;
         // This silo may not have heard yet of a silo that stopped before the move began.
         await Membership.Refresh(cancellationToken: token);
-        if (HasLeaver()) await stages.Store.PutAsync(_left, "1"u8.ToArray(), cancellationToken: token);
+        if (await HasLeaverAsync(token)) await stages.Store.PutAsync(part.Left, "1"u8.ToArray(), default, token);
     }
 
     /// <summary>A silo that has the data in the store alone gives the move up, and does not count.</summary>
-    private bool HasLeaver()
+    private async ValueTask<bool> HasLeaverAsync(CancellationToken token)
     {
-        ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
+        ClusterManifest cluster = Manifests.Current;
         if (ReferenceEquals(cluster, _checked)) return false;
-        if (cluster.Silos.Any(silo => !MoveManifest.TakesPart(silo.Value, name, _part)
-            && !StorageManifest.HasInStore(silo.Value, isOfReminders ? ElsewhereRow.Reminders : name)
+        if (!IsComplete(cluster))
+        {
+            if (!await stages.MirrorsAsync(token)) return false;
+            // A new silo can write before its manifest is here. Orleans either fetches that, or declares the silo dead.
+            cluster = await Manifests.Updates.FirstAsync(IsComplete, token);
+        }
+        if (cluster.Silos.Any(silo => !MoveManifest.TakesPart(silo.Value, name, part.Move)
+            && !StorageManifest.HasInStore(silo.Value, part.Provider)
             && Membership.CurrentSnapshot.GetSiloStatus(silo.Key) != SiloStatus.Dead)) return true;
         _checked = cluster;
         return false;
     }
+
+    private bool IsComplete(ClusterManifest cluster) => Membership.CurrentSnapshot.Members.Values
+        .All(silo => silo.Status != SiloStatus.Active || cluster.Silos.ContainsKey(silo.SiloAddress));
 }

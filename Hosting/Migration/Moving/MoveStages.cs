@@ -46,9 +46,11 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
 
-    public MoveExit Exit => field ??= new(services, name, this, isOfReminders: false);
+    public MoveExit Exit => field ??= new(services, name, this, new($"the grain storage '{name}'", name, Keys.Left,
+        new(MoveStage.Finished, HasStates: true, HasReminders: false), MovesStates));
 
-    public MoveExit ReminderExit => field ??= new(services, name, this, isOfReminders: true);
+    public MoveExit ReminderExit => field ??= new(services, name, this, new("the reminders", ElsewhereRow.Reminders,
+        Keys.LeftReminders, new(MoveStage.Finished, HasStates: false, HasReminders: true), MovesReminders));
 
     public async Task<MoveStage> ReadAsync(CancellationToken token)
     {

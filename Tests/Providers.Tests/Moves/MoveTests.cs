@@ -162,6 +162,20 @@ public sealed class MoveTests
             silo.GetRequiredKeyedService<IGrainStorage>("Default");
     }
 
+    [Fact]
+    public async Task A_move_out_waits_for_the_manifest_of_a_new_silo_before_it_serves()
+    {
+        var other = new SharedStorage();
+        await using InProcessTestCluster cluster = await StartAsync(silos: 1);
+        await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
+        IServiceProvider old = Silo;
+        InProcessSiloHandle added = await AddSiloAsync(_ => { });
+
+        var stages = new MoveStages(new LateManifest(old, added.SiloAddress), "Default", MoveDirection.Out);
+
+        await RequireRefusalAsync(() => stages.Exit.RequireStoreIsCurrentAsync(default));
+    }
+
     [ProgramFact("redis-server")]
     public async Task A_move_out_guards_reminders_even_after_a_move_in_that_some_silos_did_not_join()
     {
