@@ -36,7 +36,7 @@ public static class OrleansRaftJournalingExtensions
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
-            token => RequireReadableAsync(services, name, token),
+            token => RequireReadableAsync(services, name, token), services.GetRequiredService<BuildRecord>(),
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping));
     }
 

@@ -21,7 +21,8 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
 
     private ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 
-    private RaftReminderTable Own => field ??= new(new(services.GetStore), _keys, Runtime);
+    private RaftReminderTable Own => field ??= new(new(services.GetStore), _keys, Runtime,
+        beforeWrite: services.GetRequiredService<BuildRecord>().RequireStoredAsync);
 
     public Task StartAsync(CancellationToken cancellationToken = default) => other.StartAsync(cancellationToken);
 

@@ -188,7 +188,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         protected override Task CommitAsync(WritePlan? receipt)
         {
             var commit = new JointCommit(own.Writes) { Also = receipt };
-            if (_changed.Count == 0) return commit.CommitWithoutStatesAsync(own.Silo.Rows.Store);
+            if (_changed.Count == 0) return commit.CommitWithoutStatesAsync(own.Silo);
             foreach (AtomicState state in _changed) commit.Add(state.Holder, () => Task.CompletedTask);
             return _changed is [var only]
                 ? only.CommitAsync(commit)

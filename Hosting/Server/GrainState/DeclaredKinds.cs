@@ -62,20 +62,18 @@ internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services
         return stored;
     }
 
-    /// <exception cref="InvalidOperationException">The silo is refused, so its build must not count as one that has
-    /// served.</exception>
     public async Task RecordAsync(CancellationToken token)
     {
-        if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(token);
         Dictionary<DeclaredKind, bool> stored = await ReadAsync(Consistency.Linearizable, token);
         var names = All.Select(kind => kind.Names).ToHashSet();
         // The marks come first, or a silo of this build could take one of its other new kinds for a rename.
         await PutAsync(stored.Keys.Where(kind => stored[kind] == names.Contains(kind.Names)));
         await PutAsync(Own.Except(stored.Keys));
 
+        // Writes wait for these rows, also those that make room in a full store.
         Task PutAsync(IEnumerable<DeclaredKind> kinds) => Together.AllAsync(kinds.Select(kind => services.GetStore()
-            .PutAsync(ProviderKeys.Encode($"{_prefix}{kind.Path}/{kind.Class}"),
-                ProviderKeys.Encode(names.Contains(kind.Names) ? "" : "dropped").AsMemory(), default, token)));
+            .Transaction().UseReserve().Put(ProviderKeys.Encode($"{_prefix}{kind.Path}/{kind.Class}"),
+                ProviderKeys.Encode(names.Contains(kind.Names) ? "" : "dropped")).CommitAsync(token)));
     }
 
     private IEnumerable<DeclaredKind> KindsOf(Type grain)

@@ -9,10 +9,9 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Describes the types of stream events like those of states, so that a start compares them too. Thread-safe.
 /// </summary>
-internal sealed class EventTypes(IServiceProvider services, ITypeCheck check) : IEventTypes
+internal sealed class EventTypes(IServiceProvider services, BuildRecord build) : IEventTypes
 {
     private readonly ConcurrentDictionary<Type, bool> _described = new();
-    private volatile bool _isAccepted;
 
     private StateCodecs Codecs => field ??= ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
         OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
@@ -28,12 +27,9 @@ internal sealed class EventTypes(IServiceProvider services, ITypeCheck check) : 
 
     public async ValueTask RequireAcceptedAsync(CancellationToken token)
     {
-        if (_isAccepted) return;
         try
         {
-            if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(token);
-            await check.RequirePassedAsync(token);
-            _isAccepted = true;
+            await build.RequireStoredAsync(token);
         }
         catch (Exception refusal) when (refusal is InvalidOperationException or OrleansConfigurationException)
         {

@@ -80,12 +80,13 @@ internal sealed class JointCommit(ActivationWrites activation)
     }
 
     /// <summary>Commits an atomic call that has changed no state.</summary>
-    public async Task CommitWithoutStatesAsync(IKeyValueStore store)
+    public async Task CommitWithoutStatesAsync(SiloStates silo)
     {
         _staged = activation.TakeStaged(holders: null);
         try
         {
-            RequireRest(await (await PlanRestAsync())!.CommitAsync(store, default));
+            await silo.Build.RequireStoredAsync(default);
+            RequireRest(await (await PlanRestAsync())!.CommitAsync(silo.Rows.Store, default));
         }
         catch (Exception failure)
         {

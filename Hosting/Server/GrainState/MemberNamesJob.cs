@@ -6,17 +6,12 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Stores the names of the classes that this silo's grains declare. A state that no grain touches before the
-/// next deployment then survives a rename too.</summary>
+/// <summary>Records the build even if it writes nothing, with the names of the classes that its grains declare. A
+/// state that no grain touches before the next deployment then survives a rename too.</summary>
 internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-names", TimeSpan.FromSeconds(1))
 {
     private static readonly string[] Kinds =
         ["grains", "state", "transactional", "events", "journals", "reminders", "streams"];
-
-    private bool _hasRecorded;
-
-    /// <summary>The next start could not notice a rename if a build that stored data remained unknown.</summary>
-    public override bool RunsAtStop => !_hasRecorded;
 
     /// <summary>Null if the silo keeps only its reminders in the store.</summary>
     private StateCodecs? Codecs => (services.GetKeyedService<IGrainStorageSerializer>(
@@ -26,18 +21,10 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
     {
         if (await MayWriteAsync(token))
         {
-            if (!_hasRecorded) await RecordBuildAsync(token);
+            await services.GetRequiredService<BuildRecord>().RequireStoredAsync(token);
             if (Codecs is { } codecs) await codecs.Names.SaveAllAsync(token);
         }
-        // A build should be known even if it is killed soon after its first state, so the job runs often until then.
-        if (_hasRecorded || services.GetService<DeclaredKinds>() is not { Own: [_, ..] }) Pause = TimeSpan.FromMinutes(1);
-    }
-
-    private async Task RecordBuildAsync(CancellationToken token)
-    {
-        if (services.GetService<ITypeCheck>() is { } types) await types.RecordAsync(token);
-        if (services.GetService<DeclaredKinds>() is { } kinds) await kinds.RecordAsync(token);
-        _hasRecorded = true;
+        Pause = TimeSpan.FromMinutes(1);
     }
 
     /// <summary>A restore needs an empty store, and must not meet rows that are newer than its own.</summary>

@@ -8,7 +8,7 @@ internal static class NamedStates
 {
     /// <summary>To be awaited after a state is serialized, and before it is stored.</summary>
     public static Task SaveNamesAsync(this OrleansRaftStateOptions options, CancellationToken token) =>
-        options.TypeCheck is { HasPassed: false } check ? CheckAndSaveAsync(options, check, token)
+        options.Build is { IsStored: false } build ? RecordAndSaveAsync(options, build, token)
         : options.GrainStorageSerializer is StateJson json ? json.Codecs.Names.SaveAsync(token)
         : Task.CompletedTask;
 
@@ -54,10 +54,10 @@ internal static class NamedStates
     public static void ForgetUnknown(this OrleansRaftStateOptions options, object? holder) =>
         (options.GrainStorageSerializer as StateJson)?.Codecs.Unknown.Forget(holder);
 
-    private static async Task CheckAndSaveAsync(
-        OrleansRaftStateOptions options, ITypeCheck check, CancellationToken token)
+    private static async Task RecordAndSaveAsync(
+        OrleansRaftStateOptions options, BuildRecord build, CancellationToken token)
     {
-        await check.RequirePassedAsync(token);
+        await build.RequireStoredAsync(token);
         await options.SaveNamesAsync(token);
     }
 

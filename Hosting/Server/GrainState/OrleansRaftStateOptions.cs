@@ -23,8 +23,11 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     /// takes any other for one of them.</summary>
     internal Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? DefaultFormerSerializerOf { get; set; }
 
-    /// <summary>Must pass before a state is read for a grain, or is stored.</summary>
+    /// <summary>Must pass before a state is read for a grain.</summary>
     internal Raft.Server.ITypeCheck? TypeCheck { get; set; }
+
+    /// <summary>Must be stored before a state is.</summary>
+    internal Raft.Server.BuildRecord? Build { get; set; }
 
     /// <summary>The largest serialized state: 1 byte to 256 MiB. Default 32 MiB, so that 16 MiB of binary data also
     /// fit as JSON.</summary>

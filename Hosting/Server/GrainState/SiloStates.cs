@@ -48,6 +48,8 @@ internal sealed class SiloStates(
     public UnfinishedMoves Moves => field ??= new(
         this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
 
+    public BuildRecord Build => field ??= services.GetRequiredService<BuildRecord>();
+
     public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
 
     public ReceiptCache Receipts => field ??= services.GetRequiredService<ReceiptCache>();

@@ -63,7 +63,8 @@ public static class OrleansRaftProviderExtensions
     {
         ProviderServices.RequireStore(builder).AddJob<MemberNamesJob>().AddSingleton<IReminderTable>(services =>
             new RaftReminderTable(new(services.GetStore), new GrainKeys("reminders", services.GetCluster().ServiceId),
-                services.GetRequiredService<ProviderRuntime>(), BackupServices.GateOf(services, ServingPhase.Starting)));
+                services.GetRequiredService<ProviderRuntime>(), BackupServices.GateOf(services, ServingPhase.Starting),
+                services.GetRequiredService<BuildRecord>().RequireStoredAsync));
         builder.Services.AddSingleton(new OwnProvider(builder.Services[^1]));
         return builder.AddReminders();
     }

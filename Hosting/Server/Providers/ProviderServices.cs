@@ -57,16 +57,17 @@ internal static class ProviderServices
         builder.Services.TryAddEnumerable(
             ServiceDescriptor.Singleton<Metadata.IGrainPropertiesProvider>(new StorageManifest(builder.Services)));
         builder.Services.TryAddSingleton<DeclaredKinds>();
+        builder.Services.TryAddSingleton<BuildRecord>();
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
         RehearsalGate.AddTo(builder.Services, builder.Configuration);
-        OwnStreamProvider.WhenAdded(builder.Services, () => builder.Services.AddJob<MemberNamesJob>());
+        RequireStoreForStreams(builder);
         return builder.Services.AddJob<ChunkSweeper>();
     }
 
     /// <summary>Streams are a provider too, but their package cannot call <see cref="RequireStore"/>.</summary>
     public static void RequireStoreForStreams(ISiloBuilder builder) =>
-        OwnStreamProvider.WhenAdded(builder.Services, () => RequireStore(builder));
+        OwnStreamProvider.SetUpWith(builder.Services, () => RequireStore(builder).AddTypeCheck());
 
     /// <summary>Adds what a grain storage needs, beside the storage itself.</summary>
     public static void AddStateStore(
@@ -102,6 +103,7 @@ internal static class ProviderServices
                 ?? provider.GetRequiredKeyedService<IGrainStorageSerializer>(
                     UsesOrleansJson(services) ? OrleansRaftStateOptions.JsonSerializerKey : null);
             options.TypeCheck = provider.GetRequiredService<ITypeCheck>();
+            options.Build = provider.GetRequiredService<BuildRecord>();
             options.FormerSerializerOf ??=
                 options.DefaultFormerSerializerOf = FormerSerializers.Of(options.GrainStorageSerializer, provider);
         });

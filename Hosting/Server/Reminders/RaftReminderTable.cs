@@ -6,7 +6,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Keeps each reminder in a row. The row holds its own ETag, because scans do not return versions.</summary>
 internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime,
-    JobGate? gate = null) : IReminderTable
+    JobGate? gate = null, Func<CancellationToken, Task>? beforeWrite = null) : IReminderTable
 {
     /// <summary>Marks a registration that only tells Orleans of a staged reminder. Its value is that reminder's ETag.</summary>
     public const string NoticeKey = "orleans.raft.reminder-notice";
@@ -70,6 +70,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
     public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
     {
         if (IsNotice) return await AnswerNoticeAsync(entry, cancellationToken);
+        if (beforeWrite is not null) await beforeWrite(cancellationToken);
         string etag = runtime.NewId().ToString("N");
         await Store.PutAsync(keys.Of(entry.GrainId, entry.ReminderName), GrainRows.Encode(entry, etag),
             cancellationToken: cancellationToken);

@@ -18,9 +18,6 @@ internal abstract class Job(string name, TimeSpan pause)
     /// <summary>Whether the job waits for the <see cref="JobGate"/>.</summary>
     public virtual bool ServesApplication => true;
 
-    /// <summary>Whether the job gets one more short run when the host stops.</summary>
-    public virtual bool RunsAtStop => false;
-
     /// <summary>Whether the job is done for good.</summary>
     public bool HasEnded { get; protected set; }
 

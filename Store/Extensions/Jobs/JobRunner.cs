@@ -10,9 +10,6 @@ namespace Orleans.Raft.Extensions;
 internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, ProviderRuntime runtime,
     IHostApplicationLifetime lifetime, ILogger<JobRunner> logger, JobGate? gate = null) : BackgroundService
 {
-    /// <summary>The store may have lost its majority, and the host's stop must not wait for that.</summary>
-    private static readonly TimeSpan LastRunTimeout = TimeSpan.FromSeconds(2);
-
     private IEnumerable<Job> Needed => jobs.Where(job => job.IsNeeded);
 
     public override Task StartAsync(CancellationToken cancellationToken)
@@ -38,13 +35,11 @@ internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, P
     private async Task RepeatAsync(Job job, CancellationToken token)
     {
         string? reported = null;
-        bool hasPassedGate = false;
         while (!job.HasEnded && !token.IsCancellationRequested)
         {
             try
             {
                 if (job.ServesApplication && gate is not null) await gate(token);
-                hasPassedGate = true;
                 await runtime.DelayAsync(job.Pause, token);
                 await job.RunAsync(token);
                 board.NoteSuccess(job);
@@ -62,22 +57,6 @@ internal sealed partial class JobRunner(IEnumerable<Job> jobs, JobBoard board, P
                 if (failure is JobWaitsException) LogWaits(logger, job.Name, reported);
                 else LogFailed(logger, isOutage ? LogLevel.Debug : LogLevel.Warning, job.Name, reported);
             }
-        }
-        if (hasPassedGate && job.RunsAtStop) await RunLastAsync(job);
-    }
-
-    private async Task RunLastAsync(Job job)
-    {
-        using var timeout = new CancellationTokenSource(LastRunTimeout, runtime.Time);
-        try
-        {
-            await job.RunAsync(timeout.Token).WaitAsync(timeout.Token);
-        }
-#pragma warning disable CA1031 // The job runs again at the next start.
-        catch (Exception failure)
-#pragma warning restore CA1031
-        {
-            LogFailed(logger, LogLevel.Debug, job.Name, failure.Message);
         }
     }
 

@@ -9,7 +9,8 @@ internal interface IEventTypes
     /// <summary>Takes the type of an event. A job stores it, unless <see cref="SaveAsync"/> comes first.</summary>
     void Add(object? item);
 
-    /// <summary>Waits for the checks of the silo's start, because a grain can activate before they have run.</summary>
+    /// <summary>Waits for the checks of the silo's start, because a grain can activate before they have run. Then
+    /// records the build.</summary>
     /// <exception cref="UnavailableException">The silo is refused, or the store does not answer.</exception>
     ValueTask RequireAcceptedAsync(CancellationToken token);
 

@@ -82,7 +82,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
     public async Task A_renamed_grain_class_is_refused_until_one_start_waives_its_states()
     {
         // Both classes have one state, which is a list of strings, so the one stands for the other with a new name.
-        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
+        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAsync);
 
         for (int start = 0; start < 2; start++)
         {
@@ -106,7 +106,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
     [Fact]
     public async Task Another_application_with_other_grains_and_the_same_class_of_states_starts()
     {
-        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAndRecordBuildAsync);
+        await DeployAsync(Without<AlarmGrain>, work: SaveDraftAsync);
         var other = new HostingEnvironment { ApplicationName = "Other", EnvironmentName = Environments.Production };
 
         await DeployAsync(silo =>
@@ -119,7 +119,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
     [Fact]
     public async Task A_rollback_from_a_build_that_added_a_grain_class_with_the_same_class_of_states_starts()
     {
-        await DeployAsync(_ => { }, work: SaveDraftAndRecordBuildAsync);
+        await DeployAsync(_ => { }, work: SaveDraftAsync);
 
         await DeployAsync(Without<DraftGrain>, work: async silo => Assert.Null(
             await silo.Get<RenameCheck>().FindRefusalAsync(default)));
@@ -179,12 +179,6 @@ public sealed class RenamedDataTests : IAsyncLifetime
 
     private static Task SaveDraftAsync(IHost silo) => silo.Services.GetRequiredKeyedService<IGrainStorage>("Default")
         .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
-
-    private static async Task SaveDraftAndRecordBuildAsync(IHost silo)
-    {
-        await SaveDraftAsync(silo);
-        await new MemberNamesJob(silo.Services).RunAsync(default);
-    }
 
     private static Action<ISiloBuilder> Transactional(string name) =>
         silo => silo.UseTransactions().AddOrleansRaftTransactionalStateStorage(name);

@@ -36,8 +36,6 @@ public sealed class RenamedKindTests : IAsyncLifetime
     {
         string type = grain.IsGenericType ? "renamed`1" : "renamed";
         await DeployAsync(Providers);
-        await Grains.GetGrain<IRemarkGrain>("a").Write();
-        await RecordAsync();
         await (grain == typeof(LedgerGrain) ? Grains.GetGrain<ILedgerGrain>("a").Rename("first", fails: false)
             : grain == typeof(MovedJournal) ? Grains.GetGrain<IMovedJournal>(1).Raise()
             : grain == typeof(CollectionsGrain) ? Grains.GetGrain<ICollectionsGrain>(Guid.NewGuid()).Add(0, 1)
@@ -160,6 +158,18 @@ public sealed class RenamedKindTests : IAsyncLifetime
         Assert.Null(await check.FindRefusalAsync(default));
     }
 
+    [Fact]
+    public async Task A_full_store_takes_the_kinds_for_which_all_writes_wait()
+    {
+        await DeployAsync(_ => { });
+        var full = new FullStore(_cluster.Silo);
+        var kinds = new DeclaredKinds(_cluster.Silo.GetRequiredService<SiloStates>(), full);
+
+        await kinds.RecordAsync(default);
+
+        Assert.NotEmpty(await kinds.ReadAsync(Consistency.Linearizable, default));
+    }
+
     private static Action<ISiloBuilder> Streams(string name) =>
         silo => silo.AddOrleansRaftStreams(name, SharedCluster.Quick);
 
@@ -197,6 +207,22 @@ public sealed class RenamedKindTests : IAsyncLifetime
             grainType = GrainType.Create(name);
             return type == grain;
         }
+    }
+
+    /// <summary>A silo's services, with a store that has only its reserve left.</summary>
+    private sealed class FullStore(IServiceProvider silo) : FakeStore(silo.GetStore()), IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(IKeyValueStore) ? this : silo.GetService(serviceType);
+
+        public override Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
+            ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
+            throw new DiskFullException("full");
+
+        public override Task<TransactionResult> CommitAsync(
+            StoreTransaction transaction, CancellationToken cancellationToken = default) => transaction.MayUseReserve
+            ? Inner.CommitAsync(transaction, cancellationToken)
+            : throw new DiskFullException("full");
     }
 
     /// <summary>A silo's services, with a store whose group of states does not answer.</summary>

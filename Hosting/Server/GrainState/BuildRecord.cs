@@ -1,0 +1,30 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>
+/// Stores this build's types and kinds of data, with which later builds are compared. Every provider waits for that
+/// before its first write, so no data is of an unknown build, however early its silo is killed. Thread-safe.
+/// </summary>
+internal sealed class BuildRecord(IServiceProvider services)
+{
+    private readonly OnceEach<bool> _storing = new(services.GetRequiredService<ProviderRuntime>());
+    private volatile bool _isStored;
+
+    public bool IsStored => _isStored;
+
+    /// <exception cref="InvalidOperationException">The silo is refused, so its build must not count as one that has
+    /// served.</exception>
+    /// <inheritdoc cref="ITypeCheck.RequirePassedAsync"/>
+    public Task RequireStoredAsync(CancellationToken token) =>
+        _isStored ? Task.CompletedTask : _storing.RunAsync(true, _ => StoreAsync(), token).AsTask();
+
+    private async Task StoreAsync()
+    {
+        if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(default);
+        if (services.GetService<ITypeCheck>() is { } types) await types.RecordAsync(default);
+        await services.GetRequiredService<DeclaredKinds>().RecordAsync(default);
+        _isStored = true;
+    }
+}
