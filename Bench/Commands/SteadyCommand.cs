@@ -139,7 +139,8 @@ internal sealed class SteadyCommand(BenchOptions options)
                 {
                     await (phase == SteadyPhase.Kill ? events.KillAsync(load) : events.RestartAsync(load));
                     // Restarted silos are cold, which would distort the next phase.
-                    bool runsOn = load == loads[0] ? phase < phases.Max() : phase < SteadyPhase.Kill && phases.Contains(SteadyPhase.Kill);
+                    bool runsOn = load == loads[0] ? phase < phases.Max()
+                        : phase < SteadyPhase.Kill && phases.Contains(SteadyPhase.Kill);
                     if (runsOn) await WarmUpAsync(parsed, load, token);
                 }
             }

@@ -53,7 +53,8 @@ internal sealed class RemoteAccessAdministration(IGrainFactory grains, Func<bool
         // The gateway could not read the call.
         catch (TypeLoadException)
         {
-            throw new AdministrationRefusedException("A silo runs 0.7.0, which has no secret. Upgrade all silos first.");
+            throw new AdministrationRefusedException(
+                "A silo runs 0.7.0, which has no secret. Upgrade all silos first.");
         }
         catch (Exception failure) when (failure.IsOfTransport())
         {

@@ -6,7 +6,8 @@ namespace Orleans.Raft.Server;
 /// </summary>
 /// <remarks>A silo with seeds has its row before Orleans starts, so both of its changes are updates.</remarks>
 /// <param name="refresh">Makes Orleans read the table, until it has this version or a later one.</param>
-internal sealed class JoiningMembershipTable(IMembershipTable inner, Func<SiloAddress> self, Func<MembershipVersion, Task> refresh)
+internal sealed class JoiningMembershipTable(
+    IMembershipTable inner, Func<SiloAddress> self, Func<MembershipVersion, Task> refresh)
     : ForwardingMembershipTable(inner)
 {
     /// <summary>When many silos start together, Orleans' random pause is the better way.</summary>
@@ -15,7 +16,8 @@ internal sealed class JoiningMembershipTable(IMembershipTable inner, Func<SiloAd
     public override async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion)
     {
         if (await Inner.UpdateRowAsync(entry, etag, tableVersion)) return true;
-        if (entry.Status is not (SiloStatus.Joining or SiloStatus.Active) || !entry.SiloAddress.Equals(self())) return false;
+        if (entry.Status is not (SiloStatus.Joining or SiloStatus.Active) || !entry.SiloAddress.Equals(self()))
+            return false;
         for (int repeat = 0; repeat < MaxRepeats; repeat++)
         {
             MembershipTableData table = await Inner.ReadAllAsync();

@@ -13,7 +13,8 @@ internal static class MembershipServices
         TimeSpan unheardLimit)
     {
         services.AddSingleton(provider => new OneNameMembershipTable(table(provider)));
-        services.AddSingleton(provider => new JoiningMembershipTable(provider.GetRequiredService<OneNameMembershipTable>(),
+        services.AddSingleton(provider => new JoiningMembershipTable(
+            provider.GetRequiredService<OneNameMembershipTable>(),
             () => provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
             version => provider.GetRequiredService<IClusterMembershipService>().Refresh(version).AsTask()));
         services.AddSingleton<IMembershipTable>(provider => new HeartbeatMembershipTable(

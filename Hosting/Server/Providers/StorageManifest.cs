@@ -16,7 +16,8 @@ internal sealed class StorageManifest(IServiceCollection registered) : IGrainPro
         if (!SiloProperties.AreOn(grainClass)) return;
         foreach (ServiceDescriptor own in OtherProviders.OwnAmong(registered))
         {
-            string? name = own.ServiceType == typeof(IReminderTable) ? ElsewhereRow.Reminders : own.ServiceKey as string;
+            string? name =
+                own.ServiceType == typeof(IReminderTable) ? ElsewhereRow.Reminders : own.ServiceKey as string;
             if (name is not null && own == registered.LastOrDefault(
                 service => service.ServiceType == own.ServiceType && Equals(service.ServiceKey, own.ServiceKey)))
                 properties[PropertyOf(name)] = "1";

@@ -62,7 +62,8 @@ internal sealed class QueueIndex(QueueContext queue)
             Read, queue.Runtime.Now,
                 Array.ConvertAll(streams, stream => (stream.Hash, stream.Entries[^1].Sequence)));
         byte[] key = queue.Keys.Segment(Read.Sequence, reader);
-        await queue.Timers.Start(queue.Store.Transaction().UseReserve().Put(key, segment.Encode()), key).CommitAsync(token);
+        await queue.Timers.Start(queue.Store.Transaction().UseReserve().Put(key, segment.Encode()), key)
+            .CommitAsync(token);
         foreach ((Guid Hash, List<IndexEntry> Entries)[] some in streams.Chunk(256))
         {
             await Together.AllAsync(some.Select(stream => queue.PutAsync(

@@ -50,7 +50,8 @@ internal sealed class Retention(QueueContext queue, QueueIndex index)
             bool isHeld = segment.Last.Sequence > index.Stored.Sequence || (segment.Last.Sequence >= firstUndelivered
                 && !(keptBytes > wantedBytes && queue.Runtime.Faults.Has(FaultPoint.SizeRemovesUndelivered)));
             bool goes = segment.Last.Sequence <= index.Removed.Sequence
-                || (!isHeld && (keptBytes > wantedBytes || (expires <= now && !await queue.Timers.IsYoungAsync(row.Key))));
+                || (!isHeld && (keptBytes > wantedBytes
+                    || (expires <= now && !await queue.Timers.IsYoungAsync(row.Key))));
             if (!goes)
             {
                 if (isHeld) _heldThrough = segment.Last.Sequence;

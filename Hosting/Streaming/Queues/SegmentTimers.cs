@@ -22,5 +22,6 @@ internal sealed class SegmentTimers(QueueContext queue)
     /// <remarks>0.7.0 writes no timers, and its import makes them permanent.</remarks>
     public async Task<bool> IsYoungAsync(ReadOnlyMemory<byte> segment) =>
         await queue.Store.ReadAsync(segment, new(Family), queue.Stopping) is { TimeLeft: { } left } timer
-        && TimeSpan.FromTicks(RowFormat.Read(segment, timer.Value, static reader => reader.ReadNumber())) - left < Retention;
+        && TimeSpan.FromTicks(RowFormat.Read(segment, timer.Value, static reader => reader.ReadNumber()))
+            - left < Retention;
 }

@@ -33,7 +33,8 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         IHost first = await StartAsync("first"), second = await _silos.StartAsync("second", _ => { }, silo =>
         {
             ContinuousSilos.AddApplication(silo);
-            silo.AddOutgoingGrainCallFilter(call => call.MethodName == "GetJobs" ? throw new TimeoutException() : call.Invoke());
+            silo.AddOutgoingGrainCallFilter(
+                call => call.MethodName == "GetJobs" ? throw new TimeoutException() : call.Invoke());
         });
         await first.Alarm().Arm("monday");
         await first.RunAsync(["backup", Backup]);

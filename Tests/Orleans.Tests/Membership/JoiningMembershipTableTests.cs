@@ -16,13 +16,15 @@ public sealed class JoiningMembershipTableTests
     public JoiningMembershipTableTests()
     {
         foreach (SiloAddress silo in new[] { Own, Other })
-            _rows.Add(new() { SiloAddress = silo, Status = SiloStatus.Created, SiloName = $"{silo}", HostName = "here" });
+            _rows.Add(
+                new() { SiloAddress = silo, Status = SiloStatus.Created, SiloName = $"{silo}", HostName = "here" });
     }
 
     [Theory]
     [InlineData(SiloStatus.Joining)]
     [InlineData(SiloStatus.Active)]
-    public async Task A_starting_silo_changes_its_status_and_then_reads_the_table_that_has_both_changes(SiloStatus status)
+    public async Task A_starting_silo_changes_its_status_and_then_reads_the_table_that_has_both_changes(
+        SiloStatus status)
     {
         Assert.True(await ChangeLateAsync(Own, status, changedMeanwhile: Other));
 

@@ -61,7 +61,8 @@ internal sealed class ReceiptCache
         int bytes = EntryBytes + (call.Length * sizeof(char)) + receipt.Fingerprint.Length + receipt.Outcome.Length;
         lock (_lock)
         {
-            if (_newerBytes + bytes > MaxBytes / 2) (_newer, _older, _newerBytes, _olderBytes) = ([], _newer, 0, _newerBytes);
+            if (_newerBytes + bytes > MaxBytes / 2)
+                (_newer, _older, _newerBytes, _olderBytes) = ([], _newer, 0, _newerBytes);
             _newer[(owner, call)] = receipt;
             _newerBytes += bytes;
         }

@@ -156,7 +156,8 @@ internal sealed partial class Watcher(KvClient client, WatchSender sender, KeyRa
         lock (_lock)
         {
             bool lacksRoom = bytes > 0 && _unreadBytes > 0 && sender.UnreadBytes + bytes > WatchSender.MaxUnreadBytes;
-            if (_hasEnded || (lacksRoom && position != _favoured)) return new Answer(position, null) { IsDropped = true };
+            if (_hasEnded || (lacksRoom && position != _favoured))
+                return new Answer(position, null) { IsDropped = true };
             _unreadBytes += bytes;
             sender.CountUnread(bytes);
         }

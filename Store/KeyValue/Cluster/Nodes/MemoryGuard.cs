@@ -208,7 +208,8 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         Requests.Limit(shares.RequestBytes);
         _pool.Borrower?.LimitBorrowing(Math.Clamp(budget.SpareBytes, 0, budget.Nodes * shares.PatchBytes));
         if (node.States.Engine is not { } engine) return;
-        long taken = use.DataBytes + replicas.Sum(OverheadBytesOf) + Changes.Bytes + (_pool.BorrowedBytes / budget.Nodes);
+        long taken = use.DataBytes + replicas.Sum(OverheadBytesOf) + Changes.Bytes
+            + (_pool.BorrowedBytes / budget.Nodes);
         // A limit that is set holds during a copy too, so the caches give what the logs borrow.
         if (options.Replica.MemoryLimitBytes is not null) taken += Math.Clamp(excessBytes, 0, _loan.Bytes);
         _caches.Limit(engine, shares, budget.Nodes, taken, now);

@@ -56,7 +56,8 @@ internal sealed class RestoreCommand : ShellCommand
         ClusterStatus status = await context.GetStatusAsync(token);
         string? application = status.Jobs.FirstOrDefault(job => job.Name == ChunkSweeper.JobName)?.Silo;
         if ((application is null && status.SilentSilos.Count == 0)
-            || !await NamedBackup.ReadAsync(() => backup.ReadAsync(token).AnyAsync(IsOfProviders, token).AsTask())) return;
+            || !await NamedBackup.ReadAsync(() => backup.ReadAsync(token).AnyAsync(IsOfProviders, token).AsTask()))
+            return;
         throw new ShellException("Refused", application is null
             ? $"{status.SilentSilos[0]} does not answer, so it may run an application whose grains would use states "
                 + "that are not restored yet; nothing was written. Try again when it answers or has left the cluster"
