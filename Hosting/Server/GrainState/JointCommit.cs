@@ -1,6 +1,5 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.KeyValue;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
