@@ -30,9 +30,10 @@ internal sealed class BucketBenchmark(StrictBucket bucket, string directory, int
             await CountAsync("busy", () => WriteAsync(first, standby, rate));
 
             var watch = Stopwatch.StartNew();
-            await new StandbyControl(first.Store, TimeProvider.System).DemoteAsync(token);
+            await new StandbyControl(first.Store.ForProviders(), TimeProvider.System).DemoteAsync(token);
             double demotion = watch.Elapsed.TotalSeconds;
-            await new StandbyControl(standby.Store, TimeProvider.System).PromoteAsync(Guid.NewGuid(), token);
+            await new StandbyControl(standby.Store.ForProviders(), TimeProvider.System)
+                .PromoteAsync(Guid.NewGuid(), token);
             await standby.Store.GetAsync(new byte[] { 1 }, cancellationToken: token);
             Console.WriteLine($"planned switch: {watch.Elapsed.TotalSeconds:0.0} s until the first read, of which the demotion takes {demotion:0.0} s");
             await RequireRowsAsync(standby);
