@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Migration;
@@ -17,6 +18,9 @@ internal sealed record MovedPart(string Description, string Provider, byte[] Lef
 /// </summary>
 internal sealed class MoveExit(IServiceProvider services, string name, MoveStages stages, MovedPart part)
 {
+    /// <summary>Orleans fetches a manifest again 5 s after a failure.</summary>
+    private static readonly TimeSpan ManifestTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>The last manifest in which all silos have used the store.</summary>
     private volatile ClusterManifest? _checked;
 
@@ -53,14 +57,30 @@ internal sealed class MoveExit(IServiceProvider services, string name, MoveStage
         if (!IsComplete(cluster))
         {
             if (!await stages.MirrorsAsync(token)) return false;
-            // A new silo can write before its manifest is here. Orleans either fetches that, or declares the silo dead.
-            cluster = await Manifests.Updates.FirstAsync(IsComplete, token);
+            cluster = await AwaitManifestsAsync(token);
         }
         if (cluster.Silos.Any(silo => !MoveManifest.TakesPart(silo.Value, name, part.Move)
             && !StorageManifest.HasInStore(silo.Value, part.Provider)
             && Membership.CurrentSnapshot.GetSiloStatus(silo.Key) != SiloStatus.Dead)) return true;
         _checked = cluster;
         return false;
+    }
+
+    /// <summary>A new silo can write to the other provider before its manifest has arrived here.</summary>
+    private async Task<ClusterManifest> AwaitManifestsAsync(CancellationToken token)
+    {
+        using var timeout = new CancellationTokenSource(
+            ManifestTimeout, services.GetRequiredService<ProviderRuntime>().Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        try
+        {
+            return await Manifests.Updates.FirstAsync(IsComplete, either.Token);
+        }
+        catch (OperationCanceledException) when (!token.IsCancellationRequested)
+        {
+            throw new UnavailableException($"A new silo has not said yet where it keeps {part.Description}, so the "
+                + "data in the store may be out of date. Try again when that silo answers or has left the cluster.");
+        }
     }
 
     private bool IsComplete(ClusterManifest cluster) => Membership.CurrentSnapshot.Members.Values

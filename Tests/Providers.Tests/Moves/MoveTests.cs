@@ -171,9 +171,13 @@ public sealed class MoveTests
         IServiceProvider old = Silo;
         InProcessSiloHandle added = await AddSiloAsync(_ => { });
 
-        var stages = new MoveStages(new LateManifest(old, added.SiloAddress), "Default", MoveDirection.Out);
+        var failure = await Assert.ThrowsAsync<KeyValue.UnavailableException>(() => UseAsync(arrives: false));
+        Assert.Contains("A new silo has not said yet", failure.Message);
+        await RequireRefusalAsync(() => UseAsync(arrives: true));
 
-        await RequireRefusalAsync(() => stages.Exit.RequireStoreIsCurrentAsync(default));
+        Task UseAsync(bool arrives) =>
+            new MoveStages(new LateManifest(old, added.SiloAddress, arrives), "Default", MoveDirection.Out)
+                .Exit.RequireStoreIsCurrentAsync(default);
     }
 
     [ProgramFact("redis-server")]
