@@ -4,8 +4,8 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// Stores this build's types and kinds of data, with which later builds are compared. Every provider waits for that
-/// before its first write, so no data is of an unknown build, however early its silo is killed. Thread-safe.
+/// Stores this build's types and kinds of data, with which later builds are compared. A silo waits for that before it
+/// first writes a state, a reminder or an event, so its build is known however early it is killed. Thread-safe.
 /// </summary>
 internal sealed class BuildRecord(IServiceProvider services)
 {

@@ -70,7 +70,7 @@ internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services
         await PutAsync(stored.Keys.Where(kind => stored[kind] == names.Contains(kind.Names)));
         await PutAsync(Own.Except(stored.Keys));
 
-        // Writes wait for these rows, also those that make room in a full store.
+        // These rows use the reserve, because even the writes that make room in a full store wait for them.
         Task PutAsync(IEnumerable<DeclaredKind> kinds) => Together.AllAsync(kinds.Select(kind => services.GetStore()
             .Transaction().UseReserve().Put(ProviderKeys.Encode($"{_prefix}{kind.Path}/{kind.Class}"),
                 ProviderKeys.Encode(names.Contains(kind.Names) ? "" : "dropped")).CommitAsync(token)));

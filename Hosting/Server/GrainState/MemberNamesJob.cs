@@ -19,12 +19,14 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
 
     public override async Task RunAsync(CancellationToken token)
     {
+        var build = services.GetRequiredService<BuildRecord>();
         if (await MayWriteAsync(token))
         {
-            await services.GetRequiredService<BuildRecord>().RequireStoredAsync(token);
+            await build.RequireStoredAsync(token);
             if (Codecs is { } codecs) await codecs.Names.SaveAllAsync(token);
         }
-        Pause = TimeSpan.FromMinutes(1);
+        // Another build may store the first data, and a rollback to this one must then not look like a rename.
+        if (build.IsStored || services.GetRequiredService<DeclaredKinds>().Own is []) Pause = TimeSpan.FromMinutes(1);
     }
 
     /// <summary>A restore needs an empty store, and must not meet rows that are newer than its own.</summary>

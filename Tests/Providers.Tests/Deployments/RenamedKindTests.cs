@@ -159,6 +159,22 @@ public sealed class RenamedKindTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_build_on_an_empty_store_is_recorded_as_soon_as_another_one_stores_data()
+    {
+        await DeployAsync(_ => { });
+        var job = new MemberNamesJob(_cluster.Silo);
+        await job.RunAsync(default);
+        Assert.Equal(TimeSpan.FromSeconds(1), job.Pause);
+
+        await _cluster.Silo.GetStore().PutAsync(
+            $"{ProviderKeys.Prefix("events", _cluster.Silo.GetCluster().ServiceId)}other", "");
+        await job.RunAsync(default);
+
+        Assert.True(_cluster.Silo.GetRequiredService<BuildRecord>().IsStored);
+        Assert.Equal(TimeSpan.FromMinutes(1), job.Pause);
+    }
+
+    [Fact]
     public async Task A_full_store_takes_the_kinds_for_which_all_writes_wait()
     {
         await DeployAsync(_ => { });
