@@ -36,7 +36,8 @@ public static class OrleansRaftJournalingExtensions
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
-            token => RequireReadableAsync(services, name, token), services.GetRequiredService<BuildRecord>(),
+            token => RequireReadableAsync(services, name, token),
+            services.GetRequiredService<BuildRecord>().RequireStoredAsync,
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping));
     }
 

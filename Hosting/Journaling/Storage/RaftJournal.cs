@@ -2,7 +2,6 @@ using System.Buffers;
 using Orleans.Journaling;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Server;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Journaling;
@@ -16,7 +15,7 @@ namespace Orleans.Raft.Journaling;
 /// row is missing. So a stale writer is refused, and so is an append that is sent twice.
 /// </remarks>
 internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, JournalKeys keys, JournalId id, string formatKey,
-    Func<CancellationToken, Task>? requireNoOther, BuildRecord? build) : IJournalStorage
+    Func<CancellationToken, Task>? requireNoOther, Func<CancellationToken, Task>? beforeWrite) : IJournalStorage
 {
     /// <summary>One transaction replaces the base and deletes the appended rows, so their number has a limit.</summary>
     private const int MostAppends = 1000;
@@ -68,7 +67,7 @@ internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, Jou
     /// <param name="bytes">Must not be changed any more.</param>
     public async ValueTask AppendAsync(byte[] bytes, CancellationToken cancellationToken)
     {
-        if (build is not null) await build.RequireStoredAsync(cancellationToken);
+        if (beforeWrite is not null) await beforeWrite(cancellationToken);
         Tip tip = _tip ??= (await LoadAsync(cancellationToken)).Tip;
         StoreLimits limits = await store.GetLimitsAsync(cancellationToken) ?? new StoreLimits();
         if (tip.Base.Number == 0 || tip.Appends >= MostAppends
@@ -93,7 +92,7 @@ internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, Jou
     /// <param name="bytes">Must not be changed any more.</param>
     public async ValueTask ReplaceAsync(byte[] bytes, CancellationToken cancellationToken)
     {
-        if (build is not null) await build.RequireStoredAsync(cancellationToken);
+        if (beforeWrite is not null) await beforeWrite(cancellationToken);
         await WriteBaseAsync(_tip ??= (await LoadAsync(cancellationToken)).Tip, formatKey, [bytes], cancellationToken);
     }
 

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Orleans.Journaling;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Journaling;
 
@@ -12,15 +11,16 @@ namespace Orleans.Raft.Journaling;
 /// after the silo's start has checked that.</param>
 internal sealed class RaftJournals(
     IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership,
-    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null, BuildRecord? build = null,
-    CancellationToken stopping = default) : IJournalStorageProvider, IJournalStorageCatalog
+    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null,
+    Func<CancellationToken, Task>? beforeWrite = null, CancellationToken stopping = default)
+    : IJournalStorageProvider, IJournalStorageCatalog
 {
     public IJournalStorage CreateStorage(JournalId journalId)
     {
         if (journalId.IsDefault) throw new ArgumentException("A journal needs an id.", nameof(journalId));
         bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
         var journal = new RaftJournal(store, new RecordStore(store, runtime) { AwaitsOutcomes = hasJobs }, keys,
-            journalId, formatKey, hasJobs ? null : requireNoOther, build);
+            journalId, formatKey, hasJobs ? null : requireNoOther, beforeWrite);
         return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System, stopping) : journal;
     }
 

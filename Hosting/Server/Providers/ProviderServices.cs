@@ -23,6 +23,17 @@ internal static class ProviderServices
     public static IServiceCollection RequireStore(ISiloBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        AddShared(builder);
+        RequireStoreForStreams(builder);
+        return builder.Services;
+    }
+
+    /// <summary>Streams are a provider too, but their package cannot call <see cref="RequireStore"/>.</summary>
+    public static void RequireStoreForStreams(ISiloBuilder builder) =>
+        OwnStreamProvider.SetUpWith(builder.Services, () => AddShared(builder).AddTypeCheck());
+
+    private static IServiceCollection AddShared(ISiloBuilder builder)
+    {
         if (builder.Services.Has<ExplicitStore>() || !builder.Services.Has<IKeyValueStore>())
             builder.AddApplicationStore();
         // Otherwise a grain's caller would get a serialization error instead of the store's exception.
@@ -61,13 +72,8 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
         RehearsalGate.AddTo(builder.Services, builder.Configuration);
-        RequireStoreForStreams(builder);
         return builder.Services.AddJob<ChunkSweeper>();
     }
-
-    /// <summary>Streams are a provider too, but their package cannot call <see cref="RequireStore"/>.</summary>
-    public static void RequireStoreForStreams(ISiloBuilder builder) =>
-        OwnStreamProvider.SetUpWith(builder.Services, () => RequireStore(builder).AddTypeCheck());
 
     /// <summary>Adds what a grain storage needs, beside the storage itself.</summary>
     public static void AddStateStore(
