@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 
@@ -18,9 +19,6 @@ internal sealed record MovedPart(string Description, string Provider, byte[] Lef
 /// </summary>
 internal sealed class MoveExit(IServiceProvider services, string name, MoveStages stages, MovedPart part)
 {
-    /// <summary>Orleans fetches a manifest again 5 s after a failure.</summary>
-    private static readonly TimeSpan ManifestTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>The last manifest in which all silos have used the store.</summary>
     private volatile ClusterManifest? _checked;
 
@@ -49,40 +47,34 @@ internal sealed class MoveExit(IServiceProvider services, string name, MoveStage
         if (await HasLeaverAsync(token)) await stages.Store.PutAsync(part.Left, "1"u8.ToArray(), default, token);
     }
 
-    /// <summary>A silo that has the data in the store alone gives the move up, and does not count.</summary>
     private async ValueTask<bool> HasLeaverAsync(CancellationToken token)
     {
         ClusterManifest cluster = Manifests.Current;
         if (ReferenceEquals(cluster, _checked)) return false;
-        if (!IsComplete(cluster))
+        // A new silo can write to the other provider before its manifest has arrived here.
+        if (!IsConclusive(cluster))
         {
-            if (!await stages.MirrorsAsync(token)) return false;
-            cluster = await AwaitManifestsAsync(token);
+            if (!await stages.MirrorsAsync(token) || await stages.Rows.HasAsync(stages.Keys.PartialOut, token))
+                return false;
+            await ManifestArrival.TryWaitAsync(services, IsConclusive, token);
+            cluster = Manifests.Current;
         }
-        if (cluster.Silos.Any(silo => !MoveManifest.TakesPart(silo.Value, name, part.Move)
-            && !StorageManifest.HasInStore(silo.Value, part.Provider)
-            && Membership.CurrentSnapshot.GetSiloStatus(silo.Key) != SiloStatus.Dead)) return true;
+        if (HasLeaver(cluster)) return true;
+        if (FindUnknown(cluster) is { } unknown)
+            throw new UnavailableException($"The silo {unknown.Name} has not said yet where it keeps "
+                + $"{part.Description}, so the data in the store may be out of date. Try again when that silo answers "
+                + "or has left the cluster.");
         _checked = cluster;
         return false;
     }
 
-    /// <summary>A new silo can write to the other provider before its manifest has arrived here.</summary>
-    private async Task<ClusterManifest> AwaitManifestsAsync(CancellationToken token)
-    {
-        using var timeout = new CancellationTokenSource(
-            ManifestTimeout, services.GetRequiredService<ProviderRuntime>().Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
-        try
-        {
-            return await Manifests.Updates.FirstAsync(IsComplete, either.Token);
-        }
-        catch (OperationCanceledException) when (!token.IsCancellationRequested)
-        {
-            throw new UnavailableException($"A new silo has not said yet where it keeps {part.Description}, so the "
-                + "data in the store may be out of date. Try again when that silo answers or has left the cluster.");
-        }
-    }
+    private bool IsConclusive(ClusterManifest cluster) => HasLeaver(cluster) || FindUnknown(cluster) is null;
 
-    private bool IsComplete(ClusterManifest cluster) => Membership.CurrentSnapshot.Members.Values
-        .All(silo => silo.Status != SiloStatus.Active || cluster.Silos.ContainsKey(silo.SiloAddress));
+    /// <summary>A silo that has the data in the store alone gives the move up, and does not count.</summary>
+    private bool HasLeaver(ClusterManifest cluster) => cluster.Silos.Any(silo =>
+        !MoveManifest.TakesPart(silo.Value, name, part.Move) && !StorageManifest.HasInStore(silo.Value, part.Provider)
+        && Membership.CurrentSnapshot.GetSiloStatus(silo.Key) != SiloStatus.Dead);
+
+    private ClusterMember? FindUnknown(ClusterManifest cluster) => Membership.CurrentSnapshot.Members.Values
+        .FirstOrDefault(silo => silo.Status == SiloStatus.Active && !cluster.Silos.ContainsKey(silo.SiloAddress));
 }

@@ -168,15 +168,19 @@ public sealed class MoveTests
         var other = new SharedStorage();
         await using InProcessTestCluster cluster = await StartAsync(silos: 1);
         await DeployAsync(other.AddTo, silo => silo.MoveOutOfOrleansRaft());
-        IServiceProvider old = Silo;
-        InProcessSiloHandle added = await AddSiloAsync(_ => { });
+        (IServiceProvider old, GrainStateMove move) = (Silo, Move);
+        SiloAddress[] added = [(await AddSiloAsync(_ => { })).SiloAddress, (await AddSiloAsync(_ => { })).SiloAddress];
 
-        var failure = await Assert.ThrowsAsync<KeyValue.UnavailableException>(() => UseAsync(arrives: false));
-        Assert.Contains("A new silo has not said yet", failure.Message);
-        await RequireRefusalAsync(() => UseAsync(arrives: true));
+        var failure = await Assert.ThrowsAsync<KeyValue.UnavailableException>(() => UseAsync(arriving: null));
+        Assert.Contains("has not said yet", failure.Message);
+        // One silo that has left is enough, although the other one is still unknown.
+        await RequireRefusalAsync(() => UseAsync(arriving: added[0]));
 
-        Task UseAsync(bool arrives) =>
-            new MoveStages(new LateManifest(old, added.SiloAddress, arrives), "Default", MoveDirection.Out)
+        await move.BeginAsync();
+        await UseAsync(arriving: null);
+
+        Task UseAsync(SiloAddress? arriving) =>
+            new MoveStages(new LateManifest(old, added, arriving), "Default", MoveDirection.Out)
                 .Exit.RequireStoreIsCurrentAsync(default);
     }
 
