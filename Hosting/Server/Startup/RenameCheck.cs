@@ -53,7 +53,7 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
             }
             foreach ((Evidence evidence, byte[] key) in waived)
             {
-                await store.PutAsync(key, "1"u8.ToArray());
+                await store.Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync();
                 LogWaived(logger, evidence.Finding, evidence.Waiver);
             }
         }
