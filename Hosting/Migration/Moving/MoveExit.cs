@@ -49,22 +49,22 @@ internal sealed class MoveExit(IServiceProvider services, string name, MoveStage
 
     private async ValueTask<bool> HasLeaverAsync(CancellationToken token)
     {
-        ClusterManifest cluster = Manifests.Current;
-        if (ReferenceEquals(cluster, _checked)) return false;
-        // A new silo can write to the other provider before its manifest has arrived here.
-        if (!IsConclusive(cluster))
+        while (Manifests.Current is var cluster && !ReferenceEquals(cluster, _checked))
         {
+            if (HasLeaver(cluster)) return true;
+            if (FindUnknown(cluster) is not { } unknown)
+            {
+                _checked = cluster;
+                return false;
+            }
             if (!await stages.MirrorsAsync(token) || await stages.Rows.HasAsync(stages.Keys.PartialOut, token))
                 return false;
-            await ManifestArrival.TryWaitAsync(services, IsConclusive, token);
-            cluster = Manifests.Current;
+            // A new silo can write to the other provider before its manifest has arrived here.
+            if (!await ManifestArrival.TryWaitAsync(services, IsConclusive, token))
+                throw new UnavailableException($"The silo {unknown.Name} has not said yet where it keeps "
+                    + $"{part.Description}, so the data in the store may be out of date. Try again when that silo "
+                    + "answers or has left the cluster.");
         }
-        if (HasLeaver(cluster)) return true;
-        if (FindUnknown(cluster) is { } unknown)
-            throw new UnavailableException($"The silo {unknown.Name} has not said yet where it keeps "
-                + $"{part.Description}, so the data in the store may be out of date. Try again when that silo answers "
-                + "or has left the cluster.");
-        _checked = cluster;
         return false;
     }
 
