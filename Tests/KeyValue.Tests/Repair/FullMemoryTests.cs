@@ -186,12 +186,14 @@ public sealed class FullMemoryTests
         cluster.Run(() => client.MarkAsync(KeyRange.All, default));
         long? now = WatchReply.Decode(cluster.Execute(last, Watch(after: null)).Answers.Span).UpTo;
 
-        GroupReply[] replies = cluster.Run(() =>
+        GroupReply[] replies = cluster.Run(async () =>
         {
             for (int i = 0; i < watches; i++) Assert.False(last.ExecuteAsync(Watch(now)).IsCompleted);
             Task<GroupReply>[] large = [.. groups.Select(group => Write(group, sequence: 1, ValueBytes))];
             Assert.InRange(node.Replicas.Sum(replica => replica.WaitingBytes), Limit / 10, (Limit / 10) + ValueBytes);
-            return Task.WhenAll([.. large, Write(groups[^1], sequence: 1, bytes: 100)]);
+            Task<GroupReply>[] all = [.. large, Write(groups[^1], sequence: 1, bytes: 100)];
+            await Tasks.AwaitAllAsync(all);
+            return Array.ConvertAll(all, reply => reply.Result);
         });
 
         Assert.Equal((GroupReplyStatus.Busy, GroupReplyStatus.Answered), (replies[^2].Status, replies[^1].Status));
@@ -228,7 +230,7 @@ public sealed class FullMemoryTests
         KvClient client = cluster.CreateClient();
         for (int i = 0; i < 200; i++) cluster.Put(client, KeyOf(i), Value);
 
-        cluster.Run(() => Task.WhenAll(Enumerable.Range(0, 200).Select(i => client.DeleteAsync(KeyOf(i)))));
+        cluster.Run(() => Tasks.AwaitAllAsync(Enumerable.Range(0, 200).Select(i => client.DeleteAsync(KeyOf(i)))));
         cluster.RunFor(Seconds(1));
 
         Assert.All(cluster.Nodes.Values, node => Assert.InRange(

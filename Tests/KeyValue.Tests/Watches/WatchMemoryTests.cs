@@ -165,7 +165,8 @@ public sealed class WatchMemoryTests
         {
             Task<GroupReply>[] waiting = [.. Enumerable.Range(0, 5000).Select(_ => leader.ExecuteAsync(watch))];
             await client.PutAsync(key, new byte[100_000]);
-            return await Task.WhenAll(waiting);
+            await Tasks.AwaitAllAsync(waiting);
+            return waiting.Select(call => call.Result).ToArray();
         });
 
         GroupReply[] told = Array.FindAll(replies, reply => reply.Status != GroupReplyStatus.Busy);
