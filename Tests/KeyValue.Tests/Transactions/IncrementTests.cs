@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue.Tests.State;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
@@ -34,7 +35,8 @@ public sealed class IncrementTests
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Client = new() { Timeout = Seconds(60) } });
         cluster.ClientLoss = 0.2;
         KvClient[] clients = [.. Enumerable.Range(0, 8).Select(_ => cluster.CreateClient())];
-        long[] values = cluster.Run(() => Task.WhenAll(Enumerable.Range(0, 256).Select(i => clients[i % 8].IncrementAsync("n"))));
+        long[] values = cluster.Run(
+            () => Together.AllAsync(Enumerable.Range(0, 256).Select(i => clients[i % 8].IncrementAsync("n"))));
         Assert.Equal(Enumerable.Range(1, 256).Select(i => (long)i), values.Order());
         Assert.Equal("256", cluster.Get(clients[0], "n"));
     }

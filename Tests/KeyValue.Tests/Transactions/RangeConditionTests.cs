@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Ranges;
@@ -153,7 +154,8 @@ public sealed class RangeConditionTests
         StoreTransaction t = store.Transaction();
         Assert.Equal(1000, cluster.Run(() => t.CountAsync(KeyRange.All)));
         LogIndex before = cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index;
-        Assert.All(cluster.Run(() => Task.WhenAll(Enumerable.Range(0, 60).Select(_ => t.CommitAsync()))), result => Assert.True(result.Committed));
+        Assert.All(cluster.Run(() => Together.AllAsync(Enumerable.Range(0, 60).Select(_ => t.CommitAsync()))),
+            result => Assert.True(result.Committed));
         Assert.True(cluster.ReplicaOn(cluster.Leader()).State.LastApplied.Index.Value - before.Value >= 6);
         cluster.Run(() => store.PutAsync(Bytes.Of("k"), Bytes.Of(""), ColumnFamily.Lock));
         Assert.Equal("RangeTooLarge", Assert.Throws<KeyValueArgumentException>(
@@ -171,7 +173,7 @@ public sealed class RangeConditionTests
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 2, Faults = faults });
         var seats = new SeatWorkload([KeyRange.All], ["A", "z"]);
         int booked = 0;
-        Running<bool> bookings = cluster.Begin(() => Task.WhenAll(Enumerable.Range(0, 2).Select(async seed =>
+        Running<bool> bookings = cluster.Begin(() => Together.AllAsync(Enumerable.Range(0, 2).Select(async seed =>
         {
             var random = new Random(seed);
             // Delays let a transaction's decision overtake that of one that was prepared earlier.
