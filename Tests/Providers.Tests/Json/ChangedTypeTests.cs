@@ -128,6 +128,19 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     }
 
     [Fact]
+    public void Members_that_share_a_dictionary_can_change_their_type_in_a_class_that_JsonNet_reads()
+    {
+        JsonSilo silo = NewSilo(hasOwnResolver: false);
+        Tallies read = silo.Read<Tallies>("""{"Today":{"$id":"2","a":7},"Total":{"$ref":"2"},"Best":{"$ref":"2"}}""");
+        Assert.Equal((7, 7L), (read.Today!["a"], read.Total!["a"]));
+        Assert.Same(read.Total, read.Best);
+
+        Assert.Equal(7, silo.Read<Tallies>("""{"Total":{"$id":"2","a":7},"Today":{"$ref":"2"}}""").Today!["a"]);
+        Assert.ThrowsAny<JsonException>(
+            () => silo.Read<Tallies>("""{"Total":{"$id":"2","a":3000000000},"Today":{"$ref":"2"}}"""));
+    }
+
+    [Fact]
     public void An_error_handler_decides_about_a_number_that_does_not_fit()
     {
         var silo = new JsonSilo(cluster.Silo, settings => settings.Error = (_, error) => error.ErrorContext.Handled = true);
@@ -259,6 +272,17 @@ public sealed class ChangedTypeTests(SharedCluster cluster)
     }
 
     public sealed record Scores(Dictionary<string, int> Today, Dictionary<string, long> Total, Dictionary<string, long> Best);
+
+    /// <summary>The attribute leaves this class to Json.NET.</summary>
+    [JsonObject(ItemReferenceLoopHandling = ReferenceLoopHandling.Error)]
+    public sealed class Tallies
+    {
+        public Dictionary<string, int>? Today { get; set; }
+
+        public Dictionary<string, long>? Total { get; set; }
+
+        public Dictionary<string, long>? Best { get; set; }
+    }
 
     public sealed class Parcel
     {

@@ -76,6 +76,11 @@ internal abstract class JsonRewriter(StateReader reader)
     {
     }
 
+    /// <summary>Gets a <c>$ref</c> to a collection, which an earlier member may have read as another type.</summary>
+    protected virtual void VisitSharedCollection(StoredValue reference, Type declared)
+    {
+    }
+
     protected virtual void VisitToken(StoredValue value, Type declared)
     {
     }
@@ -129,6 +134,10 @@ internal abstract class JsonRewriter(StateReader reader)
             VisitToken(value, declared.UnderlyingType);
             return;
         }
+        if (declared is JsonArrayContract or JsonDictionaryContract
+            && value.Parts is [{ Name: "$ref", Kind: JsonTokenType.String } reference]
+            && Codecs.Json.Settings.MetadataPropertyHandling != MetadataPropertyHandling.Ignore)
+            VisitSharedCollection(reference, declared.UnderlyingType);
         string? type = TypeNameOf(value, place.Types);
         JsonContract? contract = type is not null ? Codecs.Classes.ContractOf(type)
             : place.Existing is { } existing ? ContractOf(existing.GetType()) : declared;

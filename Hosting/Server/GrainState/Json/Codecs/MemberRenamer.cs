@@ -6,8 +6,14 @@ using JsonProperty = Newtonsoft.Json.Serialization.JsonProperty;
 namespace Orleans.Raft.Server;
 
 /// <summary>Gives members, keys and types their present names in JSON that Json.NET is to read.</summary>
-internal sealed class MemberRenamer(StateReader reader) : JsonRewriter(reader)
+/// <param name="readerResolves">Whether Json.NET asks the reader for the objects of references.</param>
+internal sealed class MemberRenamer(StateReader reader, bool readerResolves) : JsonRewriter(reader)
 {
+    protected override void VisitSharedCollection(StoredValue reference, Type declared)
+    {
+        if (readerResolves) Replace(reference, Reader.DeclareReference(reference.Text!, declared));
+    }
+
     protected override void VisitChangedType(StoredValue name, Type present) =>
         Replace(name, new TypeName(present, Codecs.Json.Settings).Text);
 

@@ -21,6 +21,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <summary>The collections that members may share, by offset. A widened member gets a copy of its type.</summary>
     private Dictionary<int, List<object>>? _shared;
 
+    /// <summary>The references that <see cref="DeclareReference"/> has made.</summary>
+    private Dictionary<string, (int Id, Type Declared)>? _typedReferences;
+
     /// <summary>Where the present <see cref="Utf8JsonReader"/> begins. It is above zero while a skipped value is read.
     /// </summary>
     private int _origin;
@@ -211,8 +214,19 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         }
     }
 
+    /// <summary>Json.NET resolves a reference without saying which type it needs.</summary>
+    /// <returns>The text to give Json.NET instead, for which it gets a collection of that type.</returns>
+    public string DeclareReference(string reference, Type declared)
+    {
+        string typed = $"{reference}/{(_typedReferences ??= []).Count}";
+        _typedReferences.Add(typed, (IdOf(reference), declared));
+        return typed;
+    }
+
     object IReferenceResolver.ResolveReference(object context, string reference) =>
-        Resolve(IdOf(reference), codecs.Of(typeof(object)))!;
+        _typedReferences?.TryGetValue(reference, out (int Id, Type Declared) typed) == true
+            ? Resolve(typed.Id, codecs.Of(typed.Declared))!
+            : Resolve(IdOf(reference), codecs.Of(typeof(object)))!;
 
     void IReferenceResolver.AddReference(object context, string reference, object value) =>
         _objects[IdOf(reference)] = value;
@@ -260,7 +274,8 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
         try
         {
             StoredValue? parsed = codecs.Classes.ContractOf(declared) is null ? null : StoredValue.ParseWithSymbols(text);
-            if (new MemberRenamer(this).Rewrite(text, declared, parsed, existing) is { } renamed) (text, parsed) = (renamed, null);
+            var renamer = new MemberRenamer(this, readerResolves: references is not null);
+            if (renamer.Rewrite(text, declared, parsed, existing) is { } renamed) (text, parsed) = (renamed, null);
             text = new NumberCheck(this).Rewrite(text, declared, parsed, existing) ?? text;
         }
         catch (JsonException failure)
