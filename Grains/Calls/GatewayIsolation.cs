@@ -34,6 +34,7 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
 
     private readonly ConcurrentDictionary<GrainId, bool> _told = new();
     private readonly ConcurrentDictionary<GrainId, long> _staysUntil = new();
+    private readonly Lock _judging = new();
     private long _judgedAt, _pruneAt;
     private volatile bool _isCutOff;
 
@@ -43,15 +44,18 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         {
             long now = Environment.TickCount64;
             if (now - _judgedAt < VerdictMilliseconds) return _isCutOff;
-            (_judgedAt, _isCutOff) = (now, Judge());
-            if (!_isCutOff && !_told.IsEmpty) _told.Clear();
-            return _isCutOff;
+            lock (_judging)
+            {
+                (_judgedAt, _isCutOff) = (now, Judge());
+                if (!_isCutOff && !_told.IsEmpty) _told.Clear();
+                return _isCutOff;
+            }
         }
     }
 
     /// <summary>Whether a silo is known to be a node, and has not been heard for a while.</summary>
     public bool IsUnheard(string silo) => nodes.FormedStore is { } store
-        && store.Directory.Nodes.Any(node => node.Name.Value == silo && IsUnheard(store, node.Name));
+        && store.Directory.Nodes.Any(node => node.Name.Value == silo && IsUnheard(store, node.Name, nodes.Slowness));
 
     /// <summary>Sends the caller away if this silo is cut off, and the call needs a majority. The call itself still runs.</summary>
     public void NoteCall(IIncomingGrainCallContext call, GrainId client)
@@ -91,11 +95,14 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         s_stopSending.Invoke(observer, [self.GatewayAddress, CancellationToken.None]);
     }
 
-    private bool Judge()
+    /// <summary>Whether this silo is cut off now. <see cref="IsCutOff"/> remembers the verdict for a moment.</summary>
+    internal bool Judge()
     {
         if (nodes.FormedStore is not { } store) return router.IsAbandoned;
+        // Only a frame may end an outage. If a stall did, clients would be kept here, and later be told a second time.
+        double slowness = _isCutOff ? 1 : nodes.Slowness;
         NodeName[] all = [.. store.Directory.Nodes.Select(node => node.Name)];
-        return Judge(all.Length, [.. all.Where(node => IsUnheard(store, node))],
+        return Judge(all.Length, [.. all.Where(node => IsUnheard(store, node, slowness))],
             store.Replicas.Where(replica => replica.Leader is not null).Select(replica => replica.Descriptor));
     }
 
@@ -109,8 +116,8 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
             || (2 * unheard.Count >= all && !led.Any(group => group.HasMajority(node => !unheard.Contains(node)))));
 
     /// <summary>An overloaded silo waits longer, and the time in which it was paused does not count.</summary>
-    private bool IsUnheard(StoreNode store, NodeName node) =>
-        nodes.Find(node) is null && store.Liveness.PeekUnheardFor(node) > UnheardLimit * nodes.Slowness;
+    private bool IsUnheard(StoreNode store, NodeName node, double slowness) =>
+        nodes.Find(node) is null && store.Liveness.PeekUnheardFor(node) > UnheardLimit * slowness;
 
     [LoggerMessage(81, LogLevel.Information, "This silo is cut off from the others, so it tells its callers of IKvGrain to use other gateways.")]
     private static partial void LogTells(ILogger logger);

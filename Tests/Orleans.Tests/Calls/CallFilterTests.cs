@@ -105,6 +105,10 @@ public sealed class CallFilterTests
         await Task.WhenAll(callers.KillAsync(1), callers.KillAsync(2));
         var last = callers.HostOf(Caller.Silo).Get<GatewayIsolation>();
         await RaftTestCluster.WaitAsync("the last silo knows that it is cut off", () => last.IsCutOff);
+        // A stall lengthens the silo's time limits, but does not end the outage.
+        KeyValue.StoreNode node = callers.HostOf(Caller.Silo).Get<SiloNodes>().FormedStore!;
+        Assert.True(node.Liveness.SlownessAt(node.Now + TimeSpan.FromMinutes(1)) > 1);
+        Assert.True(last.Judge());
 
         IKvGrain[] staying = [callers.KvOf(Caller.BareClient), callers.KvOf(Caller.FailoverClient)];
         await RaftTestCluster.WaitAsync("the client reads a stale value", async () =>
