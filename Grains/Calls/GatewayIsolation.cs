@@ -32,30 +32,29 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
     private static readonly MethodInfo? s_stopSending = Type.GetType("Orleans.ClientObservers.IClientGatewayObserver, Orleans.Core")
         ?.GetMethod("StopSendingToGateway", [typeof(SiloAddress), typeof(CancellationToken)]);
 
-    private readonly ConcurrentDictionary<GrainId, bool> _told = new();
     private readonly ConcurrentDictionary<GrainId, long> _staysUntil = new();
     private readonly Lock _judging = new();
     private long _judgedAt, _pruneAt;
-    private volatile bool _isCutOff;
+    private volatile Outage? _outage;
 
-    public bool IsCutOff
+    public bool IsCutOff => Outage is not null;
+
+    private Outage? Outage
     {
         get
         {
-            long now = Environment.TickCount64;
-            if (now - _judgedAt < VerdictMilliseconds) return _isCutOff;
+            if (Environment.TickCount64 - _judgedAt < VerdictMilliseconds) return _outage;
             lock (_judging)
             {
-                (_judgedAt, _isCutOff) = (now, Judge());
-                if (!_isCutOff && !_told.IsEmpty) _told.Clear();
-                return _isCutOff;
+                _judgedAt = Environment.TickCount64;
+                return _outage = FindOutage();
             }
         }
     }
 
     /// <summary>Whether a silo is known to be a node, and has not been heard for a while.</summary>
     public bool IsUnheard(string silo) => nodes.FormedStore is { } store
-        && store.Directory.Nodes.Any(node => node.Name.Value == silo && IsUnheard(store, node.Name, nodes.Slowness));
+        && store.Directory.Nodes.Any(node => node.Name.Value == silo && IsUnheard(store, node.Name));
 
     /// <summary>Sends the caller away if this silo is cut off, and the call needs a majority. The call itself still runs.</summary>
     public void NoteCall(IIncomingGrainCallContext call, GrainId client)
@@ -67,7 +66,8 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
             return;
         if (isProbe || call.Request.GetArgument(call.Request.GetArgumentCount() - 1)
             is KvConsistency.Stale or KvScan { Consistency: KvConsistency.Stale }) LetStay(client);
-        else if (IsCutOff && _staysUntil.GetValueOrDefault(client) < Environment.TickCount64) SendAway(client);
+        else if (Outage is { } outage && _staysUntil.GetValueOrDefault(client) < Environment.TickCount64)
+            SendAway(client, outage);
     }
 
     private void LetStay(GrainId client)
@@ -80,10 +80,10 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
             if (entry.Value < now) _staysUntil.TryRemove(entry);
     }
 
-    private void SendAway(GrainId client)
+    private void SendAway(GrainId client, Outage outage)
     {
-        bool isFirst = _told.IsEmpty;
-        if (!_told.TryAdd(client, true)) return;
+        bool isFirst = outage.Told.IsEmpty;
+        if (!outage.Told.TryAdd(client, true)) return;
         if (s_stopSending is null)
         {
             if (isFirst) LogCannotTell(logger);
@@ -95,29 +95,19 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
         s_stopSending.Invoke(observer, [self.GatewayAddress, CancellationToken.None]);
     }
 
-    /// <summary>Whether this silo is cut off now. <see cref="IsCutOff"/> remembers the verdict for a moment.</summary>
-    internal bool Judge()
+    private Outage? FindOutage()
     {
-        if (nodes.FormedStore is not { } store) return router.IsAbandoned;
-        // Only a frame may end an outage. If a stall did, clients would be kept here, and later be told a second time.
-        double slowness = _isCutOff ? 1 : nodes.Slowness;
+        if (nodes.FormedStore is not { } store) return router.IsAbandoned ? _outage ?? new([]) : null;
         NodeName[] all = [.. store.Directory.Nodes.Select(node => node.Name)];
-        return Judge(all.Length, [.. all.Where(node => IsUnheard(store, node, slowness))],
+        LastContact[] others = [.. all.Where(node => nodes.Find(node) is null)
+            .Select(node => new LastContact(node, store.Liveness.PeekHeardAt(node), IsUnheard(store, node)))];
+        return Outage.Find(_outage, all.Length, others,
             store.Replicas.Where(replica => replica.Leader is not null).Select(replica => replica.Descriptor));
     }
 
-    /// <summary>A silo that hears a minority may still serve, if the missing nodes hold none of its groups.</summary>
-    /// <param name="led">
-    /// This silo's groups that have a leader. An idle leader keeps its role without a majority, so that is checked too.
-    /// </param>
-    internal static bool Judge(int all, HashSet<NodeName> unheard, IEnumerable<GroupDescriptor> led) =>
-        // One silo alone cannot serve instead of this one.
-        unheard.Count > 1 && (unheard.Count == all - 1
-            || (2 * unheard.Count >= all && !led.Any(group => group.HasMajority(node => !unheard.Contains(node)))));
-
     /// <summary>An overloaded silo waits longer, and the time in which it was paused does not count.</summary>
-    private bool IsUnheard(StoreNode store, NodeName node, double slowness) =>
-        nodes.Find(node) is null && store.Liveness.PeekUnheardFor(node) > UnheardLimit * slowness;
+    private bool IsUnheard(StoreNode store, NodeName node) =>
+        nodes.Find(node) is null && store.Liveness.PeekUnheardFor(node) > UnheardLimit * nodes.Slowness;
 
     [LoggerMessage(81, LogLevel.Information, "This silo is cut off from the others, so it tells its callers of IKvGrain to use other gateways.")]
     private static partial void LogTells(ILogger logger);

@@ -105,14 +105,15 @@ public sealed class CallFilterTests
         await Task.WhenAll(callers.KillAsync(1), callers.KillAsync(2));
         var last = callers.HostOf(Caller.Silo).Get<GatewayIsolation>();
         await RaftTestCluster.WaitAsync("the last silo knows that it is cut off", () => last.IsCutOff);
-        // A stall lengthens the silo's time limits, but does not end the outage.
-        KeyValue.StoreNode node = callers.HostOf(Caller.Silo).Get<SiloNodes>().FormedStore!;
-        Assert.True(node.Liveness.SlownessAt(node.Now + TimeSpan.FromMinutes(1)) > 1);
-        Assert.True(last.Judge());
 
         IKvGrain[] staying = [callers.KvOf(Caller.BareClient), callers.KvOf(Caller.FailoverClient)];
         await RaftTestCluster.WaitAsync("the client reads a stale value", async () =>
             await Record.ExceptionAsync(() => staying[0].Get([1], consistency: KvConsistency.Stale)) is null);
+        // A call waits only briefly for the first probe, and could overtake it.
+        var prober = callers.HostOf(Caller.FailoverClient).Get<GatewayProber>();
+        await prober.BeginCallAsync();
+        await RaftTestCluster.WaitAsync("the last silo answers a probe", () => prober.Gateways.Choose() is not null);
+        prober.EndCall();
         // An empty key is refused at once, although the call counts as one that needs a majority.
         foreach (IKvGrain kv in staying.Concat(Enumerable.Repeat(bare.Get<IGrainFactory>().GetGrain<IKvGrain>(0), 3)))
         {

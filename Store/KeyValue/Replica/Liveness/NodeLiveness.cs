@@ -155,7 +155,13 @@ internal sealed class NodeLiveness(TimeSpan timeout, Func<TimeSpan> clock)
     /// <summary>Like <see cref="UnheardFor"/>, but does not begin to watch a node that was never heard.</summary>
     public TimeSpan PeekUnheardFor(NodeName node)
     {
-        lock (_lock) return RanSince(_peers.GetValueOrDefault(node)?.HeardAt ?? TimeSpan.Zero);
+        lock (_lock) return RanSince(HeardAt(node));
+    }
+
+    /// <summary>This node's running time at the last frame from a node; zero if that node is not watched.</summary>
+    public TimeSpan PeekHeardAt(NodeName node)
+    {
+        lock (_lock) return HeardAt(node);
     }
 
     /// <summary>Whether a node has said that it is alive, and has not been suspected since.</summary>
@@ -238,6 +244,8 @@ internal sealed class NodeLiveness(TimeSpan timeout, Func<TimeSpan> clock)
 
     // A frame that came during a rest is ahead of the running time until the next tick.
     private TimeSpan RanSince(TimeSpan time) => time < _ran ? _ran - time : TimeSpan.Zero;
+
+    private TimeSpan HeardAt(NodeName node) => _peers.GetValueOrDefault(node)?.HeardAt ?? TimeSpan.Zero;
 
     private Peer Of(NodeName node)
     {
