@@ -72,6 +72,12 @@ internal sealed class IndexKeeper(
         return await ForEachAsync(states, state => UpdateAsync(state, isDisputed, token), token);
     }
 
+    /// <summary>Frees the values that a state has given up under another build, if that build has marked it.</summary>
+    public async Task ReleaseIfMarkedAsync(StateAddress state, CancellationToken token)
+    {
+        if (await Store.GetAsync(index.MarkKey(state), default, token) is not null) await TryReleaseAsync(state, token);
+    }
+
     /// <summary>Finds those of the next states to which this function gives other entries than they have.</summary>
     /// <returns>Also where the next part begins; null after the last.</returns>
     public async Task<(StateAddress[] Different, byte[]? Next)> CompareAsync(

@@ -108,6 +108,8 @@ internal sealed class StateRows
             throw new InvalidOperationException($"The state {address} has the unique index '{unknown.Shape.Name}', "
                 + "which this writer does not know. Nothing was written. Add the index here too, or drop it.");
         }
+        if (indexes.Length > 0 && change.Value is not null)
+            await new UniqueValues(this, address, change).ReleaseStaleAsync(catalog, indexes, token);
         byte[] rowKey = address.RowKey;
         byte[]? guard = IndexCatalogRow.GuardOf(catalog, address.Kind);
         long stamp = change.Stamp ?? Runtime.NextRandom();

@@ -11,6 +11,19 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
 
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>
+    /// Does what must come before an entry proves that the state has a value. Another build may have given that value
+    /// to another state, and left the entry behind.
+    /// </summary>
+    public async ValueTask ReleaseStaleAsync(IndexCatalog catalog, StoredIndex[] indexes, CancellationToken token)
+    {
+        foreach (StoredIndex index in indexes)
+        {
+            if (index.Shape.IsUnique && await rows.Roles.RoleOfAsync(catalog, index, token) == IndexRole.Own)
+                await KeeperOf(index).ReleaseIfMarkedAsync(address, token);
+        }
+    }
+
     /// <summary>Does what must come before a missing entry proves that a value is free.</summary>
     /// <exception cref="UnavailableException">The build of an index takes too long.</exception>
     public async ValueTask PrepareAsync(
@@ -21,11 +34,12 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
             IndexRole role = await rows.Roles.RoleOfAsync(catalog, index, token);
             if (index.Stage == IndexStage.Building) await WaitUntilCheckableAsync(index, role, entry, token);
             // Another build may have given the value to a state, and has then only marked that state.
-            if (role != IndexRole.Own) continue;
-            await new IndexKeeper(rows, index, (_, stored) => change.FactsOf!(stored).Values[index.Shape])
-                .UpdateMarkedAsync(token);
+            if (role == IndexRole.Own) await KeeperOf(index).UpdateMarkedAsync(token);
         }
     }
+
+    private IndexKeeper KeeperOf(StoredIndex index) =>
+        new(rows, index, (_, stored) => change.FactsOf!(stored).Values[index.Shape]);
 
     /// <summary>
     /// Waits until a missing entry proves that a value is free. During a build, a state that the build has not visited

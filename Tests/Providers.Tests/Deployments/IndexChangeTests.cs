@@ -65,6 +65,22 @@ public sealed class IndexChangeTests(SharedCluster cluster)
         Assert.Equal(IndexStage.Ready, Assert.Single(next.Rows.Catalog.Known.Indexes).Stage);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task A_state_cannot_take_back_a_value_that_the_other_build_has_given_to_another(bool isByOldBuild)
+    {
+        Build old = await BeginAsync("Ann", "bob"), next = await StartAsync(ignoresCase: true);
+        (Build taker, Build other) = isByOldBuild ? (old, next) : (next, old);
+        Assert.True(await taker.TryWriteAsync("2", "dan"));
+        Assert.True(await other.TryWriteAsync("1", "cy"));
+        Assert.True(await other.TryWriteAsync("2", "bob"));
+
+        Assert.False(await taker.TryWriteAsync("1", "bob"));
+
+        Assert.Equal(["2"], await taker.FindAsync("bob"));
+        Assert.Equal(["1"], await taker.FindAsync("cy"));
+    }
+
     [Fact]
     public async Task A_difference_that_the_sample_misses_is_found_once_the_build_runs_alone()
     {
