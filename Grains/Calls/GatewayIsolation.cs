@@ -46,8 +46,8 @@ internal sealed partial class GatewayIsolation(SiloNodes nodes, Router router, I
             if (Environment.TickCount64 - _judgedAt < VerdictMilliseconds) return _outage;
             lock (_judging)
             {
-                _judgedAt = Environment.TickCount64;
-                return _outage = FindOutage();
+                (_outage, _judgedAt) = (FindOutage(), Environment.TickCount64);
+                return _outage;
             }
         }
     }
