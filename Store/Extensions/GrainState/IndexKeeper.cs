@@ -72,10 +72,10 @@ internal sealed class IndexKeeper(
         return await ForEachAsync(states, state => UpdateAsync(state, isDisputed, token), token);
     }
 
-    /// <summary>Frees the values that a state has given up under another build, if that build has marked it.</summary>
-    public async Task ReleaseIfMarkedAsync(StateAddress state, CancellationToken token)
+    /// <summary>Indexes one state if it is marked. If that is not possible, it keeps its mark.</summary>
+    public async Task UpdateIfMarkedAsync(StateAddress state, CancellationToken token)
     {
-        if (await Store.GetAsync(index.MarkKey(state), default, token) is not null) await TryReleaseAsync(state, token);
+        if (await Store.GetAsync(index.MarkKey(state), default, token) is not null) await UpdateAsync([state], token);
     }
 
     /// <summary>Finds those of the next states to which this function gives other entries than they have.</summary>
@@ -194,6 +194,8 @@ internal sealed class IndexKeeper(
                 if (isDisputed && other is not null && (other.Path == state.Path || await TryReleaseAsync(other, token)
                     || !(await Store.Transaction().RequireValue(conflict.Key, owner).CommitAsync(token)).Committed))
                     continue;
+                // A state that cannot get its new value must not keep its old one from others.
+                if (isDisputed && await TryReleaseAsync(state, token)) continue;
                 return $"The state {state} has the same value as {other}.";
             }
         }

@@ -109,7 +109,7 @@ internal sealed class StateRows
                 + "which this writer does not know. Nothing was written. Add the index here too, or drop it.");
         }
         if (indexes.Length > 0 && change.Value is not null)
-            await new UniqueValues(this, address, change).ReleaseStaleAsync(catalog, indexes, token);
+            await new UniqueValues(this, address, change).RefreshEntriesAsync(catalog, indexes, token);
         byte[] rowKey = address.RowKey;
         byte[]? guard = IndexCatalogRow.GuardOf(catalog, address.Kind);
         long stamp = change.Stamp ?? Runtime.NextRandom();

@@ -15,12 +15,12 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
     /// Does what must come before an entry proves that the state has a value. Another build may have given that value
     /// to another state, and left the entry behind.
     /// </summary>
-    public async ValueTask ReleaseStaleAsync(IndexCatalog catalog, StoredIndex[] indexes, CancellationToken token)
+    public async ValueTask RefreshEntriesAsync(IndexCatalog catalog, StoredIndex[] indexes, CancellationToken token)
     {
         foreach (StoredIndex index in indexes)
         {
             if (index.Shape.IsUnique && await rows.Roles.RoleOfAsync(catalog, index, token) == IndexRole.Own)
-                await KeeperOf(index).ReleaseIfMarkedAsync(address, token);
+                await KeeperOf(index).UpdateIfMarkedAsync(address, token);
         }
     }
 

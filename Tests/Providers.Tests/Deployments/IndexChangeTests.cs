@@ -82,6 +82,18 @@ public sealed class IndexChangeTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_state_that_the_old_build_has_made_a_duplicate_frees_its_earlier_value()
+    {
+        Build old = await BeginAsync("Ann", "bob"), next = await StartAsync(ignoresCase: true);
+        Assert.True(await old.TryWriteAsync("1", "ANN"));
+
+        Assert.True(await next.TryWriteAsync("2", "bob"));
+
+        Assert.False(await next.TryWriteAsync("1", "bob"));
+        Assert.Equal(["2"], await next.FindAsync("bob"));
+    }
+
+    [Fact]
     public async Task A_difference_that_the_sample_misses_is_found_once_the_build_runs_alone()
     {
         Build old = await BeginAsync("bob");
