@@ -72,10 +72,29 @@ internal sealed class IndexKeeper(
         return await ForEachAsync(states, state => UpdateAsync(state, isDisputed, token), token);
     }
 
-    /// <summary>Indexes one state if it is marked. If that is not possible, it keeps its mark.</summary>
+    /// <summary>
+    /// Indexes one state if it is marked. If that is not possible, it keeps its mark, and only the entries of values
+    /// that it is known to have.
+    /// </summary>
     public async Task UpdateIfMarkedAsync(StateAddress state, CancellationToken token)
     {
-        if (await Store.GetAsync(index.MarkKey(state), default, token) is not null) await UpdateAsync([state], token);
+        if (await Store.GetAsync(index.MarkKey(state), default, token) is null
+            || await UpdateAsync([state], token) is []) return;
+        var known = new IndexKeeper(rows, index, KnownValuesOf);
+        while (await known.TryReleaseAsync(state, token)) continue;
+    }
+
+    /// <summary>None if the function fails for the stored state, which the next update of the index reports.</summary>
+    public byte[][] KnownValuesOf(StateAddress state, ReadOnlyMemory<byte> stored)
+    {
+        try
+        {
+            return valuesOf(state, stored);
+        }
+        catch (Exception failure) when (IsOfState(failure))
+        {
+            return [];
+        }
     }
 
     /// <summary>Finds those of the next states to which this function gives other entries than they have.</summary>
@@ -105,6 +124,9 @@ internal sealed class IndexKeeper(
         return new IndexCheck(entries.Length, await ForEachAsync(entries, entry => CheckAsync(entry, token), token),
             entries.Length == PageStates ? entries[^1].Key.ToArray() : null);
     }
+
+    private static bool IsOfState(Exception failure) =>
+        failure is not (KeyValueException or OperationCanceledException);
 
     private static async Task<string[]> ForEachAsync<T>(
         T[] items, Func<T, Task<string?>> visit, CancellationToken token)
@@ -160,7 +182,7 @@ internal sealed class IndexKeeper(
                 : entries);
             return (record?.Version.Number ?? 0, ties, null);
         }
-        catch (Exception failure) when (failure is not (KeyValueException or OperationCanceledException))
+        catch (Exception failure) when (IsOfState(failure))
         {
             return (0, ties, $"The state {state} cannot be indexed: {failure.Message}");
         }

@@ -93,6 +93,6 @@ internal sealed class UniqueValues(StateRows rows, StateAddress address, StateCh
     /// <summary>Whether the stored state has the value of an entry.</summary>
     private async Task<bool> HasHadAsync(StoredIndex index, ReadOnlyMemory<byte> entry, CancellationToken token) =>
         await rows.ReadAsync(address, token) is { Value: { } stored }
-        && change.FactsOf!(stored).Values[index.Shape]
+        && KeeperOf(index).KnownValuesOf(address, stored)
             .Any(value => entry.Span[index.Entries(rows.Service).Length..].SequenceEqual(index.EntryOf(value, address)));
 }

@@ -94,6 +94,23 @@ public sealed class IndexChangeTests(SharedCluster cluster)
     }
 
     [Fact]
+    public async Task A_state_for_which_the_function_fails_cannot_take_back_a_value_either()
+    {
+        Build old = await BeginAsync("Ann", "bob");
+        var next = new Build(this, "strict",
+            text => text == "?" ? throw new FormatException() : text.ToLowerInvariant());
+        await next.Change.CheckSampleAsync(default);
+        await next.BuildAsync();
+        Assert.True(await old.TryWriteAsync("1", "?"));
+        Assert.True(await old.TryWriteAsync("2", "bob"));
+
+        Assert.False(await next.TryWriteAsync("1", "bob"));
+
+        Assert.True(await next.TryWriteAsync("1", "cy"));
+        Assert.Equal(["2"], await next.FindAsync("bob"));
+    }
+
+    [Fact]
     public async Task A_difference_that_the_sample_misses_is_found_once_the_build_runs_alone()
     {
         Build old = await BeginAsync("bob");
