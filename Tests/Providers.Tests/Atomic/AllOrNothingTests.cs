@@ -30,10 +30,12 @@ public sealed class AllOrNothingTests(AtomicCluster cluster)
     public async Task A_call_that_changes_nothing_or_throws_writes_nothing()
     {
         IWalletGrain wallet = cluster.NewWallet();
-        await wallet.Add(0);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => wallet.Add(-1));
+        await cluster.RequireNoReceiptAsync(wallet, async () =>
+        {
+            await wallet.Add(0);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => wallet.Add(-1));
+        });
         Assert.Null((await wallet.View()).ETag);
-        Assert.Empty(await cluster.ReadReceiptsAsync(wallet));
     }
 
     [Fact]

@@ -78,10 +78,12 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     public async Task After_such_a_refusal_a_first_attempt_is_sent_as_an_ordinary_call_unless_it_is_named()
     {
         IWalletGrain wallet = cluster.NewWallet();
-        cluster.NextCall[wallet.GetGrainId()] = Refuse;
-        Assert.Equal(1, await wallet.Add(1));
+        await cluster.RequireNoReceiptAsync(wallet, async () =>
+        {
+            cluster.NextCall[wallet.GetGrainId()] = Refuse;
+            Assert.Equal(1, await wallet.Add(1));
+        });
         Assert.Equal((1, 0), await cluster.ReadStoredAsync(wallet));
-        Assert.Empty(await cluster.ReadReceiptsAsync(wallet));
         cluster.NextCall[wallet.GetGrainId()] = Refuse;
         await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(1)));
 

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Server;
@@ -72,6 +74,19 @@ public sealed class AtomicCluster : IAsyncLifetime
         IKeyValueStore store = Store.ForProviders();
         return await store.ScanAsync(KeyRange.Prefix(path + "/"), new ScanOptions { Family = CallReceipt.Family })
             .Select(async (row, token) => (await store.ReadAsync(row.Key, new ReadOptions(CallReceipt.Family), token))!).ToArrayAsync();
+    }
+
+    /// <summary>Requires that calls store no receipt, unless they are so slow that their caller may repeat them.
+    /// </summary>
+    public async Task RequireNoReceiptAsync(IWalletGrain wallet, Func<Task> calls)
+    {
+        // The first atomic call and an activation take long, and would leave nothing to check.
+        await NewWallet().Add(0);
+        await wallet.View();
+        long start = Stopwatch.GetTimestamp();
+        await calls();
+        if (Stopwatch.GetElapsedTime(start) < AtomicSender.FirstSilence / 2)
+            Assert.Empty(await ReadReceiptsAsync(wallet));
     }
 
     private async Task<GrainState<Wallet>> ReadAsync(IAddressable grain, string name)
