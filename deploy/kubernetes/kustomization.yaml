@@ -12,4 +12,4 @@ images:
   - name: orleans-raft
     # Where you have pushed the image.
     newName: registry.example/orleans-raft
-    newTag: 0.8.0
+    newTag: 0.9.0

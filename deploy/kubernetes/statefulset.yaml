@@ -52,7 +52,7 @@ spec:
               app.kubernetes.io/name: orleans-raft
       containers:
         - name: silo
-          image: orleans-raft:0.8.0
+          image: orleans-raft:0.9.0
           env:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             # A pod has its own full name in /etc/hosts, while DNS may still have its previous address.
