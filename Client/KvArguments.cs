@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Npgsql;
 using Orleans.Raft.CommandLine;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Client;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Microsoft.Extensions.Configuration;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Client;
 

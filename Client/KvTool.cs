@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging;
 using Npgsql;
 using Orleans.Configuration;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Client;

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Client;

@@ -1,5 +1,6 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Grains;

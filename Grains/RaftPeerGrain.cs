@@ -4,6 +4,7 @@ using Orleans.Dashboard;
 using Orleans.GrainDirectory;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Grains;

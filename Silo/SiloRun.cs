@@ -6,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Web;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Migration;
 using Orleans.Storage;

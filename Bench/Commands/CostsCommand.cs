@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Bench;
 

@@ -23,8 +23,8 @@ internal static class EmbeddedCommand
         };
         groups.Validators.Add(result =>
         {
-            if (result.GetValue(groups)!.Any(count => count is < 1 or > KeyValue.StoreNodeOptions.MaxGroups))
-                result.AddError($"--groups must be 1 to {KeyValue.StoreNodeOptions.MaxGroups}.");
+            if (result.GetValue(groups)!.Any(count => count is < 1 or > KeyValue.GroupLimits.MaxGroups))
+                result.AddError($"--groups must be 1 to {KeyValue.GroupLimits.MaxGroups}.");
         });
         var command = new Command("embedded",
             "Puts and gets of a cluster in this process: three nodes, flushed to the disk.")

@@ -51,5 +51,5 @@ internal static class GroupsCommand
         $"{result.IdleAgain.MessagesPerSecond:N0}");
 
     private static Option<int> Groups() =>
-        BenchOptions.Count("--groups", 1, KeyValue.StoreNodeOptions.MaxGroups, "How many groups.", 1000);
+        BenchOptions.Count("--groups", 1, KeyValue.GroupLimits.MaxGroups, "How many groups.", 1000);
 }

@@ -13,7 +13,7 @@ internal static class PostgreSqlCommand
             "Rounds; each measures puts, gets and pgbench once. Medians are printed.", 5);
         Option<int> clients = BenchOptions.Count("--clients", 1, MaxClients,
             "Callers at once, each with one operation in flight, and connections of pgbench.", PostgresReport.Clients);
-        Option<int> groups = BenchOptions.Count("--groups", 1, KeyValue.StoreNodeOptions.MaxGroups, "How many groups.",
+        Option<int> groups = BenchOptions.Count("--groups", 1, KeyValue.GroupLimits.MaxGroups, "How many groups.",
             EmbeddedLoad.DefaultGroups);
         var protocol = new Option<PgbenchProtocol>("--pgbench-protocol")
         {

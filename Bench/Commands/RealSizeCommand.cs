@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Bench;
 

@@ -14,7 +14,7 @@ internal static class ScaleCommand
         };
         Option<int> keys = BenchOptions.Count("--keys", 1, 100_000_000, "How many keys.", 20_000_000);
         Option<int> clients = BenchOptions.Count("--clients", 1, 4096, "Callers at once.", 256);
-        Option<int> groups = BenchOptions.Count("--groups", 1, StoreNodeOptions.MaxGroups, "For Idle.", 10_000);
+        Option<int> groups = BenchOptions.Count("--groups", 1, GroupLimits.MaxGroups, "For Idle.", 10_000);
         Option<int> bystanders = BenchOptions.Count("--bystanders", 1, 4096, "Callers during Restart and Refill.", 16);
         Option<int> valueBytes = BenchOptions.Count("--value-bytes", 4, 1 << 20, "Size of a value.", 256);
         var silo = new Option<FileInfo>("--silo") { Description = "A published Orleans.Raft.Silo.dll." };

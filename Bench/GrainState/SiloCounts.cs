@@ -21,7 +21,7 @@ internal sealed class SiloCounts : IDisposable
     {
         _listener.InstrumentPublished = static (instrument, listener) =>
         {
-            if (instrument.Meter.Name == StoreMetrics.Name && instrument is ObservableCounter<long> or { Name: LinkWrites or Flushes })
+            if (instrument.Meter.Name == StoreTelemetry.Name && instrument is ObservableCounter<long> or { Name: LinkWrites or Flushes })
                 listener.EnableMeasurementEvents(instrument);
         };
         _listener.SetMeasurementEventCallback<long>((instrument, value, _, _) =>

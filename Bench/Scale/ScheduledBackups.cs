@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Bench;
 

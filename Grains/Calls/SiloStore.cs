@@ -2,9 +2,11 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Grains;
 
@@ -35,7 +37,7 @@ internal sealed class SiloStore : IAsyncDisposable
         KvClient guarded = Client.ForApplications();
         Calls = new KvCalls(
             guarded, new OpenWatches(guarded.FollowAsync, lifetime.ApplicationStopping), Memory.Reserve);
-        Administration = new Raft.Client.ClusterAdministration(
+        Administration = new Common.ClusterAdministration(
             grains, _connection, StatusTimeout, nodes.Options.Client.Timeout);
     }
 

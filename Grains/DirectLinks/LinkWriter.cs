@@ -19,7 +19,7 @@ internal sealed class LinkWriter(Stream stream, TaskScheduler loop, Func<bool>? 
     /// <summary>A connection that is this far behind is closed.</summary>
     internal const int MostWaitingBytes = 32 << 20;
 
-    private static readonly Counter<long> s_writes = new Meter(StoreMetrics.Name).CreateCounter<long>(
+    private static readonly Counter<long> s_writes = new Meter(StoreTelemetry.Name).CreateCounter<long>(
         "raft.link_writes", "{write}", "Writes to the direct links to other silos.");
 
     private readonly Lock _lock = new();

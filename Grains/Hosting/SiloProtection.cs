@@ -3,7 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Grains;
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Grains;
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Grains;

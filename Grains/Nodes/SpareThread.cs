@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Grains;
 

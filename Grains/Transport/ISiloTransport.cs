@@ -1,5 +1,6 @@
 using Orleans.Concurrency;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.Node;
 using Orleans.Services;
 
 namespace Orleans.Raft.Grains;

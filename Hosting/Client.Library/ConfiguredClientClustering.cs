@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Orleans.Providers;
 using Orleans.Raft.Client;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 [assembly: RegisterProvider(ProviderSection.Type, "Clustering", "Client", typeof(ConfiguredClientClustering))]
 

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Messaging;
 using Orleans.Raft.Client;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
 

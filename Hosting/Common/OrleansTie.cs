@@ -2,7 +2,7 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A name of Orleans that this product depends on, and that any version may change. Most are private.</summary>
 /// <param name="Type">The type's full name and its assembly.</param>

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A section of the configuration that chooses one of our providers, such as <c>Orleans:Clustering</c>.</summary>
 internal static class ProviderSection

@@ -3,10 +3,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.EventSourcing;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 
 // Orleans has no section for log consistency providers, so this one has a type of its own in the nearest section.

@@ -7,9 +7,9 @@ using Microsoft.Extensions.Options;
 using Orleans.Journaling;
 using Orleans.Journaling.Json;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Journaling;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 
 [assembly: RegisterProvider(

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Server;
 
 namespace Orleans.Hosting;

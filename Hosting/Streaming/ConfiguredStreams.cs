@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Orleans.Configuration;
 using Orleans.Providers;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Streaming;
 
 [assembly: RegisterProvider(ProviderSection.Type, "Streaming", "Silo", typeof(ConfiguredStreams))]

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Silo;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Silo;
 

@@ -23,9 +23,9 @@ internal sealed class TelemetryExport(Uri collector, NodeName name, string clust
         ResourceBuilder resource = ResourceBuilder.CreateDefault()
             .AddService("orleans-raft", serviceNamespace: clusterId, serviceInstanceId: name.Value);
         _metrics = Sdk.CreateMeterProviderBuilder().SetResourceBuilder(resource)
-            .AddMeter(StoreMetrics.Name, OrleansMeter).AddOtlpExporter(options => Aim(options, "v1/metrics")).Build();
+            .AddMeter(StoreTelemetry.Name, OrleansMeter).AddOtlpExporter(options => Aim(options, "v1/metrics")).Build();
         _traces = Sdk.CreateTracerProviderBuilder().SetResourceBuilder(resource)
-            .AddSource(StoreMetrics.Name).AddOtlpExporter(options => Aim(options, "v1/traces")).Build();
+            .AddSource(StoreTelemetry.Name).AddOtlpExporter(options => Aim(options, "v1/traces")).Build();
         return Task.CompletedTask;
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Raft.Common;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;

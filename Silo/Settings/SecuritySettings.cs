@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;

@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Configuration;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Server;
 using static Orleans.Raft.Silo.ProgramOptions;
 

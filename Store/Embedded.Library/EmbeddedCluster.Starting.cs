@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.RocksDb;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Embedded;
 

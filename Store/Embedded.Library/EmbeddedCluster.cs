@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Embedded;
 
@@ -109,7 +110,7 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     {
         FormationRecord formation = _formation ?? throw new InvalidOperationException("The cluster is not started.");
         ClusterStatus status = ClusterView.Merge(formation, [.. _names.Select(name =>
-            _nodes.TryGetValue(name, out StoreNode? node) ? ClusterView.Of(node) : new NodeView(name, new NodeStatus(
+            _nodes.TryGetValue(name, out StoreNode? node) ? NodeViews.Of(node) : new NodeView(name, new NodeStatus(
                 name, IsUp: false, LogBytes: 0, Snapshots: 0, MemoryBytes: 0, ProblemOf(name))))],
             _routes?.Routes.Ranges);
         return Task.FromResult(status with { Members = [.. status.Members.Select(WithOwnBounds)] });

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Embedded;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.KeyValue.RocksDb;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;

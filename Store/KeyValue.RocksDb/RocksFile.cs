@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;

@@ -1,3 +1,4 @@
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.KeyValue.RocksDb;

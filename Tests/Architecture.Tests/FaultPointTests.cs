@@ -15,6 +15,7 @@ public sealed partial class FaultPointTests
     [InlineData("Orleans.Raft.Storage")]
     [InlineData("Orleans.Raft.Storage.PostgreSql")]
     [InlineData("Orleans.Raft.KeyValue")]
+    [InlineData("Orleans.Raft.Node")]
     [InlineData("Orleans.Raft.Shell")]
     [InlineData("Orleans.Raft.Embedded")]
     [InlineData("Orleans.Raft.Embedded.Library")]
@@ -32,6 +33,7 @@ public sealed partial class FaultPointTests
 
     [Theory]
     [InlineData("Server")]
+    [InlineData("States")]
     [InlineData("Embedded")]
     [InlineData("Embedded.Library")]
     [InlineData("Grains")]
@@ -70,7 +72,8 @@ public sealed partial class FaultPointTests
     [Theory]
     [InlineData("Storage", "Raft")]
     [InlineData("KeyValue", "Raft")]
-    [InlineData("KeyValue", "Storage")]
+    [InlineData("Node", "Raft")]
+    [InlineData("Node", "Storage")]
     [InlineData("Storage.PostgreSql", "Raft")]
     [InlineData("Storage.PostgreSql", "Storage", "Store/Storage/Journal")]
     public void An_assembly_uses_no_internal_member_of_a_lower_one_except_the_fault_points(

@@ -3,14 +3,21 @@ namespace Orleans.Raft.Architecture.Tests;
 /// <summary>Checks the order of folders. A file may use only its own folder and lower ones.</summary>
 public sealed class FloorTests
 {
-    /// <summary>The store's floors and their folders, the lowest first.</summary>
-    private static readonly string[] Store =
-    [
-        .. Floor("StateMachine", "Bytes", "Groups", "Api", "Administration", "Commands", "Data", "State"),
-        .. Floor("Replica", "Engine", "Checkpoints", "Requests", "Transport", "Liveness", "Replication"),
-        .. Floor("Cluster", "Space", "Formation", "Placement", "Control", "Strain", "Recovery", "Nodes"),
-        .. Floor("Client", "Routing", "Calls", "Views", "Maintenance", "Shipping"),
-    ];
+    /// <summary>The folders of the store's two projects, the lowest first.</summary>
+    private static readonly Dictionary<string, string[]> Store = new()
+    {
+        ["Store/KeyValue"] =
+        [
+            "Runtime", "Bytes", "Groups", "Api", "Administration", "Commands", "Requests", "Formation",
+            .. Floor("Client", "Routing", "Calls", "Views", "Maintenance", "Shipping"),
+        ],
+        ["Store/Node"] =
+        [
+            .. Floor("StateMachine", "Data", "State"),
+            .. Floor("Replica", "Engine", "Checkpoints", "Transport", "Liveness", "Replication"),
+            .. Floor("Cluster", "Space", "Formation", "Placement", "Control", "Strain", "Recovery", "Nodes"),
+        ],
+    };
 
     public static TheoryData<string> Projects => [.. Repository.ProjectFolders(), .. Repository.TestProjectFolders()];
 
@@ -23,17 +30,20 @@ public sealed class FloorTests
         Assert.True(found.Length == 0, string.Join(Environment.NewLine, found.Take(10)));
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
-    public void A_file_of_the_store_uses_no_higher_folder()
+    [Theory, Trait(Tier.Name, Tier.All)]
+    [InlineData("Store/KeyValue")]
+    [InlineData("Store/Node")]
+    public void A_file_of_the_store_uses_no_higher_folder(string project)
     {
-        FolderUses uses = FolderUses.Of("Store/KeyValue");
-        Assert.Equal(Store.Order(), uses.Folders);
+        string[] order = Store[project];
+        FolderUses uses = FolderUses.Of(project);
+        Assert.Equal(order.Order(), uses.Folders);
         List<string> found = [];
-        for (int user = 0; user < Store.Length; user++)
+        for (int user = 0; user < order.Length; user++)
         {
-            for (int used = user + 1; used < Store.Length; used++)
-                found.AddRange(uses.Between(Store[user], Store[used])
-                    .Select(what => $"{Store[user]} is below {Store[used]}: {what}"));
+            for (int used = user + 1; used < order.Length; used++)
+                found.AddRange(uses.Between(order[user], order[used])
+                    .Select(what => $"{order[user]} is below {order[used]}: {what}"));
         }
         Assert.True(found.Count == 0, string.Join(Environment.NewLine, found));
     }

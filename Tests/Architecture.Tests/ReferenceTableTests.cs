@@ -10,26 +10,27 @@ public class ReferenceTableTests
         ["Raft"] = [],
         ["Storage"] = ["Raft"],
         ["Storage.PostgreSql"] = ["Storage", "Npgsql"],
-        ["KeyValue"] = ["Raft", "Storage"],
-        ["KeyValue.RocksDb"] = ["KeyValue"],
-        ["Backups"] = ["KeyValue"],
+        ["KeyValue"] = ["Raft"],
+        ["Node"] = ["KeyValue", "Storage"],
+        ["KeyValue.RocksDb"] = ["Node"],
+        ["Backups"] = ["KeyValue", "Storage"],
         ["Backups.S3"] = ["Backups"],
         ["Backups.Azure"] = ["Backups"],
         ["Shell"] = ["Backups", "Extensions", "KeyValue"],
         ["Web"] = ["Backups", "DataProtection", "Extensions"],
         ["DataProtection"] = ["Extensions"],
         ["CommandLine"] = [],
-        ["Embedded.Library"] = ["KeyValue.RocksDb", "KeyValue", "Storage"],
+        ["Embedded.Library"] = ["KeyValue.RocksDb", "Node", "Storage"],
         ["Embedded"] = ["Embedded.Library", "Shell", "Web", "CommandLine"],
-        ["Grains.Interfaces"] = ["Microsoft.Orleans.Sdk"],
-        ["Grains"] = ["KeyValue", "Common", "Grains.Interfaces", "Microsoft.Orleans.Sdk",
+        ["Grains.Interfaces"] = ["KeyValue", "Microsoft.Orleans.Sdk"],
+        ["Grains"] = ["Node", "Common", "Grains.Interfaces", "Microsoft.Orleans.Sdk",
             "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Dashboard.Abstractions"],
-        ["Common"] = ["Grains.Interfaces", "Extensions", "KeyValue", "Storage",
-            "Microsoft.Orleans.Core"],
+        ["Common"] = ["Grains.Interfaces", "Extensions", "KeyValue", "Microsoft.Orleans.Core"],
         ["Extensions"] = ["KeyValue"],
-        ["Server"] = ["Grains", "Common", "Extensions", "Backups", "KeyValue.RocksDb", "Microsoft.Orleans.Sdk",
-            "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Transactions"],
+        ["States"] = ["Common", "Extensions", "Backups", "Microsoft.Orleans.Transactions"],
+        ["Server"] = ["Grains", "States", "Common", "Extensions", "Backups", "KeyValue.RocksDb",
+            "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Transactions"],
         ["Silo"] = ["Server", "Grains", "Web", "Backups.S3", "Backups.Azure", "Storage", "Storage.PostgreSql", "CommandLine",
             "Microsoft.Orleans.Server",
             "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
@@ -77,6 +78,7 @@ public class ReferenceTableTests
     [InlineData("Storage")]
     [InlineData("Storage.PostgreSql")]
     [InlineData("KeyValue")]
+    [InlineData("Node")]
     [InlineData("Shell")]
     [InlineData("Embedded")]
     [InlineData("Embedded.Library")]
@@ -88,6 +90,21 @@ public class ReferenceTableTests
             .Select(r => r.Name!).Where(r => r.StartsWith("Orleans", StringComparison.Ordinal))];
         Assert.All(references, reference => Assert.Contains(reference, allowed));
     }
+
+    [Theory]
+    [InlineData("Client")]
+    [InlineData("Client.Library")]
+    [InlineData("Grains.Interfaces")]
+    [InlineData("Streaming")]
+    [InlineData("Web")]
+    [InlineData("DataProtection")]
+    [InlineData("Extensions")]
+    [InlineData("KeyValue")]
+    public void A_client_references_no_node(string project) => Assert.DoesNotContain("Node", Closure(project));
+
+    [Fact]
+    public void No_project_compiles_the_sources_of_another() => Assert.All(Allowed.Keys, project =>
+        Assert.Empty(XDocument.Load(Repository.FileOf(project)).Descendants("Compile")));
 
     [Fact]
     public void A_package_brings_its_users_only_the_listed_libraries() => Assert.All(Allowed.Keys, project =>

@@ -15,6 +15,7 @@ public sealed partial class SchedulingTests
     [InlineData("Client")]
     [InlineData("Hosting/Client.Library")]
     [InlineData("Store/KeyValue")]
+    [InlineData("Store/Node")]
     [InlineData("Store/Extensions")]
     [InlineData("Store/Storage")]
     [InlineData("Store/Storage.PostgreSql")]
@@ -38,6 +39,8 @@ public sealed partial class SchedulingTests
     [InlineData("Storage.PostgreSql", "ConfigureAwait", "Task.Run", "System.Threading.Timer", "System.Threading.Thread",
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
     [InlineData("KeyValue", "ConfigureAwait", "Task.Run", "System.Threading.Timer", "System.Threading.Thread",
+        "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
+    [InlineData("Node", "ConfigureAwait", "Task.Run", "System.Threading.Timer", "System.Threading.Thread",
         "System.DateTime", "System.Guid.NewGuid", "System.Collections.Concurrent.ConcurrentDictionary")]
     [InlineData("Extensions", "ConfigureAwait", "Task.Run", "Task.WhenAll", "System.Threading.Tasks.Parallel",
         "System.DateTime", "System.Guid.NewGuid", "System.Random.Shared", "System.Diagnostics.Stopwatch")]

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Embedded.Tests;

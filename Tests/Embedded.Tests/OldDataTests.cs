@@ -3,6 +3,7 @@ using System.IO.Compression;
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Embedded.Tests;
 

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Storage.PostgreSql;
 

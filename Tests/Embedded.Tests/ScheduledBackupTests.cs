@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Embedded.Tests;

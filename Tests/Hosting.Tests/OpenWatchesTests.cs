@@ -1,3 +1,4 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Xunit;
 
 namespace Orleans.Raft.Shell.Tests;

@@ -1,5 +1,6 @@
 using System.Text;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Xunit;
 
 namespace Orleans.Raft.Shell.Tests;

@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;

@@ -1,6 +1,8 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Node;
 using Orleans.Raft.Simulator;
 using Orleans.Raft.Testing;
 using Xunit.Abstractions;

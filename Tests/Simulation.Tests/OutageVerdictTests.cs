@@ -3,6 +3,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests;
 using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using Xunit;
 
@@ -62,7 +63,7 @@ public sealed class OutageVerdictTests
     {
         StoreNode[] up = [.. cluster.Nodes.Values];
         ClusterStatus status = ClusterView.Merge(up[0].Formation, [.. cluster.Names.Select(name =>
-            cluster.Nodes.TryGetValue(name, out StoreNode? node) ? ClusterView.Of(node) : new NodeView(name))]);
+            cluster.Nodes.TryGetValue(name, out StoreNode? node) ? NodeViews.Of(node) : new NodeView(name))]);
         // Each report says of some groups whether they serve.
         List<(string Report, GroupId Group, bool Serves)> claims =
             [.. status.Groups.Select(group => ("the status", group.Group, group.Leader is not null))];

@@ -3,6 +3,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests;
 using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulation.Tests;

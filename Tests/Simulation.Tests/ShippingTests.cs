@@ -1,7 +1,9 @@
 using System.Text;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Simulator;
 using Orleans.Raft.Testing;
 

@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
@@ -279,7 +280,7 @@ public sealed class Simulation
             if (_violations.Count == 0) CompareReplicas(group);
 
         // The image of an interrupted backup stays for its whole lifetime.
-        RunUntil(() => _cluster.FindOpenViews() is null, PinnedImages.Lifetime + ConvergenceLimit,
+        RunUntil(() => _cluster.FindOpenViews() is null, ImageSummary.Lifetime + ConvergenceLimit,
             () => $"every view of rows is disposed ({_cluster.FindOpenViews()})");
     }
 

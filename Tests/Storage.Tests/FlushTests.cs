@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.Tests;

@@ -1,6 +1,7 @@
 using System.Text;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Web.Tests;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Client;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Grains;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Invocation;

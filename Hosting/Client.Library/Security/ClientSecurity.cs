@@ -2,9 +2,9 @@ using System.IO.Pipelines;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.Seeds;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Client;

@@ -4,7 +4,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Raft.Common;
 
 /// <summary>Reads the cluster's status and administers it through any gateway that answers.</summary>
 /// <remarks>A silo asks itself.</remarks>

@@ -1,7 +1,7 @@
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Grains;
+namespace Orleans.Raft.Common;
 
 /// <content>Reads and watches.</content>
 internal sealed partial class KvCalls

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Grains;
+namespace Orleans.Raft.Common;
 
 /// <summary>The memory of one call, from its arguments to its result.</summary>
 internal interface ICallShare : IDisposable

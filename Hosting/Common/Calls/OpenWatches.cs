@@ -1,7 +1,7 @@
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Grains;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// Holds the watches opened through <see cref="IKvGrain.GetChanges"/>. A watch stays open between calls, so that its

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Runs a pipeline's steps as Orleans' connection middleware.</summary>
 internal sealed class MiddlewarePipeline(IConnectionBuilder builder) : IConnectionPipeline

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>An IP address or a host name, and a port: <c>10.0.0.1:30000</c>, <c>[::1]:30000</c> or
 /// <c>silo-1.example</c>.</summary>

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// Connects to a host that has several addresses. An address whose packets are dropped delays the next one only for a

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>What is known about a host's name.</summary>
 /// <param name="Addresses">After a failure, the last good answer, if that still counts.</param>

@@ -1,4 +1,4 @@
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>The setting <c>OrleansRaft:Instance</c>, which keeps instances of an application on one machine apart.</summary>
 internal static class Instances

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Opens a connection to a seed's port for a direct link of the store, with blocking calls only.</summary>
 internal static class LinkDialer

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>The calling end of one connection to a seed. Any number of calls may be under way.</summary>
 internal sealed class SeedChannel : IDisposable

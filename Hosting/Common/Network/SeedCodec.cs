@@ -3,7 +3,7 @@ using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>The bodies of a request to the seeds' group and of its answer.</summary>
 internal static class SeedCodec

@@ -1,7 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Sends the batches of a <see cref="KvClient"/> to the seed that leads the group.</summary>
 internal sealed class SeedConnection(SeedLinks links) : IStoreConnection

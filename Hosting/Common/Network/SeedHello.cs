@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>The message that the ends of a connection exchange at its start, and then once a second.</summary>
 /// <param name="ClusterId">The name of the Orleans cluster.</param>

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A seed that answers, with its latest hello.</summary>
 internal sealed record SeedContact(string Node, SeedHello Hello, SeedChannel Channel);

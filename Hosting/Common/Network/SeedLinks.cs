@@ -1,7 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// One process's connections to the configured seeds, and to any other seeds that it learns of from them. Addresses are

@@ -4,7 +4,7 @@ using System.Security.Authentication;
 using System.Text;
 using Orleans.Raft.Grains.Interfaces;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 internal enum SeedMessageKind : byte
 {

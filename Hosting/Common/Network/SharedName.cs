@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A DNS name that may stand for many seeds, and for others from one moment to the next.</summary>
 /// <param name="Resolve">As <see cref="HostNames.Resolve"/>.</param>

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>The certificates that the <c>Tls</c> settings name, kept up to date with their files.</summary>
 internal sealed class AuthorityTls

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Who has connected to one of a silo's ports.</summary>
 /// <param name="Key">Null unless the caller has proven a secret or a token.</param>

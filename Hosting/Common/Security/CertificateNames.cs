@@ -1,7 +1,7 @@
 using System.IO.Enumeration;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A setting that picks certificates by their common name or one of their DNS names.</summary>
 internal sealed class CertificateNames

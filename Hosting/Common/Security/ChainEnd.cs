@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>When a certificate stops working: at the earliest end in its chain, the root included.</summary>
 /// <param name="Authority">The authority that ends first; null if the certificate itself does.</param>

@@ -1,4 +1,4 @@
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Whether a process with a secret still allows plain traffic. Handshakes carry these numbers.</summary>
 internal enum Closing : byte

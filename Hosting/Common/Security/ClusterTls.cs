@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Orleans.Raft.Extensions;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// How one silo or client secures Orleans' connections and those to seeds: with keys from the secret or a token, with
@@ -36,7 +36,7 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
 
     public bool HasCredentials => authority is not null || OwnKeys.Count > 0;
 
-    public bool AllowsPlain => !HasCredentials || (authority is null && closing.Value == Seeds.Closing.Open);
+    public bool AllowsPlain => !HasCredentials || (authority is null && closing.Value == Common.Closing.Open);
 
     /// <summary>What a silo that allows no plain traffic tells a plain caller.</summary>
     public string PlainRefusal => OwnKeys.Count == 0
@@ -66,7 +66,7 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
         TlsHandshake? failed = await ProbeAsync(silo, cancellationToken).ConfigureAwait(false);
         if (failed is { MayBeOpen: true } && closing.TrustsPlainSilos
             && await AnswersPlainlyAsync(silo, greeting, cancellationToken).ConfigureAwait(false))
-            closing.Follow(Seeds.Closing.Open);
+            closing.Follow(Common.Closing.Open);
         return failed is null || !AllowsPlain;
     }
 

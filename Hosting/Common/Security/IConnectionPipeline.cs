@@ -1,12 +1,12 @@
 using System.IO.Pipelines;
 using System.Net;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// The steps that one kind of Orleans' connections passes before Orleans reads from them, in the order of the calls.
-/// TLS, tokens and access rules use only this interface. The folder <c>Connections</c> implements it, and no other
-/// folder names Orleans' connection middleware, which Orleans 11 removes.
+/// TLS, tokens and access rules use only this interface. The folder <c>Connections</c> implements it with
+/// Orleans' connection middleware, which Orleans 11 removes.
 /// </summary>
 internal interface IConnectionPipeline
 {

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
 
@@ -8,7 +8,7 @@ namespace Orleans.Hosting;
 /// <c>OrleansRaft</c>. Files are read again when they change, except for that of the secret.</summary>
 public abstract class OrleansRaftTlsOptions
 {
-    private const string Section = "OrleansRaft";
+    private const string Section = SettingsSection.Name;
 
     private protected OrleansRaftTlsOptions()
     {

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// The stream beneath TLS. .NET writes each record of 16 KiB on its own, and each would cost a system call and wake

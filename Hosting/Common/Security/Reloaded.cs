@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// A value that is loaded from files and reloaded when they change. While the files are unusable, the last good value

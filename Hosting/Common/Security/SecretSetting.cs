@@ -1,6 +1,6 @@
 using Orleans.Raft.Extensions;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Reads a list of secrets, separated by commas or lines.</summary>
 internal static class SecretSetting

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 internal static class SecurityConfiguration
 {

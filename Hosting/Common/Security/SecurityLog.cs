@@ -2,7 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Logs refusals. Refused processes try again many times a second, so the same refusal is logged once in ten
 /// seconds. Thread-safe.</summary>

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>
 /// Thrown when a security setting, or the file that it names, cannot be used. The message never contains a secret.

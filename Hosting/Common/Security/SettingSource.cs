@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Where the content of a setting comes from: a file, or the setting's own text.</summary>
 internal sealed class SettingSource

@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>A process's own certificate and the roots and names that it trusts, as loaded at one moment. The
 /// certificates are not disposed of when new ones replace them, because handshakes may still use them.</summary>

@@ -3,7 +3,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 // The handshake with a secret or a token:
 // 1. The caller puts the ids of its keys into the host name that it asks for.

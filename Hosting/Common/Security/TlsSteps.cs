@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using Orleans.Raft.Grains.Interfaces;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Runs the later steps of one of Orleans' connections inside TLS.</summary>
 internal static class TlsSteps

@@ -1,4 +1,4 @@
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Reads tokens, one on each line.</summary>
 internal static class TokenList

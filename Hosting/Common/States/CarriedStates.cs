@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization.Configuration;
 
-namespace Orleans.Raft.Extensions;
+namespace Orleans.Raft.Common;
 
 /// <summary>Decides whether a migrating activation takes its states along. Used only within the grain's turns.
 /// </summary>

@@ -3,7 +3,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Raft.Common;
 
 /// <summary>Turns the calls of <see cref="IGrainStates"/> into calls for pages.</summary>
 internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGrainStates

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Raft.Common;
 
 /// <summary>Runs an <see cref="ExactQuery"/> with the messages that silos take.</summary>
 internal static class QueryMessages

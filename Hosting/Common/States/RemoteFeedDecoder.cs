@@ -3,7 +3,7 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Raft.Common;
 
 /// <summary>Has a silo read the state in an event of a feed, because only silos have the storage's serializer.</summary>
 internal sealed class RemoteFeedDecoder(IGrainFactory grains, Serializer serializer) : IFeedDecoder

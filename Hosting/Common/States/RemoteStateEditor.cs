@@ -2,7 +2,7 @@ using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Client;
+namespace Orleans.Raft.Common;
 
 /// <summary>Sends an operator's changes of states to the silos.</summary>
 internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor

@@ -1,4 +1,4 @@
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Says which rows are left over from silos that have ended. Every kind of membership table removes the same
 /// rows.</summary>

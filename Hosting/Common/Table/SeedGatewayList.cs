@@ -4,7 +4,7 @@ using Orleans.Messaging;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Gives a client the gateways of the active silos, from the seeds' membership table.</summary>
 internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisposable

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Orleans.Raft.KeyValue;
 
-namespace Orleans.Raft.Seeds;
+namespace Orleans.Raft.Common;
 
 /// <summary>Orleans' membership table in the seeds' group.</summary>
 /// <remarks>

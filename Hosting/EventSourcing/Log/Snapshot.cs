@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.EventSourcing;

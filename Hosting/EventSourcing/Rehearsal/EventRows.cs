@@ -1,8 +1,10 @@
 using System.Globalization;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.EventSourcing;

@@ -1,6 +1,7 @@
 using Orleans.Configuration;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.EventSourcing;
 

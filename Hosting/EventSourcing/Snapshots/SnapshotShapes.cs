@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.EventSourcing;

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orleans.Journaling;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Journaling;

@@ -2,6 +2,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;

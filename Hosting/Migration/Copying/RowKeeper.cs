@@ -4,6 +4,7 @@ using System.Reflection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Migration;

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Storage;
 

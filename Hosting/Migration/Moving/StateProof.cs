@@ -1,6 +1,7 @@
 using System.Reflection;
 using Orleans.Configuration;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Migration;
 

@@ -16,7 +16,7 @@ internal sealed class BackupHealth : IBackupWatch, IDisposable
     private static readonly TimeSpan MostBehind = TimeSpan.FromSeconds(30);
 
     private readonly BackupSettings _settings;
-    private readonly Meter _meter = new(StoreMetrics.Name);
+    private readonly Meter _meter = new(StoreTelemetry.Name);
     private readonly ObservedAge _good = new(TimeProvider.System);
     private readonly ObservedAge _caughtUp = new(TimeProvider.System);
     private readonly DateTimeOffset _started = TimeProvider.System.GetUtcNow();

@@ -26,7 +26,7 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
         kind => !_found.Contains(kind.Step) && registered.Any(one => one.ServiceType.Name == kind.Service)).Step is { } missing
         && services.GetRequiredService<BackupSettings>().Follow is not null
         ? throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby must hold "
-            + $"back. Use Orleans {Seeds.OrleansTie.TestedVersions}, or a newer Orleans.Raft.")
+            + $"back. Use Orleans {Common.OrleansTie.TestedVersions}, or a newer Orleans.Raft.")
         : base.OnStart(cancellationToken);
 
     /// <summary>Runs the waiting steps as Orleans does: stage by stage, and those of one stage side by side.</summary>

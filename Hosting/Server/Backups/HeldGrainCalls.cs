@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;

@@ -2,8 +2,8 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

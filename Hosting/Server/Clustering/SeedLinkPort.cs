@@ -1,5 +1,5 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

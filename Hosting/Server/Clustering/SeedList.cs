@@ -1,7 +1,7 @@
 using System.Net;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

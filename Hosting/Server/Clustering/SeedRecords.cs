@@ -1,6 +1,5 @@
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -1,8 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using Orleans.Core;
 using Orleans.Metadata;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 

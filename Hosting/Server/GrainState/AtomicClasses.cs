@@ -2,7 +2,9 @@ using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 using Orleans.Storage;
 using Orleans.Timers;
 

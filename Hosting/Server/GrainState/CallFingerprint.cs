@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Serialization.Invocation;
 

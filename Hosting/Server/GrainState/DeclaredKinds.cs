@@ -4,8 +4,10 @@ using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Serialization.Configuration;
 
 namespace Orleans.Raft.Server;

@@ -1,5 +1,6 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Transactions;
 
 namespace Orleans.Raft.Server;

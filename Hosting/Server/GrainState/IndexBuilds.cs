@@ -6,6 +6,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 

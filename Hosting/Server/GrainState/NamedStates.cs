@@ -1,4 +1,5 @@
 using Orleans.Configuration;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 

@@ -1,9 +1,11 @@
+using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Configuration;
 
 /// <summary>Options that grain storage and transactional state storage have in common.</summary>
-public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOptions
+public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOptions, IStateFormat
 {
     /// <summary>The key of the default <see cref="IGrainStorageSerializer"/> among the silo's services.</summary>
     public const string JsonSerializerKey = "Orleans.Raft.Json";
@@ -24,10 +26,10 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     internal Func<ReadOnlyMemory<byte>, IGrainStorageSerializer?>? DefaultFormerSerializerOf { get; set; }
 
     /// <summary>Must pass before a state is read for a grain.</summary>
-    internal Raft.Server.ITypeCheck? TypeCheck { get; set; }
+    internal ITypeCheck? TypeCheck { get; set; }
 
     /// <summary>Must be stored before a state is.</summary>
-    internal Raft.Server.BuildRecord? Build { get; set; }
+    internal BuildRecord? Build { get; set; }
 
     /// <summary>The largest serialized state: 1 byte to 256 MiB. Default 32 MiB, so that 16 MiB of binary data also
     /// fit as JSON.</summary>
@@ -46,6 +48,9 @@ public abstract class OrleansRaftStateOptions : IStorageProviderSerializerOption
     /// <summary>Reads a state with the serializer that has written it.</summary>
     internal T? Deserialize<T>(ReadOnlyMemory<byte> stored) =>
         (FormerSerializerOf?.Invoke(stored) ?? GrainStorageSerializer).Deserialize<T>(new BinaryData(stored));
+
+    ValueTask<T?> IStateFormat.ReadAsync<T>(ReadOnlyMemory<byte> stored) where T : default =>
+        this.DeserializeAsync<T>(stored, default);
 
     private protected virtual void AddProblems(List<string> problems)
     {

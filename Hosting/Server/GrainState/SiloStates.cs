@@ -3,7 +3,9 @@ using System.Collections.Frozen;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Node;
 using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using Orleans.Core;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Server;
 

@@ -5,6 +5,7 @@ using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Runtime.Placement;
 
 namespace Orleans.Raft.Server;

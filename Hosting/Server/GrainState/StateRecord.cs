@@ -1,6 +1,7 @@
 using Newtonsoft.Json;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;

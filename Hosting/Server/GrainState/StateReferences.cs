@@ -1,4 +1,5 @@
 using System.Reflection;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 

@@ -2,11 +2,12 @@ using System.Collections.Concurrent;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>The indexes, time to live, history and feeds that this silo has for one class of states.</summary>
-internal abstract class StateRules
+internal abstract class StateRules : IStateRules
 {
     /// <summary>Keeps a deadline within the range of dates.</summary>
     private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365_000);
@@ -54,7 +55,7 @@ internal abstract class StateRules
 
 internal sealed record FeedRule(string Provider, string Namespace, bool SendsExisting);
 
-internal sealed class StateRules<T> : StateRules
+internal sealed class StateRules<T> : StateRules, IStateRules<T>
 {
     private readonly ConcurrentDictionary<string, string> _builds = [];
 

@@ -18,7 +18,7 @@ internal static class StateTelemetry
 
     private const string Conflict = "Conflict";
 
-    private static readonly Meter s_meter = new(StoreMetrics.Name);
+    private static readonly Meter s_meter = new(StoreTelemetry.Name);
     private static readonly GrainTypeLabels s_labels = new(most: 200);
 
     private static readonly Histogram<double> s_seconds = s_meter.CreateHistogram("raft.state_duration_seconds", "s",

@@ -1,5 +1,5 @@
 using System.Net;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Server;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Server;
 
@@ -9,9 +10,6 @@ internal static class OptionServices
 {
     public static bool Has<T>(this IServiceCollection services) =>
         services.Any(service => service.ServiceType == typeof(T));
-
-    public static T GetOptions<T>(this IServiceProvider services) where T : class =>
-        services.GetRequiredService<IOptions<T>>().Value;
 
     /// <summary>Reads <see cref="OrleansRaftSiloOptions"/> and the security settings from the configuration when they
     /// are first needed.</summary>

@@ -1,6 +1,6 @@
 using System.Net;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 
 namespace Orleans.Hosting;
@@ -11,7 +11,7 @@ namespace Orleans.Hosting;
 /// </summary>
 public sealed class OrleansRaftSiloOptions
 {
-    internal const string Section = "OrleansRaft";
+    internal const string Section = SettingsSection.Name;
 
     internal const int MaxSeedEpoch = 100;
     internal const string EngineRule = "Disk or Memory";
@@ -179,7 +179,7 @@ public sealed class OrleansRaftSiloOptions
         .FirstOrDefault(engine => string.Equals($"{engine}", name, StringComparison.OrdinalIgnoreCase));
 
     internal static string Describe(string key, object? value, string rule) =>
-        $"{Section}:{key} is '{value}'; it must be {rule}.";
+        SettingsSection.Describe(key, value, rule);
 
     internal static OrleansConfigurationException Refuse(string key, object? value, string rule) =>
         new(Describe(key, value, rule));

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -1,7 +1,8 @@
 using System.Net;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Node;
 using static Orleans.Hosting.OrleansRaftSiloOptions;
 using Row = Orleans.Raft.Server.Setting<Orleans.Hosting.OrleansRaftSiloOptions>;
 
@@ -87,7 +88,7 @@ internal static class SharedSettings
     /// <summary>The groups, and how the controller manages them.</summary>
     private static Row[] OfCluster() =>
     [
-        Number("Groups", "How many Raft groups a new cluster has (default 4).", 1, StoreNodeOptions.MaxGroups,
+        Number("Groups", "How many Raft groups a new cluster has (default 4).", 1, GroupLimits.MaxGroups,
             (store, count) => store.Groups = count) with { Check = CheckGroups },
         new("SplitAt", "The keys at which a new cluster's groups are divided, comma-separated and ascending; \\xHH is "
             + "a byte.")

@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Server;

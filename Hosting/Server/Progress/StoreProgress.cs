@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Server;
 

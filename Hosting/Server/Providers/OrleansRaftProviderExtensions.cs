@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.GrainDirectory;
 using Orleans.Providers;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;

@@ -3,11 +3,12 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.LeaseProviders;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
@@ -59,9 +60,9 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
-            new Client.GrainStates(
+            new Common.GrainStates(
                 services.GetRequiredService<SiloStateCalls>(), services.GetRequiredService<IGrainFactory>()));
-        builder.Services.TryAddSingleton<Client.RemoteFeedDecoder>();
+        builder.Services.TryAddSingleton<Common.RemoteFeedDecoder>();
         builder.Services.TryAddSingleton<IFeedDecoder, SiloFeedDecoder>();
         builder.Services.TryAddSingleton<ILeaseProvider>(services => new RaftLeaseProvider(
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
@@ -128,9 +129,6 @@ internal static class ProviderServices
     /// <summary>Whether a provider of the given kind and name is registered.</summary>
     public static bool Has<T>(this IServiceCollection services, string name) =>
         services.Any(service => service.ServiceType == typeof(T) && name.Equals(service.ServiceKey));
-
-    public static ClusterOptions GetCluster(this IServiceProvider services) =>
-        services.GetRequiredService<IOptions<ClusterOptions>>().Value;
 
     private static bool UsesOrleansJson(IServiceCollection services) =>
         services.Last(service => service.ServiceType == typeof(IGrainStorageSerializer) && !service.IsKeyedService)

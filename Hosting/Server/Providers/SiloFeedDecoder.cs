@@ -1,4 +1,4 @@
-using Orleans.Raft.Client;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;

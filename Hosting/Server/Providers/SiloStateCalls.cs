@@ -3,6 +3,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 

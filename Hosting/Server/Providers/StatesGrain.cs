@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 using Orleans.Runtime.Placement;
 using Orleans.Serialization;
 

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Serialization.Configuration;
 using Orleans.Transactions;

@@ -1,8 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
@@ -41,7 +43,7 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         var findings = new Findings(settings);
-        using var trials = new StateTrials(services, json, shared, findings);
+        using var trials = new StateTrials(services, json, services.GetServices<StateRules>(), shared, findings);
         IRehearsedRows[] providers = [new GrainStateRows(services, trials),
             .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
@@ -72,15 +74,3 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         return done;
     }
 }
-
-/// <summary>Finds the stored objects in the rows of a provider. It gets them in the order of their keys.</summary>
-internal interface IRehearsedRows
-{
-    bool Takes(string key);
-
-    /// <param name="value">Is valid only during the call.</param>
-    ValueTask CheckAsync(string key, ReadOnlyMemory<byte> value);
-}
-
-/// <summary>A package registers this to add its provider's rows to a rehearsal.</summary>
-internal delegate IRehearsedRows RehearsedRows(StateTrials trials);

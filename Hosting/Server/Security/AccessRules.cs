@@ -2,8 +2,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -4,11 +4,11 @@ using System.Runtime.CompilerServices;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Serialization;
 using Orleans.Serialization.Invocation;
 

@@ -1,6 +1,6 @@
 using System.Net;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Hosting;
 

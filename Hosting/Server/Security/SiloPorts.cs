@@ -3,10 +3,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.Seeds;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Server;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

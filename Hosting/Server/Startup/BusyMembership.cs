@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 
@@ -18,7 +18,7 @@ internal static class HealthServices
         .AddGrainService<ServingPeer>().QuietGrainService<ServingPeer>().AddSingleton<ServingPeers>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LastSave>()
         .AddSingleton(provider => new ClusterName(provider.GetOptions<Configuration.ClusterOptions>().ClusterId))
-        .AddSingleton<IStateEditor, Client.RemoteStateEditor>().AddSingleton<IAuditLog, LocalAuditLog>()
+        .AddSingleton<IStateEditor, Common.RemoteStateEditor>().AddSingleton<IAuditLog, LocalAuditLog>()
         .AddSingleton(provider =>
             new StoreClosure(() => provider.GetRequiredService<StoreHost>().Gate.WhyClosed))
         .AddSingleton<ServingHost>().AddSingleton<IServingHost>(provider => provider.GetRequiredService<ServingHost>())

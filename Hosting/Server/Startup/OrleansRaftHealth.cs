@@ -1,4 +1,3 @@
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 
 namespace Orleans.Hosting;

@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 

@@ -3,9 +3,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Server;
 
@@ -34,15 +36,17 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         ? string.Join(',', (options.Seeds ?? options.Address ?? "").Split(',', StringSplitOptions.TrimEntries).Order(StringComparer.Ordinal))
         : services.GetOptions<Configuration.ClusterOptions>().ClusterId;
 
-    public IEnumerable<Replica> Replicas => nodes.DataReplicas;
+    public IEnumerable<ILocalReplica> Replicas => nodes.DataReplicas;
 
     /// <summary>After a refusal, completes when a started host has been told to stop.</summary>
     public Task StopRequest { get; private set; } = Task.CompletedTask;
 
     public KeyRange Locks => RaftLockProvider.KeysOf(BackupSettings.LockInstance);
 
-    public PlacementOptions? FillsBy =>
-        nodes.FormedStore?.GetStatus().Health?.Engine is null ? null : nodes.Options.Controller.Placement;
+    public long? FillSplitBytes =>
+        nodes.FormedStore?.GetStatus().Health?.Engine is null
+            ? null
+            : nodes.Options.Controller.Placement.OnDisk().SplitBytes;
 
     public bool StoresData => nodes.Options.StoresData;
 
@@ -71,7 +75,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         Publish(Driver.State, Driver.State);
         // A probe must not create the store: that would fix the silo's address before it has read the membership table.
         services.GetRequiredService<OrleansRaftHealth>().Follow(progress, services.GetRequiredService<StopSurvey>());
-        services.GetRequiredService<BusyMembership>().Follow(services.GetService<Seeds.SeedGroup>());
+        services.GetRequiredService<BusyMembership>().Follow(services.GetService<SeedGroup>());
         health.Store = Driver.Client;
         lifetime.ApplicationStopping.Register(Driver.BeginStop);
         lifecycle.Subscribe("OrleansRaft.Serving", ServiceLifecycleStage.BecomeActive, token => Task.Run(Driver.Start, token));

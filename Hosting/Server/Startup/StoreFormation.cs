@@ -3,7 +3,6 @@ using Microsoft.Extensions.Options;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Server;
 

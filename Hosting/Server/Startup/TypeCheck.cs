@@ -2,8 +2,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;

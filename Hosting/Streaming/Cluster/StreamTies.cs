@@ -1,4 +1,4 @@
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Streaming;
 

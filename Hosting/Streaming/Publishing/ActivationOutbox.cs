@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Streaming;

@@ -15,7 +15,8 @@ internal sealed class IdleClaim(LogSettings settings, TimeProvider time)
     private long _renewedAt, _entries;
     private bool _hasSeenWrite, _hasJustRenewed;
 
-    public static long CountEntries(IEnumerable<Replica> replicas) => replicas.Sum(replica => (long)(replica.Maintenance.LogEnd?.Value ?? 0));
+    public static long CountEntries(IEnumerable<ILocalReplica> replicas) =>
+        replicas.Sum(replica => (long)(replica.LogEnd?.Value ?? 0));
 
     /// <summary>Makes the store count as busy for a period.</summary>
     public void Wake() => _unchangedSince = null;

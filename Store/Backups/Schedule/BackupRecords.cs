@@ -243,7 +243,7 @@ internal sealed record RefusedRemoval(int Files, string Reason);
 /// <summary>A full backup and the backups of changes that build on it.</summary>
 internal sealed record ChainSummary(DateTimeOffset First, DateTimeOffset Last, int Files, long Bytes);
 
-/// <summary>How far the restore at a new store's start has come. A recovery sees it as a <see cref="RestoreRow"/>.</summary>
+/// <summary>How far the restore at a new store's start has come. A recovery sees it as a <c>RestoreRow</c>.</summary>
 /// <param name="Backup">The backup that is restored; null while none is chosen, or if there was none.</param>
 /// <param name="HasEnded">Whether the store may serve.</param>
 internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnded)
@@ -252,9 +252,9 @@ internal sealed record RestoreRecord(Guid? Backup, long BaseVersion, bool HasEnd
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Follows { get; init; }
 
-    /// <inheritdoc cref="RestoreRow.EndVersionOf"/>
+    /// <inheritdoc cref="RestoredVersions.EndVersionOf"/>
     [JsonIgnore]
-    public long EndVersion => RestoreRow.EndVersionOf(BaseVersion);
+    public long EndVersion => RestoredVersions.EndVersionOf(BaseVersion);
 }
 
 /// <summary>Lets an interrupted restore resume.</summary>

@@ -19,7 +19,7 @@ internal sealed class ServedProof(
 
     /// <summary>Whether a replica has rows that only an application can have written.</summary>
     public bool IsInRows => listReplicas().Any(replica => replica.HasRows && !replica.Overlaps(Records) && !replica.Overlaps(locks)
-        && (replica.LastVersion < RestoreKnowledge.LeastRestoredVersion || faults.Has(FaultPoint.RestoredRowsCountAsServed)));
+        && (replica.LastVersion < RestoredVersions.Lowest || faults.Has(FaultPoint.RestoredRowsCountAsServed)));
 
     /// <summary>Looks for a restore's record that has ended, or is missing beside other rows. It is the first row that a restore writes.</summary>
     /// <returns>The end version; null without proof.</returns>
@@ -39,18 +39,18 @@ internal sealed class ServedProof(
         }
     }
 
-    public static LocalReplica Describe(Replica replica)
+    public static LocalReplica Describe(ILocalReplica replica)
     {
-        Replica.ReplicaSummary state = replica.Summary;
-        return new LocalReplica(state.Descriptor, state.KeyValueBytes > 0, state.LastVersion, () => LacksRecordAsync(replica));
+        (GroupDescriptor range, long bytes, long lastVersion) = replica.DescribeRows();
+        return new LocalReplica(range, HasRows: bytes > 0, lastVersion, () => LacksRecordAsync(replica));
     }
 
-    private static async Task<bool> LacksRecordAsync(Replica replica)
+    private static async Task<bool> LacksRecordAsync(ILocalReplica replica)
     {
         var read = new ReadBatchWriter();
         read.AddGet(ColumnFamily.Default, BackupRecords.Restore.Key);
         GroupReply reply = await Attempt.WithinAsync(
-            replica.ExecuteAsync(new GroupRequest(RequestKind.StaleRead, read.ToArray())), LongestRead, replica.Host.Time);
+            replica.ExecuteAsync(new GroupRequest(RequestKind.StaleRead, read.ToArray())), LongestRead, replica.Time);
         if (reply.Status != GroupReplyStatus.Answered) return false;
         var answers = new AnswerBatchReader(reply.Answers.Span);
         return answers.MoveNext() && answers.Status == AnswerStatus.NotFound;

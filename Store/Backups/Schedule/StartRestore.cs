@@ -12,10 +12,10 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
     private const string IsStandby = "the store is a standby; set Follow on this silo too, and not RestoreFrom";
 
     /// <summary>
-    /// The settings that size the groups, if the replicas read the backup themselves. That pays for rows on disk. If null, the
-    /// rows pass through the log.
+    /// The size at which groups split, if the replicas read the backup themselves. That pays for rows on disk. If null,
+    /// the rows pass through the log.
     /// </summary>
-    public PlacementOptions? FillsBy { get; init; }
+    public long? FillSplitBytes { get; init; }
 
     /// <summary>The end version of a restore that was found to have ended; else 0.</summary>
     public long EndVersion { get; private set; }
@@ -95,10 +95,10 @@ internal sealed class StartRestore(KvClient client, TimeProvider time)
         return (backup, rows);
     }
 
-    public async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillsBy is null ? null
+    public async Task<GroupFiller?> MakeFillerAsync(CancellationToken token) => FillSplitBytes is null ? null
         : new(client, until => BackupRecords.Restored.WriteAsync(client, new RestoredKeys(until), token))
         {
-            PartBytes = FillsBy.OnDisk().SplitBytes / 2,
+            PartBytes = FillSplitBytes.Value / 2,
             StoredUntil = (await BackupRecords.Restored.ReadAsync(client, token)).Record?.Until ?? [],
         };
 

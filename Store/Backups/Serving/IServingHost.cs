@@ -11,13 +11,13 @@ internal interface IServingHost : ILogEvents
     string Seeds { get; }
 
     /// <summary>This silo's replicas of data groups.</summary>
-    IEnumerable<Replica> Replicas { get; }
+    IEnumerable<ILocalReplica> Replicas { get; }
 
     /// <summary>The keys of the locks that <see cref="TryAloneAsync"/> takes.</summary>
     KeyRange Locks { get; }
 
-    /// <inheritdoc cref="StartRestore.FillsBy"/>
-    PlacementOptions? FillsBy { get; }
+    /// <inheritdoc cref="StartRestore.FillSplitBytes"/>
+    long? FillSplitBytes { get; }
 
     bool StoresData { get; }
 

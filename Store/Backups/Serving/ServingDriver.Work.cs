@@ -90,7 +90,8 @@ internal sealed partial class ServingDriver
             (await BackupRecords.Restore.ReadAsync(client, Consistency.Stale, token)).Record;
     }
 
-    private StartRestore NewRestore() => new(client, client.Time) { FillsBy = State.HasLeaders ? host.FillsBy : null };
+    private StartRestore NewRestore() =>
+        new(client, client.Time) { FillSplitBytes = State.HasLeaders ? host.FillSplitBytes : null };
 
     private async Task DecideAsync(CancellationToken token)
     {

@@ -290,7 +290,7 @@ internal sealed class LogFollower(
         if (!faults.Has(FaultPoint.PromotionFreesLocks))
             await RestoreEnd.Record(new StoreTransaction(client)).CommitAsync(token);
         // No load has the last base version, so it is the standby's end version.
-        var ended = new RestoreRecord(_record.Cut, RestoreRow.BaseVersionOf(_record.BaseVersion), HasEnded: true);
+        var ended = new RestoreRecord(_record.Cut, RestoredVersions.BaseVersionOf(_record.BaseVersion), HasEnded: true);
         await SaveAsync(_record with { IsPromoted = true, Problem = null, Refusal = null }, token, write => BackupRecords.Schedule.Put(
             BackupRecords.Restore.Put(write, ended), new ScheduleRecord(_record.Store)));
         events.Inform($"The standby is promoted, and serves the store as of {_record.Moment!.Value.UtcDateTime:s}Z");

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Embedded;
@@ -92,8 +93,8 @@ public sealed record EmbeddedOptions
         var problems = new List<string>();
         if (string.IsNullOrWhiteSpace(DataDirectory)) problems.Add("--data is empty; name a directory.");
         if (Nodes is < 1 or > MaxNodes) problems.Add($"--nodes is {Nodes}; it must be 1 to {MaxNodes}.");
-        if (Groups is < 1 or > StoreNodeOptions.MaxGroups)
-            problems.Add($"--groups is {Groups}; it must be 1 to {StoreNodeOptions.MaxGroups}.");
+        if (Groups is < 1 or > GroupLimits.MaxGroups)
+            problems.Add($"--groups is {Groups}; it must be 1 to {GroupLimits.MaxGroups}.");
         if (Groups is { } groups && SplitKeys is { } keys && keys.Count + 1 != groups)
             problems.Add($"--groups is {groups}, but --split-at with {keys.Count} keys makes {keys.Count + 1} groups; "
                 + "give one of the two.");

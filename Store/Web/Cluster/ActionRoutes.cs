@@ -175,8 +175,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         + "While balancing is on, the cluster may choose another leader later.",
         new TransferLeaderRequest(GroupOf(body.Group), NodeOf(body.Node, cluster)));
 
-    private Plan Grow(GrowBody body, ClusterPicture cluster) => body.Groups is < 1 or > StoreNodeOptions.MaxGroups
-        ? throw Refusal.BadArgument($"A store has 1 to {StoreNodeOptions.MaxGroups} groups.")
+    private Plan Grow(GrowBody body, ClusterPicture cluster) => body.Groups is < 1 or > GroupLimits.MaxGroups
+        ? throw Refusal.BadArgument($"A store has 1 to {GroupLimits.MaxGroups} groups.")
         : ByController(body.Groups <= cluster.Status.Groups.Count
             ? $"There are {cluster.Status.Groups.Count} groups already, so nothing changes."
             : $"The groups with the most load and data are divided, until there are {body.Groups} instead of "

@@ -25,7 +25,7 @@ internal static class MetricsRoute
         var scrape = new Lazy<RequestDelegate>(() =>
         {
             MeterProvider metrics =
-                Sdk.CreateMeterProviderBuilder().AddMeter(StoreMetrics.Name).AddPrometheusExporter().Build();
+                Sdk.CreateMeterProviderBuilder().AddMeter(StoreTelemetry.Name).AddPrometheusExporter().Build();
             lifetime.ApplicationStopped.Register(metrics.Dispose);
             return endpoints.CreateApplicationBuilder().UseOpenTelemetryPrometheusScrapingEndpoint(
                 metrics, _ => true, path: null, configureBranchedPipeline: null, optionsName: null).Build();

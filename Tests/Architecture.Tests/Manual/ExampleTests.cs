@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Architecture.Tests;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Testing;
 

@@ -1,4 +1,5 @@
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Fuzz;
 

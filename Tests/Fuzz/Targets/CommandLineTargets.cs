@@ -5,6 +5,7 @@ using Orleans.Raft.Chaos;
 using Orleans.Raft.Embedded;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Ledger;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Fuzz;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Fuzz;
 

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using static Orleans.Raft.KeyValue.AdministrationStatus;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -81,7 +82,7 @@ public sealed class AdministrationServerTests
         Serve(new SplitRequest(Bytes.Of("c")));
         Assert.Equal([First], _splits.Keys);
         Assert.Equal(Done, Serve(new GrowGroupsRequest(2)).Status);
-        Assert.Equal(Refused, Serve(new GrowGroupsRequest(StoreNodeOptions.MaxGroups + 1)).Status);
+        Assert.Equal(Refused, Serve(new GrowGroupsRequest(GroupLimits.MaxGroups + 1)).Status);
     }
 
     [Fact]

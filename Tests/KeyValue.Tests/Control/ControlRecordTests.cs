@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

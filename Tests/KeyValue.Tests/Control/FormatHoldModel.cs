@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 

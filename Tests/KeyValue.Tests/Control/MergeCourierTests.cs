@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.State;
+using Orleans.Raft.Node;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;

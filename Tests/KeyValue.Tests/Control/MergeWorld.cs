@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;

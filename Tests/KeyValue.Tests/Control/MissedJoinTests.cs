@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.PlatformStage;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
@@ -39,50 +40,50 @@ public sealed class MissedJoinTests
     [Fact]
     public void Only_a_current_replica_of_the_meta_group_makes_a_stranger_a_member()
     {
-        StoreNode node = StoreCluster.Start(new StoreClusterOptions { Controller = new() }).Nodes[Node(1)];
+        StoreNode node = StoreCluster.Start(new StoreClusterOptions { Controller = new() }).Nodes[NodeAt(1)];
         FormationRecord record = node.Formation;
         GroupDescriptor meta = node.KnownMetaGroup!;
         var header = new FrameHeader(record.Cluster, new StoreId(new Guid(1, 1, 1, new byte[8])), node.Storage.StoreId);
-        var newDisk = new Newcomer(Node(2), new ReplicaId(5), ExpelledCount: 0);
+        var newDisk = new Newcomer(NodeAt(2), new ReplicaId(5), ExpelledCount: 0);
         MissedJoins joins = node.MissedJoins;
 
         Assert.False(joins.TryAccept(header with { Cluster = default }, newDisk, record, meta));
         Assert.False(joins.TryAccept(header with { To = default }, newDisk, record, meta));
         Assert.False(joins.TryAccept(header, newDisk with { Name = node.Name }, record, meta));
         Assert.False(joins.TryAccept(header, newDisk, record, meta with { HighestReplica = newDisk.Replica }));
-        Assert.False(joins.TryAccept(header, newDisk, record with { Expelled = [new(Node(9), default)] }, meta));
-        Assert.False(joins.TryAccept(header, newDisk with { ExpelledCount = 1 }, record with { Expelled = [new(Node(2), header.From)] }, meta));
+        Assert.False(joins.TryAccept(header, newDisk, record with { Expelled = [new(NodeAt(9), default)] }, meta));
+        Assert.False(joins.TryAccept(header, newDisk with { ExpelledCount = 1 }, record with { Expelled = [new(NodeAt(2), header.From)] }, meta));
         Assert.True(joins.TryAccept(header, newDisk, record, meta));
         Assert.False(joins.TryAccept(header, newDisk with { Replica = new ReplicaId(4) }, record, meta));
-        Assert.Equal([record.Members[0], new(Node(2), header.From), record.Members[2]], newDisk.AddTo(record.Members, header.From));
+        Assert.Equal([record.Members[0], new(NodeAt(2), header.From), record.Members[2]], newDisk.AddTo(record.Members, header.From));
     }
 
     /// <summary>While node-3 is down or cut off, node-4 takes the place of node-2. Then node-1 and node-2 die.</summary>
     internal static void ElectAfterMissedJoin(bool wasDown, bool newNodeRestarts, FaultPoints faults)
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = new(), Faults = faults });
-        if (wasDown) cluster.CrashNode(Node(3));
-        else cluster.Network.Isolate(Node(3), [.. cluster.Names, Node(4)]);
-        cluster.StartJoiningNode(Node(4));
-        cluster.RunUntil(() => cluster.IsFormed(Node(4)), Seconds(30), "node-4 has joined");
+        if (wasDown) cluster.CrashNode(NodeAt(3));
+        else cluster.Network.Isolate(NodeAt(3), [.. cluster.Names, NodeAt(4)]);
+        cluster.StartJoiningNode(NodeAt(4));
+        cluster.RunUntil(() => cluster.IsFormed(NodeAt(4)), Seconds(30), "node-4 has joined");
         cluster.RunFor(Seconds(5));
         foreach (GroupId group in new[] { First, GroupId.Meta })
-            Assert.Equal(AdministrationStatus.Done, cluster.Complete(new MoveReplicaRequest(group, Node(2), Node(4))).Status);
+            Assert.Equal(AdministrationStatus.Done, cluster.Complete(new MoveReplicaRequest(group, NodeAt(2), NodeAt(4))).Status);
         cluster.Put(cluster.CreateClient(), "key", "kept");
         cluster.RunFor(Seconds(1));
-        cluster.CrashNode(Node(1));
-        cluster.CrashNode(Node(2));
+        cluster.CrashNode(NodeAt(1));
+        cluster.CrashNode(NodeAt(2));
         if (newNodeRestarts)
         {
-            cluster.CrashNode(Node(4));
-            cluster.StartNode(Node(4));
+            cluster.CrashNode(NodeAt(4));
+            cluster.StartNode(NodeAt(4));
         }
         cluster.RunFor(Seconds(1));
 
-        if (wasDown) cluster.StartNode(Node(3));
+        if (wasDown) cluster.StartNode(NodeAt(3));
         else cluster.Network.Heal();
 
-        cluster.RunUntil(() => cluster.IsFormed(Node(3)) && cluster.LeaderOf(GroupId.Meta) is not null, Seconds(20), "the two have elected a controller");
+        cluster.RunUntil(() => cluster.IsFormed(NodeAt(3)) && cluster.LeaderOf(GroupId.Meta) is not null, Seconds(20), "the two have elected a controller");
         Assert.Equal("kept", cluster.Get(cluster.CreateClient(), "key"));
     }
 }

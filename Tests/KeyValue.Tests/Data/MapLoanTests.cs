@@ -1,3 +1,4 @@
+using Orleans.Raft.Node;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Data;

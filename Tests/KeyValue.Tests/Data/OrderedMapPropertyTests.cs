@@ -1,3 +1,4 @@
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using Xunit;
 

@@ -1,3 +1,5 @@
+using Orleans.Raft.Node;
+
 namespace Orleans.Raft.KeyValue.Tests;
 
 /// <summary>

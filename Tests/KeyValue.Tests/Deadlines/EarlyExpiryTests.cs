@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Ranges;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using Xunit;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;

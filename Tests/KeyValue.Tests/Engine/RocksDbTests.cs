@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Orleans.Raft.KeyValue.RocksDb;
+using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Storage;
 

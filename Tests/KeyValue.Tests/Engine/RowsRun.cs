@@ -1,3 +1,5 @@
+using Orleans.Raft.Node;
+
 namespace Orleans.Raft.KeyValue.Tests;
 
 /// <summary>Makes random calls of <see cref="IRows"/>, and compares each result with that of a sorted list.</summary>

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using Xunit;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
@@ -306,7 +307,7 @@ public class FormationTests
         cluster.RunUntil(() => cluster.Nodes.Count == 3
             && cluster.Nodes.Values.All(n => n.Formed.IsCompletedSuccessfully), Seconds(5), "the cluster formed");
         // A plan with the maximum number of groups and ordinary node names also fits.
-        FormationPlan.Create(cluster.Names, FormationPlan.EvenSplitKeys(StoreNodeOptions.MaxGroups), new StoreLimits());
+        FormationPlan.Create(cluster.Names, FormationPlan.EvenSplitKeys(GroupLimits.MaxGroups), new StoreLimits());
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.KeyValue.Tests.Transactions;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -64,7 +65,7 @@ public sealed class ImageTests
         cluster.Put(two.Other, "z", "1");
         Assert.Equal(SplitStatus.Split, SplitClusterTests.Split(cluster, HeldCommit.Second, "p", new(3)).Status);
         cluster.CrashNode(cluster.Leader(HeldCommit.Second));
-        cluster.RunFor(2 * PinnedImages.Lifetime);
+        cluster.RunFor(2 * ImageSummary.Lifetime);
         cluster.Require(image, "A=0 m=0 z=0");
     }
 
@@ -77,7 +78,7 @@ public sealed class ImageTests
         connection.Handle = (_, _) => Task.FromResult(GroupReply.Of(GroupReplyStatus.Unknown));
         cluster.RunFor(Seconds(1));
         Assert.Equal(3, cluster.PinnedImages());
-        cluster.RunFor(PinnedImages.Lifetime);
+        cluster.RunFor(ImageSummary.Lifetime);
         Assert.Equal(0, cluster.PinnedImages());
         connection.Handle = null;
         Assert.Contains("does not have", Assert.Throws<UnavailableException>(() => cluster.Read(image)).Message);

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -167,7 +168,7 @@ public sealed partial class UsageTests
 
     private ClusterStatus Status() => ClusterView.Merge(_cluster.Nodes.Values.First().Formation,
         [.. _cluster.Names.Select(name =>
-            _cluster.Nodes.TryGetValue(name, out StoreNode? node) ? ClusterView.Of(node) : new NodeView(name))]);
+            _cluster.Nodes.TryGetValue(name, out StoreNode? node) ? NodeViews.Of(node) : new NodeView(name))]);
 
     private StoreUsage Measure(string prefix, int limit = 100, int seconds = 30, IStoreConnection? connection = null) =>
         _cluster.Run(() => new UsageSurvey(connection ?? _cluster, _ => Task.FromResult(Status()), _cluster.Time)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Nodes;

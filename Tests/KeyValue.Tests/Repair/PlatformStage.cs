@@ -37,7 +37,7 @@ internal sealed class PlatformStage
     public bool IsWhole => Groups.All(group => group.Replicas.Count == 3
         && group.Replicas.All(replica => replica.Role == ReplicaRole.Voter && Cluster.IsFormed(replica.Node)));
 
-    public static NodeName Node(int number) => new($"node-{number}");
+    public static NodeName NodeAt(int number) => new($"node-{number}");
 
     /// <summary>Signals the nodes at once, and ends each as soon as it agrees.</summary>
     /// <returns>What each of them says that it leaves behind.</returns>
@@ -70,15 +70,15 @@ internal sealed class PlatformStage
     /// <summary>Replaces the third of three nodes by node-4, restarts all just after it has joined, and waits until it is ready.</summary>
     public void RestartAllDuringRefill()
     {
-        Cluster.CrashNode(Node(3));
-        Cluster.StartJoiningNode(Node(4));
-        Cluster.RunUntil(() => Cluster.IsFormed(Node(4)) && Cluster.Nodes[Node(4)].Formation.FirstNewGroup is not null,
+        Cluster.CrashNode(NodeAt(3));
+        Cluster.StartJoiningNode(NodeAt(4));
+        Cluster.RunUntil(() => Cluster.IsFormed(NodeAt(4)) && Cluster.Nodes[NodeAt(4)].Formation.FirstNewGroup is not null,
             Seconds(30), "node-4 has joined");
         Cluster.RunFor(Seconds(0.2));
-        NodeName[] running = [Node(1), Node(2), Node(4)];
+        NodeName[] running = [NodeAt(1), NodeAt(2), NodeAt(4)];
         foreach (NodeName name in running) Cluster.CrashNode(name);
         foreach (NodeName name in running) Cluster.StartNode(name);
-        Cluster.RunUntil(() => Cluster.IsReady(Node(4)), Seconds(60), "node-4 is ready");
+        Cluster.RunUntil(() => Cluster.IsReady(NodeAt(4)), Seconds(60), "node-4 is ready");
     }
 
     public void RequireMajorities() => Assert.All(Groups, group => Assert.True(

@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 using static Orleans.Raft.KeyValue.Tests.PlatformStage;
@@ -20,15 +21,15 @@ public sealed class SelfRepairTests
         var stage = new PlatformStage(nodes: 3);
         for (int number = 1; number <= 3; number++)
         {
-            if (isKilled) stage.Cluster.CrashNode(Node(number));
-            else Assert.All(stage.Stop(Node(number)), Assert.Null);
+            if (isKilled) stage.Cluster.CrashNode(NodeAt(number));
+            else Assert.All(stage.Stop(NodeAt(number)), Assert.Null);
             stage.Cluster.RunFor(Seconds(1));
-            stage.StartEmpty(Node(keepsName ? number : number + 3));
+            stage.StartEmpty(NodeAt(keepsName ? number : number + 3));
             Assert.True(stage.IsWhole);
         }
         stage.RequireData();
         if (keepsName) return;
-        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[Node(4)].Directory.Nodes.Count == 3, Seconds(50),
+        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[NodeAt(4)].Directory.Nodes.Count == 3, Seconds(50),
             "the old names are forgotten");
     }
 
@@ -37,15 +38,15 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        stage.Stop(Node(1));
-        cluster.StartJoiningNode(Node(4));
-        cluster.RunUntil(() => cluster.IsFormed(Node(4)) && cluster.Nodes[Node(4)].OwnGroups.Count > 0, Seconds(30),
+        stage.Stop(NodeAt(1));
+        cluster.StartJoiningNode(NodeAt(4));
+        cluster.RunUntil(() => cluster.IsFormed(NodeAt(4)) && cluster.Nodes[NodeAt(4)].OwnGroups.Count > 0, Seconds(30),
             "the first replica arrives");
-        cluster.CrashNode(Node(2));
-        cluster.CrashNode(Node(3));
-        cluster.BeginStop(Node(4), Seconds(5));
+        cluster.CrashNode(NodeAt(2));
+        cluster.CrashNode(NodeAt(3));
+        cluster.BeginStop(NodeAt(4), Seconds(5));
         cluster.RunFor(Seconds(10));
-        Assert.NotNull(cluster.Nodes[Node(4)].WhyNotFilled);
+        Assert.NotNull(cluster.Nodes[NodeAt(4)].WhyNotFilled);
     }
 
     [Fact]
@@ -58,21 +59,21 @@ public sealed class SelfRepairTests
 
         // A filled node must not hasten the replacement of others at its next start.
         cluster.RunFor(Seconds(1));
-        cluster.CrashNode(Node(4));
-        cluster.StartNode(Node(4));
-        cluster.RunUntil(() => cluster.IsFormed(Node(4)), Seconds(10), "node-4 is back");
-        Assert.False(cluster.Nodes[Node(4)].Formation.IsUnfilled);
+        cluster.CrashNode(NodeAt(4));
+        cluster.StartNode(NodeAt(4));
+        cluster.RunUntil(() => cluster.IsFormed(NodeAt(4)), Seconds(10), "node-4 is back");
+        Assert.False(cluster.Nodes[NodeAt(4)].Formation.IsUnfilled);
     }
 
     [Fact]
     public void A_new_node_without_room_is_not_ready_while_a_group_lacks_a_replica()
     {
         var stage = new PlatformStage(nodes: 3);
-        ModelNode full = new(Node(4)) { IsNew = true, Space = SpaceState.Full };
-        var model = new ClusterModel([new(Node(1)), new(Node(2)), new(Node(3), SilentFor: Seconds(60)), full],
-            [.. stage.Groups.Select(group => new ModelGroup(group, Node(1)))]);
+        ModelNode full = new(NodeAt(4)) { IsNew = true, Space = SpaceState.Full };
+        var model = new ClusterModel([new(NodeAt(1)), new(NodeAt(2)), new(NodeAt(3), SilentFor: Seconds(60)), full],
+            [.. stage.Groups.Select(group => new ModelGroup(group, NodeAt(1)))]);
 
-        Assert.Contains("must first get a replica on node-4", new ClusterOutlook(model, new()).WhyNotFilled(Node(4)));
+        Assert.Contains("must first get a replica on node-4", new ClusterOutlook(model, new()).WhyNotFilled(NodeAt(4)));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -81,11 +82,11 @@ public sealed class SelfRepairTests
         var stage = new PlatformStage(nodes: 3);
         for (int number = 1; number <= 3; number++)
         {
-            stage.StartEmpty(Node(number + 3));
-            Assert.All(stage.Stop(Node(number)), Assert.Null);
+            stage.StartEmpty(NodeAt(number + 3));
+            Assert.All(stage.Stop(NodeAt(number)), Assert.Null);
             stage.RequireMajorities();
         }
-        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[Node(4)].Directory.Nodes.Count == 3, Seconds(60),
+        stage.Cluster.RunUntil(() => stage.Cluster.Nodes[NodeAt(4)].Directory.Nodes.Count == 3, Seconds(60),
             "the old names are forgotten");
         Assert.True(stage.IsWhole);
         stage.RequireData();
@@ -100,7 +101,7 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 5);
 
-        Assert.All(stage.Stop(Node(one), Node(other)), Assert.Null);
+        Assert.All(stage.Stop(NodeAt(one), NodeAt(other)), Assert.Null);
 
         stage.RequireMajorities();
         stage.RequireData();
@@ -112,13 +113,13 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 5);
 
-        string?[] left = stage.Stop(Seconds(1), Node(1), Node(2));
+        string?[] left = stage.Stop(Seconds(1), NodeAt(1), NodeAt(2));
 
         Assert.All(left, text => Assert.Matches("^g0, .*would lose the majority", text));
         stage.Cluster.RunFor(Seconds(120));
-        stage.Cluster.StartNode(Node(2));
+        stage.Cluster.StartNode(NodeAt(2));
         // If the restarted node becomes the controller, it has not heard of the other's stop, and waits ten minutes.
-        stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(2)) && stage.IsWhole, Seconds(670), "all is whole");
+        stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(NodeAt(2)) && stage.IsWhole, Seconds(670), "all is whole");
         stage.RequireData();
     }
 
@@ -130,13 +131,13 @@ public sealed class SelfRepairTests
         // The notice of a node's last stop can outlast its first report after the restart.
         stage.Cluster.RunUntil(() =>
         {
-            controller.Receive(Node(4), new NodeNotice(IsStopping: true, IsNew: false));
-            return controller.Registry!.Nodes[Node(4)].RollCall is not null;
+            controller.Receive(NodeAt(4), new NodeNotice(IsStopping: true, IsNew: false));
+            return controller.Registry!.Nodes[NodeAt(4)].RollCall is not null;
         }, Seconds(5), "a roll call has begun");
         stage.Cluster.RunFor(Seconds(10));
 
-        stage.Cluster.CrashNode(Node(5));
-        stage.Stop(Node(4));
+        stage.Cluster.CrashNode(NodeAt(5));
+        stage.Stop(NodeAt(4));
 
         stage.RequireMajorities();
     }
@@ -147,11 +148,11 @@ public sealed class SelfRepairTests
         var stage = new PlatformStage(nodes: 3);
         GroupDescriptor[] before = stage.Groups;
 
-        Assert.Contains(stage.Stop(Node(1), Node(2)), text => text?.Contains("will have no majority") == true);
+        Assert.Contains(stage.Stop(NodeAt(1), NodeAt(2)), text => text?.Contains("will have no majority") == true);
 
         stage.Cluster.RunFor(Seconds(100));
         Assert.Equal(before, stage.Groups);
-        Assert.Contains("no majority", stage.Cluster.Nodes[Node(3)].WhyNotRedundant);
+        Assert.Contains("no majority", stage.Cluster.Nodes[NodeAt(3)].WhyNotRedundant);
     }
 
     [Fact]
@@ -159,18 +160,18 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 5);
         GroupDescriptor[] before = stage.Groups;
-        Assert.Null(stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
+        Assert.Null(stage.Cluster.Nodes[NodeAt(5)].WhyNotRedundant);
 
-        stage.Stop(Node(1));
+        stage.Stop(NodeAt(1));
         stage.Cluster.RunFor(Seconds(30));
         Assert.Matches("^a replica is missing in g0, .*no answer comes from node-1, and the cluster waits 1. s more",
-            stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
-        Assert.True(stage.Cluster.IsReady(Node(5)));
-        stage.Cluster.StartNode(Node(1));
+            stage.Cluster.Nodes[NodeAt(5)].WhyNotRedundant);
+        Assert.True(stage.Cluster.IsReady(NodeAt(5)));
+        stage.Cluster.StartNode(NodeAt(1));
         stage.Cluster.RunFor(Seconds(30));
 
         Assert.Equal(before, stage.Groups);
-        Assert.Null(stage.Cluster.Nodes[Node(5)].WhyNotRedundant);
+        Assert.Null(stage.Cluster.Nodes[NodeAt(5)].WhyNotRedundant);
     }
 
     [Theory]
@@ -187,7 +188,7 @@ public sealed class SelfRepairTests
         cluster.RunUntil(() =>
         {
             while (stops.Count < 5 && cluster.Time.Now >= start + Seconds(stops.Count * secondsApart))
-                stops[Node(stops.Count + 1)] = cluster.BeginStop(Node(stops.Count + 1), Seconds(12));
+                stops[NodeAt(stops.Count + 1)] = cluster.BeginStop(NodeAt(stops.Count + 1), Seconds(12));
             foreach ((NodeName name, Running<string?> stop) in stops)
                 if (stop.HasEnded) cluster.CrashNode(name, CrashLoss.Nothing);
             return cluster.Nodes.Count == 0;
@@ -223,16 +224,16 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        stage.StartEmpty(Node(4));
+        stage.StartEmpty(NodeAt(4));
         cluster.RunFor(Seconds(20));
         MetaRegistry registry = cluster.Nodes[cluster.Leader(GroupId.Meta)].Control!.Controller.Registry!;
-        cluster.StartJoiningNode(Node(5));
-        cluster.RunUntil(() => registry.Nodes.ContainsKey(Node(5)), Seconds(10), "node-5 is admitted");
+        cluster.StartJoiningNode(NodeAt(5));
+        cluster.RunUntil(() => registry.Nodes.ContainsKey(NodeAt(5)), Seconds(10), "node-5 is admitted");
 
-        cluster.CrashNode(Node(5));
+        cluster.CrashNode(NodeAt(5));
         cluster.RunFor(Seconds(60));
 
-        Assert.Equal(NodeState.Suspect, stage.StateOf(Node(5)));
+        Assert.Equal(NodeState.Suspect, stage.StateOf(NodeAt(5)));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -244,7 +245,7 @@ public sealed class SelfRepairTests
         StoreId old = cluster.Nodes[lost].Storage.StoreId;
         cluster.CrashNode(lost);
         cluster.LoseDisk(lost);
-        stage.StartEmpty(Node(4));
+        stage.StartEmpty(NodeAt(4));
         cluster.RunFor(Seconds(10));
         MetaRegistry registry = cluster.Nodes[cluster.Leader(GroupId.Meta)].Control!.Controller.Registry!;
         cluster.StartNode(lost);
@@ -260,28 +261,28 @@ public sealed class SelfRepairTests
     public void A_node_is_not_forgotten_while_a_group_has_a_replica_on_it()
     {
         var stage = new PlatformStage(nodes: 3, new SelfRepairOptions { ForgetAfter = Seconds(50) });
-        stage.Stop(Node(3));
+        stage.Stop(NodeAt(3));
         stage.Cluster.RunFor(Seconds(100));
-        Assert.Contains("waits for a node that can take it", stage.Cluster.Nodes[Node(1)].WhyNotRedundant);
+        Assert.Contains("waits for a node that can take it", stage.Cluster.Nodes[NodeAt(1)].WhyNotRedundant);
 
-        stage.Cluster.StartNode(Node(3));
+        stage.Cluster.StartNode(NodeAt(3));
         stage.Cluster.RunFor(Seconds(3));
 
-        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(Node(3))));
+        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(NodeAt(3))));
     }
 
     [Fact]
     public void A_node_that_is_away_for_minutes_of_maintenance_is_not_forgotten()
     {
         var stage = new PlatformStage(nodes: 4);
-        stage.Stop(Node(4));
+        stage.Stop(NodeAt(4));
         stage.Cluster.RunFor(Seconds(200));
 
-        stage.Cluster.StartNode(Node(4));
+        stage.Cluster.StartNode(NodeAt(4));
 
-        stage.Cluster.RunUntil(() => stage.Cluster.IsReady(Node(4)), Seconds(5), "it is ready again");
+        stage.Cluster.RunUntil(() => stage.Cluster.IsReady(NodeAt(4)), Seconds(5), "it is ready again");
         stage.Cluster.RunFor(Seconds(2));
-        Assert.Equal(NodeState.Up, stage.StateOf(Node(4)));
+        Assert.Equal(NodeState.Up, stage.StateOf(NodeAt(4)));
     }
 
     [Fact]
@@ -289,16 +290,16 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        cluster.CrashNode(Node(2));
-        cluster.CrashNode(Node(3));
-        cluster.LoseDisk(Node(3));
-        cluster.StartNode(Node(3));
+        cluster.CrashNode(NodeAt(2));
+        cluster.CrashNode(NodeAt(3));
+        cluster.LoseDisk(NodeAt(3));
+        cluster.StartNode(NodeAt(3));
         cluster.RunFor(Seconds(20));
-        Assert.Matches("g0 (needs a|has no) majority", cluster.Nodes[Node(3)].WhyNotAdmitted);
+        Assert.Matches("g0 (needs a|has no) majority", cluster.Nodes[NodeAt(3)].WhyNotAdmitted);
 
-        cluster.StartNode(Node(2));
+        cluster.StartNode(NodeAt(2));
 
-        cluster.RunUntil(() => cluster.IsReady(Node(3)), Seconds(30), "it is refilled");
+        cluster.RunUntil(() => cluster.IsReady(NodeAt(3)), Seconds(30), "it is refilled");
         stage.RequireData();
     }
 
@@ -306,13 +307,13 @@ public sealed class SelfRepairTests
     public void A_setting_keeps_the_refusal_of_an_empty_disk()
     {
         StoreCluster cluster = new PlatformStage(nodes: 3, new SelfRepairOptions { RefillsEmptyDisks = false }).Cluster;
-        cluster.CrashNode(Node(3));
-        cluster.LoseDisk(Node(3));
-        cluster.StartNode(Node(3));
+        cluster.CrashNode(NodeAt(3));
+        cluster.LoseDisk(NodeAt(3));
+        cluster.StartNode(NodeAt(3));
 
-        cluster.RunUntil(() => cluster.StartFailure.ContainsKey(Node(3)), Seconds(10), "it is refused");
+        cluster.RunUntil(() => cluster.StartFailure.ContainsKey(NodeAt(3)), Seconds(10), "it is refused");
 
-        Assert.Contains("node replace node-3", cluster.StartFailure[Node(3)].Message);
+        Assert.Contains("node replace node-3", cluster.StartFailure[NodeAt(3)].Message);
     }
 
     [Fact]
@@ -320,19 +321,19 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        SimulatedDisk own = cluster.Disks[Node(3)];
-        cluster.CrashNode(Node(3));
-        cluster.LoseDisk(Node(3));
-        cluster.StartNode(Node(3));
+        SimulatedDisk own = cluster.Disks[NodeAt(3)];
+        cluster.CrashNode(NodeAt(3));
+        cluster.LoseDisk(NodeAt(3));
+        cluster.StartNode(NodeAt(3));
         cluster.RunFor(Seconds(1));
-        cluster.CrashNode(Node(3));
+        cluster.CrashNode(NodeAt(3));
         cluster.RunFor(Seconds(20));
 
-        cluster.Disks[Node(3)] = own;
-        cluster.StartNode(Node(3));
+        cluster.Disks[NodeAt(3)] = own;
+        cluster.StartNode(NodeAt(3));
         cluster.RunFor(Seconds(3));
 
-        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(Node(3))));
+        Assert.Equal((true, NodeState.Up), (stage.IsWhole, stage.StateOf(NodeAt(3))));
     }
 
     [Fact]
@@ -340,17 +341,17 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 3);
         StoreCluster cluster = stage.Cluster;
-        SimulatedDisk old = cluster.Disks[Node(3)];
-        cluster.CrashNode(Node(3));
-        stage.StartEmpty(Node(3));
-        cluster.CrashNode(Node(3));
+        SimulatedDisk old = cluster.Disks[NodeAt(3)];
+        cluster.CrashNode(NodeAt(3));
+        stage.StartEmpty(NodeAt(3));
+        cluster.CrashNode(NodeAt(3));
 
-        cluster.Disks[Node(3)] = old;
-        cluster.StartNode(Node(3));
+        cluster.Disks[NodeAt(3)] = old;
+        cluster.StartNode(NodeAt(3));
         cluster.RunFor(Seconds(5));
 
-        Assert.Contains("out of date", cluster.Nodes[Node(3)].WhyReplaced);
-        Assert.False(cluster.IsReady(Node(3)));
+        Assert.Contains("out of date", cluster.Nodes[NodeAt(3)].WhyReplaced);
+        Assert.False(cluster.IsReady(NodeAt(3)));
         stage.RequireData();
     }
 
@@ -359,17 +360,17 @@ public sealed class SelfRepairTests
     {
         var stage = new PlatformStage(nodes: 5);
         StoreCluster cluster = stage.Cluster;
-        StoreId lost = cluster.Nodes[Node(5)].Storage.StoreId;
-        var repeat = new ReplaceNodeRequest(Node(5)) { Store = lost, IsRepeat = true };
-        cluster.CrashNode(Node(5));
-        stage.StartEmpty(Node(5));
-        cluster.CrashNode(Node(5));
+        StoreId lost = cluster.Nodes[NodeAt(5)].Storage.StoreId;
+        var repeat = new ReplaceNodeRequest(NodeAt(5)) { Store = lost, IsRepeat = true };
+        cluster.CrashNode(NodeAt(5));
+        stage.StartEmpty(NodeAt(5));
+        cluster.CrashNode(NodeAt(5));
         NodeName controller = cluster.Leader(GroupId.Meta);
         cluster.CrashNode(controller);
         cluster.StartNode(controller);
         cluster.RunFor(Seconds(20));
 
         Assert.Equal("node-5 is back with a new disk", cluster.Administer(repeat).Text);
-        Assert.Equal(NodeState.Suspect, stage.StateOf(Node(5)));
+        Assert.Equal(NodeState.Suspect, stage.StateOf(NodeAt(5)));
     }
 }

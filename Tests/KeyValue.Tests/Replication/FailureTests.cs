@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.Testing;
@@ -277,7 +278,7 @@ public class FailureTests
         Replica neighbour = cluster.ReplicaOn(node, new GroupId(2));
         Assert.Null(neighbour.StopReason);
         Assert.Null(cluster.Nodes[node].GetStatus().Problem);
-        ClusterStatus status = ClusterView.Merge(cluster.Nodes[node].Formation, [ClusterView.Of(cluster.Nodes[node])]);
+        ClusterStatus status = ClusterView.Merge(cluster.Nodes[node].Formation, [NodeViews.Of(cluster.Nodes[node])]);
         Assert.Equal("failed", status.Replicas.Single(r => r.Group == First).Role);
         cluster.WaitForLeader(node);
         cluster.Put(client, "A", "3");

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 using Orleans.Raft.Testing;
 using Xunit;
@@ -117,7 +118,7 @@ public class ReplicaLifeTests
         Assert.Equal(GroupReplyStatus.NotLeader,
             cluster.Execute(cluster.ReplicaOn(N4), ReadOf("k", RequestKind.StaleRead)).Status);
         ClusterStatus status = ClusterView.Merge(cluster.Nodes[N1].Formation,
-            [.. cluster.Nodes.Values.Select(ClusterView.Of)]);
+            [.. cluster.Nodes.Values.Select(NodeViews.Of)]);
         Assert.Equal(cluster.Leader(), Assert.Single(status.Groups).Leader);
         cluster.Network.Filter = null;
         WaitUntilEqual(cluster);

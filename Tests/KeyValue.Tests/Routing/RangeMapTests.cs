@@ -185,7 +185,7 @@ public class RangeMapTests
     [InlineData(100)]
     [InlineData(8836)]
     [InlineData(8837)]
-    [InlineData(StoreNodeOptions.MaxGroups)]
+    [InlineData(GroupLimits.MaxGroups)]
     public void Even_split_keys_ascend_and_give_each_group_about_the_same_share(int groups)
     {
         IReadOnlyList<byte[]> keys = FormationPlan.EvenSplitKeys(groups);

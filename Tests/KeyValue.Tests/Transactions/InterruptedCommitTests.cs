@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.KeyValue.Tests.Watches;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 using static Orleans.Raft.KeyValue.Tests.Transactions.HeldCommit;

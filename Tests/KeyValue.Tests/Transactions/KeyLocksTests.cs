@@ -1,4 +1,5 @@
 using System.Text;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.KeyValue.Tests;
 

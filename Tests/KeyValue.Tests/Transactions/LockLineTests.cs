@@ -1,6 +1,7 @@
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.State;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

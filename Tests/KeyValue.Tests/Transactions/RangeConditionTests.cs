@@ -4,6 +4,7 @@ using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue.Tests.Client;
 using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.KeyValue.Tests.State;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Xunit;
 
 namespace Orleans.Raft.KeyValue.Tests.Transport;

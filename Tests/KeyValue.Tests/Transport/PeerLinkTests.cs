@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using Xunit;
 

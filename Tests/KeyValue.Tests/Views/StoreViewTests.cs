@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue.Tests.Ranges;
 using Orleans.Raft.KeyValue.Tests.Transactions;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

@@ -3,6 +3,7 @@ using System.IO.Compression;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Orleans.Tests;
 

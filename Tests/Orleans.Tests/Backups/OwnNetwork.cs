@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Testing;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using Amazon.Runtime;
 using Amazon.S3;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;

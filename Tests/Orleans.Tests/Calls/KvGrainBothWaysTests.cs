@@ -72,7 +72,7 @@ public sealed class KvGrainBothWaysTests(RaftTestCluster cluster)
         var outcomes = new List<string>();
         using var listener = new ActivityListener
         {
-            ShouldListenTo = source => source.Name == StoreMetrics.Name,
+            ShouldListenTo = source => source.Name == StoreTelemetry.Name,
             Sample = (ref options) => options.Parent.TraceId == caller.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
             ActivityStopped = span =>
             {

@@ -6,6 +6,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -97,7 +98,7 @@ public sealed class WaitingCallTests : IAsyncLifetime
             var outcome = new TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously);
             using var listener = new ActivityListener
             {
-                ShouldListenTo = source => source.Name == StoreMetrics.Name,
+                ShouldListenTo = source => source.Name == StoreTelemetry.Name,
                 Sample = (ref ActivityCreationOptions<ActivityContext> options) =>
                     options.TraceId == parent.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
                 ActivityStopped = activity =>

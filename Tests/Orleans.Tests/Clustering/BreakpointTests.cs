@@ -3,6 +3,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;

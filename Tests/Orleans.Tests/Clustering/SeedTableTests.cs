@@ -1,6 +1,6 @@
 using System.Net;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Orleans.Tests;

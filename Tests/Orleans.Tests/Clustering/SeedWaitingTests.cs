@@ -1,4 +1,4 @@
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Orleans.Tests;
 

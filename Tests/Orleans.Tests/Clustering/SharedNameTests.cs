@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;

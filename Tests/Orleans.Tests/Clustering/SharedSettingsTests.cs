@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;

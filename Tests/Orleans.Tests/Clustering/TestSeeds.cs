@@ -1,8 +1,9 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Orleans.Tests;
 

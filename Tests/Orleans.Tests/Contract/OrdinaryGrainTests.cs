@@ -103,7 +103,7 @@ public sealed class OrdinaryGrainTests(Callers callers)
         int spans = 0;
         using var listener = new ActivityListener
         {
-            ShouldListenTo = source => source.Name == KeyValue.StoreMetrics.Name,
+            ShouldListenTo = source => source.Name == KeyValue.StoreTelemetry.Name,
             Sample = (ref options) =>
                 options.Parent.SpanId == trace.SpanId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
             ActivityStarted = span => spans += span.ParentSpanId == trace.SpanId ? 1 : 0,

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Server;
 using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -3,6 +3,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Fuzz;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Xml.Linq;
+using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -1,3 +1,5 @@
+using Orleans.Raft.Common;
+
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>The Program.cs of each application that <see cref="PackageFeed"/> builds.</summary>

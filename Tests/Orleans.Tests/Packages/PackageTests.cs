@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.IO.Compression;
 using System.Xml.Linq;
+using Orleans.Raft.Common;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -44,7 +45,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         });
 
     [Theory]
-    [InlineData("Caller", "Orleans.Raft.Shell", "Orleans.Raft.Grains", "Orleans.Raft.Server", "System.CommandLine")]
+    [InlineData("Caller", "Orleans.Raft.Shell", "Orleans.Raft.Grains", "Orleans.Raft.Server", "Orleans.Raft.Node",
+        "Orleans.Raft.Storage", "System.CommandLine")]
     [InlineData("Alone", "Orleans.Raft.Shell", "Orleans.Core", "Npgsql", "System.CommandLine")]
     [InlineData("WorkerSilo", "Orleans.Raft.Shell", "Npgsql", "System.CommandLine")]
     public void An_application_gets_no_dependencies_meant_for_other_programs(

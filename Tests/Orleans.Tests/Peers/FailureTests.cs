@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Xunit.Abstractions;
 
 namespace Orleans.Raft.Orleans.Tests;

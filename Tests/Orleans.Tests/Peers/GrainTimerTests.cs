@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Runtime;
 using Orleans.Runtime.Diagnostics;
 

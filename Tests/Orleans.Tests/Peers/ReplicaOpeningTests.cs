@@ -5,6 +5,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.Histories;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Linearizability;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Storage.PostgreSql;
 using Orleans.Raft.Testing;

@@ -3,6 +3,7 @@ using Orleans.Core.Internal;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Orleans.Tests;

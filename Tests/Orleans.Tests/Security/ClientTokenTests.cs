@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Client;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.Seeds;
 
 namespace Orleans.Raft.Orleans.Tests;
 

@@ -1,5 +1,5 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
 

@@ -156,7 +156,7 @@ public sealed class ClosingTests : IAsyncLifetime
     private static async Task AnswerAsync(TcpListener listener, string answer, CancellationToken ended)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        SslStreamCertificateContext certificate = Seeds.SharedKey.SelfSign("silo", key);
+        SslStreamCertificateContext certificate = Common.SharedKey.SelfSign("silo", key);
         while (true)
         {
             using TcpClient caller = await listener.AcceptTcpClientAsync(ended);
@@ -177,7 +177,7 @@ public sealed class ClosingTests : IAsyncLifetime
             NullLoggerFactory.Instance);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(_silos[0].Get<ILocalSiloDetails>().SiloAddress.Endpoint);
-        using Seeds.SeedStream stream = await Seeds.SeedStream.CallAsync(socket, client.Tls, default);
+        using Common.SeedStream stream = await Common.SeedStream.CallAsync(socket, client.Tls, default);
     }
 
     private Task<TimeSpan> WaitForObstacleAsync(string part) => RaftTestCluster.WaitAsync($"the status says '{part}'",

@@ -11,6 +11,7 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Raft.Testing;
 using Orleans.Serialization;
 using Orleans.Serialization.Invocation;

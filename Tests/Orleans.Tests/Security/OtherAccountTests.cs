@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 using Orleans.Raft.Testing;
 

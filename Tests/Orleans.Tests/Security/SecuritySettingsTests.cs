@@ -6,10 +6,10 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
 using Orleans.Raft.CommandLine;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
 

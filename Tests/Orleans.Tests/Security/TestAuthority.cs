@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Orleans.Tests;
 

@@ -2,9 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Seeds;
+using Orleans.Raft.Node;
 using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Orleans.Tests;

@@ -3,9 +3,11 @@ using System.Text.RegularExpressions;
 using Microsoft.Extensions.Configuration;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
 using Orleans.Raft.Silo;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Orleans.Tests;
 

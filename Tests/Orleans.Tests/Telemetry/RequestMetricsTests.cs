@@ -15,7 +15,7 @@ public sealed class RequestMetricsTests
         var outcomes = new List<object?>();
         using var listener = new ActivityListener
         {
-            ShouldListenTo = source => source.Name == StoreMetrics.Name,
+            ShouldListenTo = source => source.Name == StoreTelemetry.Name,
             Sample = (ref options) => options.Parent.TraceId == caller.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
             ActivityStopped = activity =>
             {

@@ -26,7 +26,7 @@ public sealed partial class TelemetryTests
         listener.InstrumentPublished = (instrument, it) =>
         {
             // The metrics of streams have a table of their own, and exist only if another test has used streams.
-            if (instrument.Meter.Name != StoreMetrics.Name || instrument.Name.StartsWith("raft.stream_", StringComparison.Ordinal)) return;
+            if (instrument.Meter.Name != StoreTelemetry.Name || instrument.Name.StartsWith("raft.stream_", StringComparison.Ordinal)) return;
             instruments[instrument.Name] = instrument;
             it.EnableMeasurementEvents(instrument);
         };
@@ -36,9 +36,8 @@ public sealed partial class TelemetryTests
         // Only a silo with backups or a standby has their metrics.
         using var backups = new BackupHealth(
             BackupServices.SettingsOf(new OrleansRaftSiloOptions { Backup = { To = "any", Continuous = true }, Follow = "any" }));
-        // These classes create their metrics at their first use. Two assemblies compile TransactionLoop.
-        Type loop = typeof(KvClient).Assembly.GetType("Orleans.Raft.KeyValue.TransactionLoop", throwOnError: true)!;
-        foreach (Type type in (Type[])[typeof(StateTelemetry), typeof(LinkWriter), loop])
+        // These classes create their metrics at their first use.
+        foreach (Type type in (Type[])[typeof(StateTelemetry), typeof(LinkWriter), typeof(TransactionLoop)])
             RuntimeHelpers.RunClassConstructor(type.TypeHandle);
         var cluster = new RaftTestCluster();
         await cluster.InitializeAsync();

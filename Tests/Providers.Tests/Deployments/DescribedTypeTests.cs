@@ -3,9 +3,11 @@ using System.Reflection.Emit;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json.Serialization;
 using Orleans.Journaling;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Raft.Streaming;
 using Orleans.Streams;
 

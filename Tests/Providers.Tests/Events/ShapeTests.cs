@@ -4,6 +4,7 @@ using Newtonsoft.Json;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -27,7 +28,7 @@ public sealed class ShapeTests(SharedCluster cluster)
         Assert.Equal(fits, ShapesOf(Deep(later)).Fits(ShapesOf(Deep(typeof(Part))).ShapeOf([typeof(Part)])));
 
         static Type Deep(Type part) =>
-            typeof(Box<>).MakeGenericType(typeof(Dictionary<,>).MakeGenericType(typeof(Node), part.MakeArrayType()));
+            typeof(Box<>).MakeGenericType(typeof(Dictionary<,>).MakeGenericType(typeof(Shapes.Node), part.MakeArrayType()));
     }
 
     [Fact]
@@ -56,9 +57,9 @@ public sealed class ShapeTests(SharedCluster cluster)
 
         static ConcurrentDictionary<int, Cell> Filled(int[] keys) => new(keys.Select(key => KeyValuePair.Create(key, new Cell(key, 0))));
 
-        static Node Ring()
+        static Shapes.Node Ring()
         {
-            var node = new Node();
+            var node = new Shapes.Node();
             node.Children = [node];
             return node;
         }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.EventSourcing;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;

@@ -41,8 +41,8 @@ public sealed class RowFuzzTests
             row => IndexCatalog.Decode(Key, row).Encode()),
         ["reminder"] = (new ReminderRow([1], [2], "name", Time.UtcDateTime, TimeSpan.FromDays(1), "e").Encode(),
             row => ReminderRow.Decode(Key, row).Encode()),
-        ["class"] = (new Server.ClassRow("c", [(0, "a"), (-1, "b")]).Encode(),
-            row => Server.ClassRow.Decode("c", Key, row).Encode()),
+        ["class"] = (new States.ClassRow("c", [(0, "a"), (-1, "b")]).Encode(),
+            row => States.ClassRow.Decode("c", Key, row).Encode()),
     };
 
     /// <summary>Like <see cref="Formats"/>, for the rows of moves.</summary>
@@ -77,10 +77,10 @@ public sealed class RowFuzzTests
     /// <summary>Like <see cref="Formats"/>, for the comparisons of builds.</summary>
     private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> RehearsalFormats = new()
     {
-        ["type"] = (new Server.TypeRow("t", IsEnum: true, [("a", "0"), ("b", "-1")], [("b", "1")]).Encode(),
-            row => Server.TypeRow.Decode("t", Key, row).Encode()),
-        ["builds"] = (new Server.TypeHistory(["a"], ["b"], [new(new("1", "n"), Server.MemberFate.Dropped)]).Encode(),
-            row => Server.TypeHistory.Decode(Key, row).Encode()),
+        ["type"] = (new States.TypeRow("t", IsEnum: true, [("a", "0"), ("b", "-1")], [("b", "1")]).Encode(),
+            row => States.TypeRow.Decode("t", Key, row).Encode()),
+        ["builds"] = (new States.TypeHistory(["a"], ["b"], [new(new("1", "n"), States.MemberFate.Dropped)]).Encode(),
+            row => States.TypeHistory.Decode(Key, row).Encode()),
         ["compared"] = (new ComparisonRow(7, "ab", Repairs: true) { After = [1, 2] }.Encode(),
             row => ComparisonRow.Decode(Key, row).Encode()),
     };

@@ -6,6 +6,7 @@ using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Providers.Tests;
 

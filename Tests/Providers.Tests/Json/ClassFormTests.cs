@@ -1,6 +1,7 @@
 using Newtonsoft.Json;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Providers.Tests;
 

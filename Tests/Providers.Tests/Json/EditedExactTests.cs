@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Providers.Tests;
 

@@ -8,6 +8,7 @@ using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
 using Orleans.Configuration;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.Providers.Tests;

@@ -5,6 +5,7 @@ using Newtonsoft.Json.Converters;
 using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using JsonSerializer = Newtonsoft.Json.JsonSerializer;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -33,7 +34,7 @@ public sealed class ReadBackTests(SharedCluster cluster)
         JsonSilo silo = ignoresErrors ? new(cluster.Silo, one => one.Error = (_, error) => error.ErrorContext.Handled = true) : _silo;
         string stored = _silo.Write(Chain(1000));
         // Only Json.NET reads a name without quotes.
-        Node read = LargeStack.RunOnThread(() => silo.Read<Node>(stored.Replace("\"Next\"", name)), stackBytes: 256 << 10);
+        Shapes.Node read = LargeStack.RunOnThread(() => silo.Read<Shapes.Node>(stored.Replace("\"Next\"", name)), stackBytes: 256 << 10);
         Assert.Equal(stored, _silo.Write(silo.Copy(read)));
     }
 
@@ -41,13 +42,13 @@ public sealed class ReadBackTests(SharedCluster cluster)
     public void An_error_deep_in_a_state_does_not_overflow_the_stack()
     {
         string stored = $"{string.Concat(Enumerable.Repeat("{Next:", 999))}true{new string('}', 999)}";
-        Assert.Throws<JsonSerializationException>(() => _silo.Read<Node>(stored));
+        Assert.Throws<JsonSerializationException>(() => _silo.Read<Shapes.Node>(stored));
     }
 
     [Fact]
     public void Cycles_through_lists_and_constructors_read_back()
     {
-        var parent = new Node { Children = [new()] };
+        var parent = new Shapes.Node { Children = [new()] };
         (parent.Children[0].Children, parent.Children[0].Next) = (parent.Children, parent);
         Assert.Equal(Description.Of(parent), Description.Of(_silo.Copy(parent)));
         var ring = new Ring([]);
@@ -133,8 +134,8 @@ public sealed class ReadBackTests(SharedCluster cluster)
             () => silo.Write(new Box<Dictionary<Cell, int>> { Value = new() { [new(1, 2)] = 3 } })).Message);
     }
 
-    private static Node Chain(int length) =>
-        Enumerable.Range(1, length - 1).Aggregate(new Node(), (next, _) => new() { Next = next });
+    private static Shapes.Node Chain(int length) =>
+        Enumerable.Range(1, length - 1).Aggregate(new Shapes.Node(), (next, _) => new() { Next = next });
 
     public sealed class Unmarked
     {

@@ -4,12 +4,14 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Orleans.Tests;
 using Orleans.Raft.Providers.Tests.Shapes;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Raft.Testing;
 using Orleans.Storage;
 

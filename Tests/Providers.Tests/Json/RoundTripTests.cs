@@ -89,11 +89,11 @@ public sealed class RoundTripTests(SharedCluster cluster)
 
         private static bool Fails(string result) => result.StartsWith("fails: ", StringComparison.Ordinal);
 
-        private List<Server.Finding> Rehearse<T>(string stored)
+        private List<States.Finding> Rehearse<T>(string stored)
         {
-            List<Server.Finding> found = [];
-            using var none = new Server.SharedRows("");
-            Server.TreeComparison.TryCompare(
+            List<States.Finding> found = [];
+            using var none = new States.SharedRows("");
+            States.TreeComparison.TryCompare(
                 new BinaryData(stored), silo.Json.Serialize(silo.Read<T>(stored)), typeof(T),
                     new(silo.Json.Codecs, none), found);
             return found;

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Newtonsoft.Json;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Providers.Tests;
 

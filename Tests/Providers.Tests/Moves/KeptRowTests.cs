@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Migration;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Testing;
 using Orleans.Storage;

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using Orleans.Raft.Client;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Testing;

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Migration;
+using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 using Orleans.Raft.Testing;
 using Orleans.TestingHost;

@@ -1,3 +1,4 @@
+using Orleans.Raft.Node;
 using Orleans.Streams;
 
 namespace Orleans.Raft.Providers.Tests;

@@ -8,6 +8,7 @@ using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Storage;
 

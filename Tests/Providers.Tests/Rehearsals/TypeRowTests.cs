@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Storage;
 using static Orleans.Raft.Providers.Tests.MeaningTests;
 

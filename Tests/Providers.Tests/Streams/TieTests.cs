@@ -1,6 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Common;
 using Orleans.Raft.Journaling;
-using Orleans.Raft.Seeds;
 using Orleans.Raft.Server;
 using Orleans.Raft.Streaming;
 

@@ -50,7 +50,7 @@ public sealed class TraceTests : IClassFixture<TracedCluster>, IDisposable
 
     private IServiceProvider Silo => _cluster.Silos[0].ServiceProvider;
 
-    private Activity[] Ours => [.. _spans.Where(span => span.Source.Name == StoreMetrics.Name)];
+    private Activity[] Ours => [.. _spans.Where(span => span.Source.Name == StoreTelemetry.Name)];
 
     public void Dispose() => _listener.Dispose();
 

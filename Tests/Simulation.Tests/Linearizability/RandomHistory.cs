@@ -1,3 +1,5 @@
+using Orleans.Raft.Node;
+
 namespace Orleans.Raft.Linearizability.Tests;
 
 /// <summary>The parameters of a random history.</summary>

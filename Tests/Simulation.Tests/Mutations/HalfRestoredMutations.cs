@@ -3,6 +3,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests;
 using Orleans.Raft.KeyValue.Tests.Repair;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Mutations;

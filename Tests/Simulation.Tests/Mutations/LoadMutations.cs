@@ -1,6 +1,7 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests.Control;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

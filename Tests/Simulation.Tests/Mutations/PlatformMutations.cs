@@ -15,7 +15,7 @@ public sealed class PlatformMutations
         FaultPoint.StopIgnoresOtherStops, "has lost its majority", faults =>
         {
             var stage = new PlatformStage(nodes: 5, faults: faults);
-            stage.Stop(Node(1), Node(2));
+            stage.Stop(NodeAt(1), NodeAt(2));
             stage.RequireMajorities();
         });
 
@@ -24,10 +24,10 @@ public sealed class PlatformMutations
         FaultPoint.ReadyBeforeFilled, "has lost its majority", faults =>
         {
             var stage = new PlatformStage(nodes: 3, faults: faults);
-            stage.Cluster.CrashNode(Node(3));
+            stage.Cluster.CrashNode(NodeAt(3));
             stage.Cluster.RunFor(Seconds(1));
-            stage.StartEmpty(Node(4));
-            stage.Cluster.CrashNode(Node(2));
+            stage.StartEmpty(NodeAt(4));
+            stage.Cluster.CrashNode(NodeAt(2));
             stage.RequireMajorities();
             stage.RequireData();
         });
@@ -38,10 +38,10 @@ public sealed class PlatformMutations
         {
             var stage = new PlatformStage(nodes: 3, faults: faults);
             NodeName[] others = [.. stage.Cluster.Names.Where(name => name != stage.Cluster.Leader(GroupId.Meta))];
-            stage.Cluster.StartJoiningNode(Node(4));
-            stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(Node(4)), Seconds(30), "node-4 has joined");
+            stage.Cluster.StartJoiningNode(NodeAt(4));
+            stage.Cluster.RunUntil(() => stage.Cluster.IsFormed(NodeAt(4)), Seconds(30), "node-4 has joined");
             stage.Cluster.CrashNode(others[0]);
-            stage.Cluster.RunUntil(() => stage.Cluster.IsReady(Node(4)), Seconds(30), "node-4 is ready");
+            stage.Cluster.RunUntil(() => stage.Cluster.IsReady(NodeAt(4)), Seconds(30), "node-4 is ready");
             stage.Cluster.CrashNode(others[1]);
             stage.RequireMajorities();
             stage.RequireData();
@@ -61,8 +61,8 @@ public sealed class PlatformMutations
         FaultPoint.RollCallSkipped, "has lost its majority", faults =>
         {
             var stage = new PlatformStage(nodes: 5, faults: faults);
-            stage.Cluster.CrashNode(Node(5));
-            stage.Stop(Node(4));
+            stage.Cluster.CrashNode(NodeAt(5));
+            stage.Stop(NodeAt(4));
             stage.RequireMajorities();
             stage.RequireData();
         });
@@ -73,14 +73,14 @@ public sealed class PlatformMutations
         {
             // The cluster grows from one node, which needs nobody's consent to form a cluster.
             StoreCluster cluster = new PlatformStage(nodes: 1, faults: faults).Cluster;
-            cluster.StartJoiningNode(Node(2));
-            cluster.StartJoiningNode(Node(3));
+            cluster.StartJoiningNode(NodeAt(2));
+            cluster.StartJoiningNode(NodeAt(3));
             cluster.RunFor(Seconds(20));
-            cluster.CrashNode(Node(1));
-            cluster.LoseDisk(Node(1));
-            cluster.StartNode(Node(1));
-            cluster.RunUntil(() => cluster.IsFormed(Node(1)), Seconds(30), "the founder is back");
-            Assert.True(cluster.Nodes[Node(1)].Formation.Cluster == cluster.Nodes[Node(2)].Formation.Cluster,
+            cluster.CrashNode(NodeAt(1));
+            cluster.LoseDisk(NodeAt(1));
+            cluster.StartNode(NodeAt(1));
+            cluster.RunUntil(() => cluster.IsFormed(NodeAt(1)), Seconds(30), "the founder is back");
+            Assert.True(cluster.Nodes[NodeAt(1)].Formation.Cluster == cluster.Nodes[NodeAt(2)].Formation.Cluster,
                 "node-1 belongs to a second cluster");
         });
 
@@ -90,7 +90,7 @@ public sealed class PlatformMutations
         {
             var stage = new PlatformStage(nodes: 5, faults: faults);
             StoreCluster cluster = stage.Cluster;
-            (NodeName lost, NodeName last) = (Node(4), Node(5));
+            (NodeName lost, NodeName last) = (NodeAt(4), NodeAt(5));
             GroupDescriptor group = stage.Groups.First(g => g.Replicas.Count(r => r.Node == lost || r.Node == last) == 2);
             NodeName behind = group.Replicas.Single(replica => replica.Node != lost && replica.Node != last).Node;
             byte[] key = [.. group.Start, 1];
@@ -120,7 +120,7 @@ public sealed class PlatformMutations
         FaultPoint.StoppedNodeAwaitedForEver, "every group is whole", faults =>
         {
             var stage = new PlatformStage(nodes: 4, faults: faults);
-            stage.Stop(Node(1));
+            stage.Stop(NodeAt(1));
             stage.Cluster.RunUntil(() => stage.IsWhole, Seconds(60), "every group is whole");
         });
 }

@@ -2,6 +2,7 @@ using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests.Replication;
 using Orleans.Raft.KeyValue.Tests.State;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Mutations;

@@ -3,6 +3,7 @@ using Orleans.Raft.KeyValue;
 using Orleans.Raft.KeyValue.Tests;
 using Orleans.Raft.KeyValue.Tests.Deadlines;
 using Orleans.Raft.KeyValue.Tests.Watches;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 

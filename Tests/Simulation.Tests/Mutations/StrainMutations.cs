@@ -1,5 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
@@ -176,7 +177,7 @@ public sealed class StrainMutations
         NodeName node = cluster.Leader();
         for (TimeSpan end = cluster.Time.Now + Seconds(30); cluster.Time.Now < end;)
         {
-            if (isOverloaded) cluster.Nodes[node].Control!.Strain!.NoteBacklog(NodeStrain.LongWait);
+            if (isOverloaded) cluster.Nodes[node].Control!.Strain!.NoteBacklog(BacklogNotice.LongWait);
             cluster.Pause(node);
             cluster.RunFor(Seconds(pauseSeconds));
             cluster.Resume(node);

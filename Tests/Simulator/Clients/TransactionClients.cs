@@ -1,3 +1,4 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Histories;
 using Orleans.Raft.Linearizability;
 using Orleans.Raft.Testing;

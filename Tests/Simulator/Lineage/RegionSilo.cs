@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;
@@ -39,12 +40,12 @@ internal sealed class RegionSilo : IServingHost, ILogger
 
     public string Seeds => _region.Seeds;
 
-    public IEnumerable<Replica> Replicas =>
+    public IEnumerable<ILocalReplica> Replicas =>
         _region.Cluster.Nodes.Values.SelectMany(node => node.Replicas).Where(replica => replica.Group != Core.GroupId.Meta);
 
     public KeyRange Locks => KeyRange.Prefix("~orleans/locks/");
 
-    public PlacementOptions? FillsBy => null;
+    public long? FillSplitBytes => null;
 
     public bool StoresData { get; init; } = true;
 

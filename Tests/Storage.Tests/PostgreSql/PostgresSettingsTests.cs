@@ -1,5 +1,6 @@
 using Npgsql;
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Testing;
 

@@ -1,4 +1,5 @@
 using Npgsql;
+using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Storage.PostgreSql.Tests;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orleans.Raft.Node;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Testing;
 

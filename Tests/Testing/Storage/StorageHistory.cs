@@ -1,4 +1,5 @@
 using Orleans.Raft.Core;
+using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 using Xunit;
 using static Orleans.Raft.Testing.StorageMachine;

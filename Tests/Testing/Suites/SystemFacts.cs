@@ -1,4 +1,5 @@
 using System.Reflection;
+using Orleans.Raft.Node;
 using Xunit;
 using Xunit.Sdk;
 

@@ -114,12 +114,12 @@ internal sealed class SendQueue : IAsyncDisposable
     /// <param name="isBehind">Whether more calls wait than the next batch can take.</param>
     public void NoteServed(GroupId group, RequestKind kind, TimeSpan waited, bool isBehind)
     {
-        if (!isBehind && waited < NodeStrain.LongWait) return;
+        if (!isBehind && waited < BacklogNotice.LongWait) return;
         TimeSpan now = _client.Now;
         Volatile.Write(ref _movedAt, now.Ticks);
         if (!isBehind) return;
         _client.Options.BacklogServed?.Invoke(waited);
-        if (waited < NodeStrain.LongWait || kind == RequestKind.StaleRead || now.Ticks < Volatile.Read(ref _tellAt)
+        if (waited < BacklogNotice.LongWait || kind == RequestKind.StaleRead || now.Ticks < Volatile.Read(ref _tellAt)
             || _client.Options.Faults.Has(FaultPoint.BacklogNotTold)) return;
         Volatile.Write(ref _tellAt, (now + BacklogNotice.Period).Ticks);
         _ = _client.Connection.ExecuteAsync(group, BacklogNotice.Request);

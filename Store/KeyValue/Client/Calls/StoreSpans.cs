@@ -13,7 +13,7 @@ internal static class StoreSpans
     /// <summary>The value of <c>db.system.name</c> and <c>messaging.system</c>.</summary>
     public const string SystemName = "orleans.raft";
 
-    public static ActivitySource Source { get; } = new(StoreMetrics.Name);
+    public static ActivitySource Source { get; } = new(StoreTelemetry.Name);
 
     /// <summary>
     /// Whether a key-value call gets a span. The providers and their background jobs make such calls too, so a call

@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// <param name="MostKeys">For each slice, of each kind of operation.</param>
 internal sealed record ActivityQuestion(int Span, long Since, int MostKeys)
 {
-    public long SliceMilliseconds => ActivityLog.SliceMilliseconds[Span];
+    public long SliceMilliseconds => NodeActivity.SliceMilliseconds[Span];
 
     /// <summary>The node that a request asks about itself, as for its activity; null for any other request.</summary>
     public static NodeName? FindNode(in GroupRequest request) =>

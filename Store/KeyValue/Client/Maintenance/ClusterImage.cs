@@ -15,7 +15,7 @@ internal sealed class ClusterImage : IAsyncDisposable
     /// <summary>The first pages of so many groups are read at once, because most groups have few changes.</summary>
     private const int GroupsAhead = 8;
     private static readonly TimeSpan AttemptPause = TimeSpan.FromMilliseconds(150);
-    private static readonly TimeSpan KeepPeriod = PinnedImages.Lifetime / 6;
+    private static readonly TimeSpan KeepPeriod = ImageSummary.Lifetime / 6;
 
     /// <summary>
     /// The image is no longer kept alive if no page is read for this long. Otherwise a backup that writes to a blocked

@@ -53,7 +53,7 @@ internal sealed record HotKeys(IReadOnlyList<HotKey> Keys, double Conflicts, IRe
     /// <param name="now">Stands in for the clock of a node that does not tell its time.</param>
     public static HotKeys Of(IReadOnlyList<(NodeName Node, NodeActivity? Told)> answers, DateTimeOffset now)
     {
-        long end = now.ToUnixTimeMilliseconds() - (now.ToUnixTimeMilliseconds() % ActivityLog.SliceMilliseconds[0]);
+        long end = now.ToUnixTimeMilliseconds() - (now.ToUnixTimeMilliseconds() % NodeActivity.SliceMilliseconds[0]);
         ActivitySlice[] slices = [.. answers.Select(answer => answer.Told).OfType<NodeActivity>().SelectMany(
             told => told.Slices.Where(slice => slice.Start >= (told.End ?? end) - (1000 * Seconds)))];
         Dictionary<ReadOnlyMemory<byte>, double> reads = RatesOf(slices.Select(slice => slice.Reads));

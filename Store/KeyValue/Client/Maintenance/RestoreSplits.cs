@@ -8,7 +8,7 @@ namespace Orleans.Raft.KeyValue;
 internal sealed class RestoreSplits(KvClient client, List<byte[]>? keys = null)
 {
     /// <summary>The size that groups have after a split, with the default settings.</summary>
-    private static readonly long GroupBytes = new PlacementOptions().SplitBytes / 2;
+    private static readonly long GroupBytes = GroupLimits.SplitBytesInMemory / 2;
     private static readonly TimeSpan FollowInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly AdministrationClient _controller = new(client.Connection, client.Time, client.Options.Timeout);

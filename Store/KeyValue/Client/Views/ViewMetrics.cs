@@ -27,7 +27,7 @@ internal static class ViewMetrics
 
     private static Meter CreateMeter()
     {
-        var meter = new Meter(StoreMetrics.Name);
+        var meter = new Meter(StoreTelemetry.Name);
         meter.CreateObservableGauge("raft.view_stale_seconds", () => Worst(view => view.StaleFor.TotalSeconds), "s",
             "For how long a view may have missed writes; 0 while it is current.");
         meter.CreateObservableGauge("raft.view_unreadable_rows", () => Worst(view => view.UnreadableRows), "{row}",

@@ -52,7 +52,7 @@ internal sealed class ListGroupsCommand : ShellCommand
 
     private async Task AddAsync(ShellContext context, CommandArguments arguments, CancellationToken cancellationToken)
     {
-        const int Most = StoreNodeOptions.MaxGroups;
+        const int Most = GroupLimits.MaxGroups;
         if (arguments.Count != 2 || !arguments[0].Equals("add"u8))
             throw new ShellException("BadArgument", $"the only subcommand is add, with a number; usage: {Usage}");
         if (!int.TryParse(arguments[1].Bytes.Span, NumberStyles.None, CultureInfo.InvariantCulture, out int more)

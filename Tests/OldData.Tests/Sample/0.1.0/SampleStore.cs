@@ -1,5 +1,6 @@
 using Orleans.Raft.Embedded;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Node;
 
 namespace Orleans.Raft.OldData.Tests;
 

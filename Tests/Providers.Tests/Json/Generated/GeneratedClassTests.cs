@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using Newtonsoft.Json;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 

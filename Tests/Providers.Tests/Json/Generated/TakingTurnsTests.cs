@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 using Orleans.Raft.Testing;
 using Xunit.Abstractions;
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Providers.Tests.Generated;
 

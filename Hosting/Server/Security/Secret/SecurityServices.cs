@@ -1,0 +1,69 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
+using Orleans.Raft.Grains;
+
+namespace Orleans.Raft.Server;
+
+/// <summary>Registers a silo's secret and TLS, its access rules and the limits of its gateway.</summary>
+internal static class SecurityServices
+{
+    /// <summary>A second call does nothing.</summary>
+    public static void AddSecurity(this ISiloBuilder builder)
+    {
+        IServiceCollection services = builder.Services;
+        if (services.Any(service => service.ServiceType == typeof(SiloSecurity))) return;
+        services.ReadFirst<OrleansRaftSiloSecurityOptions>(builder.Configuration);
+        services.AddSingleton(Create).AddSecretKeeper();
+        KeyRingJob.AddTo(services);
+        services.AddHealthChecks().AddCheck<OpenCheck>("orleans-raft-security", tags: ["security"]);
+        services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
+        services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Secret);
+        ProtectionReport.AddTo(services);
+        services.AddSingleton(new GatewayLoad(CallMemory.HeapBytes / 16, TimeProvider.System));
+        SiloConnections.Protect(services);
+        services.AddSingleton(provider => OrleansTie.CheckOf(ServerTies.Of(provider.GetRequiredService<SiloSecurity>(),
+            restoresOrFollows: provider.GetService<BackupSettings>() is { Source: not StoreSource.None }))(provider));
+    }
+
+    /// <exception cref="OrleansConfigurationException">The silo would be open, or could not be rolled back.</exception>
+    private static SiloSecurity Create(IServiceProvider services)
+    {
+        OrleansRaftSiloSecurityOptions options =
+            services.GetRequiredService<IOptions<OrleansRaftSiloSecurityOptions>>().Value;
+        IPAddress? address =
+            SiloProtection.FindOpenAddress(services.GetRequiredService<IOptions<EndpointOptions>>().Value);
+        IExposureMemory? memory = services.GetService<IExposureMemory>();
+        bool isUpgrade = memory is { IsOfOldRelease: true };
+        if (address is not null && (options.Secret ?? options.SecretFile) is null && !options.UsesTls)
+            throw SiloProtection.RefuseOpen(address, isUpgrade ? "OrleansRaftSecret" : "OrleansRaft__Secret");
+        if (isUpgrade && options.HasSecretInSection)
+            throw new OrleansConfigurationException(
+                "This silo is being upgraded from 0.7.0, which does not know the setting "
+                + "OrleansRaft:Secret, so a rollback could not start. Name the setting OrleansRaftSecret, or "
+                + "OrleansRaftSecretFile. 0.7.0 ignores those.");
+        var security = new SiloSecurity(options,
+            services.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category), address is null,
+            memory?.LastExposure);
+        memory?.Begin(security.Exposure);
+        if (security.WhyOpen is { } why) SecretLog.Open(security.Logger, why);
+        // The keeper is made later, because it needs services that need this one.
+        security.Tls.FindToken = (id, token) => services.GetRequiredService<SecretKeeper>().Tokens is { } tokens
+            ? tokens.FindAsync(id, token)
+            : Task.FromResult(security.Rules.FindToken(id).Key);
+        return security;
+    }
+
+    private sealed class OpenCheck(SiloSecurity security) : IHealthCheck
+    {
+        public Task<HealthCheckResult> CheckHealthAsync(
+            HealthCheckContext context, CancellationToken cancellationToken = default) =>
+            Task.FromResult(
+                security.WhyOpen is { } why ? HealthCheckResult.Degraded(why) : HealthCheckResult.Healthy());
+    }
+}

@@ -1,0 +1,171 @@
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Node;
+
+/// <summary>
+/// Reads rows of <see cref="DiskRows"/> into the cache, on the engine's workers. A key that the engine's filters
+/// exclude needs no worker, which saves a new key the two changes of thread.
+/// </summary>
+internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? saved, CacheTicket ticket) : IRowFetch
+{
+    /// <summary>More keys than this are shared among workers, so that the disk gets several requests at once.</summary>
+    private const int KeysPerWorker = 32;
+
+    /// <summary>A reply holds only a few pages, however many scans were asked for.</summary>
+    private const int MostScannedBytes = 8 << 20;
+
+    /// <summary>So many keys are looked up in the cache together, so that they wait for memory at the same time.
+    /// </summary>
+    private const int KeysPerLookup = 16;
+
+    /// <summary>
+    /// One fetch asks the filters about so many keys. A larger fetch shares its changes of thread among many keys, and
+    /// if it is an import, the worker's cursor finds its missing keys much faster than the filters do.
+    /// </summary>
+    private const int MaxCheckedKeys = NeighbourRead.LeastKeys;
+
+    // The keys that are not looked up yet. A fetch is filled and started without a pause, so its thread can hold them.
+    [ThreadStatic]
+    private static (ByteBuffer Bytes, (ColumnFamily Family, int End, ulong Hash)[] Keys)? t_held;
+
+    [ThreadStatic]
+    private static ByteBuffer? t_value;
+
+    private int _held;
+    private List<(ColumnFamily Family, byte[] Key)>? _keys;
+    private List<Action>? _scans;
+    private byte[]? _cut;
+    private Func<Task>? _removal;
+    private int _hits;
+    private int _checkedKeys;
+    private int _scannedBytes;
+
+    public void AddKey(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        if (saved is null || !Prefetch.IsSupported)
+        {
+            LookUp(family, key);
+            return;
+        }
+        var (bytes, keys) = t_held ??= (new ByteBuffer(), new (ColumnFamily, int, ulong)[KeysPerLookup]);
+        if (_held == 0) bytes.Clear();
+        bytes.Bytes(key);
+        keys[_held++] = (family, bytes.Length, access.Cache.FetchPlace(saved.CacheOwner + (int)family, key));
+        if (_held == KeysPerLookup) LookUpHeld();
+    }
+
+    /// <remarks>Ranges are not cached as rows. Reading one leaves it in the engine's own cache.</remarks>
+    public void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isReverse,
+        int mostRows, int mostBytes)
+    {
+        if (saved is null) return;
+        KeyClip clip = end.IsEmpty ? saved.Clip.From(start) : saved.Clip.From(start).Below(end);
+        (_scans ??= []).Add(() =>
+        {
+            using IRowCursor? cursor = (saved with { Clip = clip }).Cursor(family);
+            bool found = cursor is not null && (isReverse ? cursor.SeekBefore([]) : cursor.SeekAtOrAfter([]));
+            for (; found && mostRows > 0 && mostBytes > 0 && _scannedBytes < MostScannedBytes; mostRows--)
+            {
+                int bytes = cursor!.Key.Length + cursor.Value.Length;
+                mostBytes -= bytes;
+                _scannedBytes += bytes;
+                found = isReverse ? cursor.MovePrevious() : cursor.MoveNext();
+            }
+        });
+    }
+
+    public void AddCut(ReadOnlySpan<byte> key) => _cut = key.ToArray();
+
+    public void AddRemoval(ColumnFamily family, KeyRange range, int mostListed) =>
+        _removal = () => rows.PrepareRemovalAsync(family, range, mostListed);
+
+    public Task? Start()
+    {
+        if (_held > 0) LookUpHeld();
+        access.CountFetch(_hits, _keys?.Count ?? 0);
+        if (_keys is null && _scans is null && _cut is null && _removal is null) return null;
+
+        List<Task> work = _cut is null ? [] : [rows.PrepareCutAsync(_cut)];
+        if (_removal is not null) work.Add(_removal());
+        if (_keys is { } keys) work.Add(ReadAsync(keys));
+        if (_scans is { } scans) work.Add(RunAsync(() => scans.ForEach(scan => scan())));
+        return WaitForAllAsync(work);
+    }
+
+    // Task.WhenAll may complete on the thread pool, which a simulation does not control.
+    private static async Task WaitForAllAsync(List<Task> work)
+    {
+        foreach (Task one in work) await one;
+    }
+
+    private void LookUpHeld()
+    {
+        var (bytes, keys) = t_held!.Value;
+        for (int i = 0; i < _held; i++) access.Cache.FetchRow(keys[i].Hash);
+        for (int i = 0, start = 0; i < _held; start = keys[i++].End)
+            LookUp(keys[i].Family, bytes.Written[start..keys[i].End]);
+        _held = 0;
+    }
+
+    private void LookUp(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        if (rows.IsInMemory(family, key) || TryCacheAsMissing(family, key)) _hits++;
+        else (_keys ??= []).Add((family, key.ToArray()));
+    }
+
+    private bool TryCacheAsMissing(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        // Once one key needs a worker, the fetch waits anyway, so the worker gets the later keys too.
+        if (_keys is not null || _checkedKeys++ >= MaxCheckedKeys || !saved!.IsKnownMissing(family, key)) return false;
+        access.Cache.Put(saved.CacheOwner + (int)family, key, [], ticket);
+        return true;
+    }
+
+    private async Task ReadAsync(List<(ColumnFamily Family, byte[] Key)> keys)
+    {
+        // The rows may release the source between the two steps.
+        RowSource source = saved!.Source.Share();
+        try
+        {
+            int done = 0;
+            if (keys.Count >= NeighbourRead.LeastKeys)
+                await RunAsync(() => done = NeighbourRead.Run(keys, saved, access.Cache, ticket));
+            await WaitForAllAsync([.. keys.Skip(done).Chunk(KeysPerWorker).Select(part => RunAsync(() => Read(part)))]);
+        }
+        finally
+        {
+            source.Release();
+        }
+    }
+
+    private async Task RunAsync(Action read)
+    {
+        RowSource source = saved!.Source.Share();
+        try
+        {
+            await access.Engine.RunAsync(() =>
+            {
+                read();
+                return true;
+            }, isUrgent: true);
+        }
+        finally
+        {
+            source.Release();
+        }
+    }
+
+    private void Read((ColumnFamily Family, byte[] Key)[] keys)
+    {
+        ByteBuffer value = t_value ??= new ByteBuffer();
+        int found = 0;
+        foreach ((ColumnFamily family, byte[] key) in keys)
+        {
+            value.Clear();
+            saved!.Get(family, key, value);
+            access.Cache.Put(saved.CacheOwner + (int)family, key, value.Written, ticket);
+            if (value.Length > 0) found++;
+        }
+        access.CountReadRows(found);
+    }
+}

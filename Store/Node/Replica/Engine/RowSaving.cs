@@ -1,0 +1,219 @@
+using Orleans.Raft.Core;
+using Orleans.Raft.KeyValue;
+
+namespace Orleans.Raft.Node;
+
+/// <summary>
+/// Writes the changes of <see cref="DiskRows"/> to the engine. It uses only what it was given, so the rows go on
+/// changing meanwhile. Calls must not overlap.
+/// </summary>
+/// <param name="changes">For each family, its changed rows; null if there are none.</param>
+/// <param name="old">The rows below the changes. If they are in another space, they are copied first.</param>
+/// <param name="target">The space to write to. This source and that of the old rows belong to the saving.</param>
+internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] changes, SavedRows? old, RowSource target)
+    : IDisposable
+{
+    /// <summary>One piece of work copies this much, so that other work on the engine gets its turn.</summary>
+    private const int CopiedBytes = 1 << 20;
+
+    private readonly ByteBuffer _key = new();
+    private readonly ByteBuffer _value = new();
+    private readonly List<(byte[] Start, byte[] End)> _gaps = [];
+
+    // Whether the space is in the engine's catalog.
+    private bool _isNamed;
+
+    public required RowTotals[] Totals { get; init; }
+
+    /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
+    public required bool HasShrunk { get; init; }
+
+    /// <inheritdoc cref="IRowsOnDisk.RemovedBytes"/>
+    public long RemovedBytes { get; init; }
+
+    public SpaceLease Lease => target.Lease!;
+
+    /// <summary>The saved rows, once they are written.</summary>
+    public SavedRows? Result { get; private set; }
+
+    private ulong Space => target.Space;
+
+    /// <summary>Writes the changes and a header in one atomic batch. Call it within the lease's work.</summary>
+    /// <param name="header">Makes the header on a worker.</param>
+    /// <param name="isDurable">False only as a deliberate bug.</param>
+    public async Task WriteAsync(Func<byte[]> header, bool isDurable)
+    {
+        _isNamed = old is not null;
+        if (old is not null && old.Source != target) await CopyAsync(old);
+
+        bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
+        await WriteBatchAsync(isDurable, batch =>
+        {
+            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i);
+            // The node may stop right after this batch, so ask before it too.
+            Reclaim();
+            if (!isHeaderLate) batch.Put(EngineFormat.HeaderKey(Space), header());
+        });
+        if (isHeaderLate) await WriteBatchAsync(isDurable, batch => batch.Put(EngineFormat.HeaderKey(Space), header()));
+
+        Result = await access.Engine.RunAsync(Finish, isUrgent: false);
+        Reclaim();
+    }
+
+    public void Dispose()
+    {
+        old?.Source.Release();
+        target.Release();
+    }
+
+    private void Reclaim()
+    {
+        if (HasShrunk) access.Engine.Reclaim(EngineFormat.SpaceStart(Space), EngineFormat.SpaceEnd(Space));
+        else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
+    }
+
+    private async Task WriteBatchAsync(bool isDurable, Action<IEngineBatch> fill)
+    {
+        using IEngineBatch batch = access.Engine.CreateBatch();
+        // Later checkpoints leave the space's name out, because this lowest key would make all new files overlap.
+        if (!_isNamed)
+            batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
+        await access.Engine.RunAsync(() =>
+        {
+            fill(batch);
+            return true;
+        }, isUrgent: false);
+        Lease.Require();
+        await access.WriteAsync(batch, isDurable);
+    }
+
+    private async Task CopyAsync(SavedRows from)
+    {
+        long totalBytes = Totals.Sum(family => family.Bytes), doneBytes = 0;
+        using var filler = new SpaceFiller(access, Lease, totalBytes);
+        CopyStart start = access.CopyPace?.Begin() ?? default;
+        for (var family = ColumnFamily.Default; (int)family < IRows.Families; family++)
+        {
+            using IRowCursor? cursor = from.Cursor(family);
+            bool found = cursor is not null
+                && await access.Engine.RunAsync(() => cursor.SeekAtOrAfter([]), isUrgent: false);
+            while (found)
+            {
+                found = await filler.RunAsync(() => CopySome(cursor!, family));
+                if (!found || access.CopyPace is not { } pace) continue;
+                pace.NoteCopied(CopiedBytes);
+                doneBytes += CopiedBytes;
+                await pace.WaitAsync(start, Math.Min(1, (double)doneBytes / totalBytes), Lease);
+                // A replica that is opened again waits for this copy to end.
+                Lease.Require();
+            }
+        }
+        await filler.FinishAsync();
+
+        bool CopySome(IRowCursor cursor, ColumnFamily family)
+        {
+            for (long bytes = 0; bytes < CopiedBytes;)
+            {
+                filler.Add(family, cursor.Key.Span, cursor.Value.Span, cursor.Header);
+                bytes += EngineFormat.PrefixBytes + cursor.Key.Length + cursor.Value.Length;
+                if (!cursor.MoveNext()) return false;
+            }
+            return true;
+        }
+    }
+
+    private void AddChanges(IEngineBatch batch, ColumnFamily family)
+    {
+        if (old is { Clip.IsWhole: false } && old.Source == target && !access.Faults.Has(FaultPoint.CutRowsKept))
+            DeleteOutsideClip(batch, family, old);
+
+        if (access.Faults.Has(FaultPoint.EmptyRangeDeleted))
+            batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
+        // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
+        bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
+        if (changes[(int)family]?.Cursor() is not { } cursor) return;
+        for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
+        {
+            if (mayHaveDeadlines && FindOldDeadline(family, cursor.Key) is not 0 and var deadline)
+                batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, cursor.Key));
+            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);
+            else if (!access.Faults.Has(FaultPoint.DeletedRowsKept))
+                batch.Delete(EngineFormat.RowKey(_key, Space, family, cursor.Key));
+        }
+    }
+
+    private void AddRow(
+        IEngineBatch batch, ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
+    {
+        batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, value));
+        if (header.DeadlineMilliseconds != 0)
+            batch.Put(EngineFormat.DeadlineKey(_key, Space, family, header.DeadlineMilliseconds, key), []);
+    }
+
+    /// <summary>Deletes the rows that were split off or removed. Some may have come back as changes.</summary>
+    private void DeleteOutsideClip(IEngineBatch batch, ColumnFamily family, SavedRows saved)
+    {
+        // Every range deletion slows the engine's cursors until it is compacted, so leave out those without effect.
+        byte[] first = EngineFormat.RowKey(Space, family, saved.Clip.Start);
+        byte[] last = saved.Clip.End is { } cut ? EngineFormat.RowKey(Space, family, cut) : EngineFormat.RowsEnd(Space, family);
+        DeleteIfAny(EngineFormat.RowKey(Space, family, []), first);
+        DeleteIfAny(last, EngineFormat.RowsEnd(Space, family));
+        foreach (KeyRange gap in saved.Clip.GapsOf(family).All)
+        {
+            _gaps.Add((EngineFormat.RowKey(Space, family, gap.Start.Span),
+                gap.End.IsEmpty ? EngineFormat.RowsEnd(Space, family) : EngineFormat.RowKey(Space, family, gap.End.Span)));
+            // Delete only the part of the gap inside the clip. The two deletions above cover the rest.
+            (byte[] from, byte[] until) = _gaps[^1];
+            DeleteIfAny(IsBelow(from, first) ? first : from, IsBelow(last, until) ? last : until);
+        }
+
+        using IEngineCursor? deadlines = saved.SeekDeadline(family, saved.Earliest[(int)family]);
+        for (bool found = deadlines is not null; found; found = deadlines!.MoveNext())
+        {
+            if (!saved.Clip.Contains(family, EngineFormat.ReadDeadlineKey(deadlines!.Key.Span, out _)))
+                batch.Delete(deadlines.Key.Span);
+        }
+
+        void DeleteIfAny(byte[] start, byte[] end)
+        {
+            if (!IsBelow(start, end)) return;
+            using IEngineCursor rows = target.Cursor(start, end);
+            if (rows.SeekAtOrAfter(start)) batch.DeleteRange(start, end);
+        }
+
+        static bool IsBelow(byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other) < 0;
+    }
+
+    private long FindOldDeadline(ColumnFamily family, byte[] key)
+    {
+        if (!old!.Clip.Contains(family, key)) return 0;
+        _value.Clear();
+        if (old.Source != target || !access.Cache.TryGet(old.CacheOwner + (int)family, key, _value))
+            old.Get(family, key, _value);
+        if (_value.Length == 0) return 0;
+        EngineFormat.ReadRowValue(_value.Written, out RowHeader header);
+        return header.DeadlineMilliseconds;
+    }
+
+    /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
+    private SavedRows Finish()
+    {
+        // Without its clip, the cache would return rows that were just deleted.
+        long owner = old is { Clip.IsWhole: true } ? old.CacheOwner : access.Cache.NewOwner();
+        long[] earliest = new long[IRows.Families];
+        for (int i = 0; i < earliest.Length; i++)
+        {
+            earliest[i] = Totals[i].Deadlines == 0
+                ? long.MaxValue
+                : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
+            OrderedMapCursor? cursor = changes[i]?.Cursor();
+            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
+            {
+                bool isRemoved = cursor!.Header == ChangedRows.Tombstone;
+                access.Cache.Put(
+                    owner + i, cursor.Key, isRemoved ? [] : EngineFormat.RowValue(_value, cursor.Header, cursor.Value));
+            }
+        }
+        return new SavedRows(target, KeyClip.Whole, earliest, owner).WithExactDeadlines();
+    }
+}
