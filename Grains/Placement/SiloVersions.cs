@@ -74,7 +74,7 @@ internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProvid
     public const string Property = SiloReleases.LevelProperty;
 
     /// <summary>The highest feature level that this program knows.</summary>
-    public const int Level = FeatureLevel.Release080;
+    public const int Level = FeatureLevel.Release090;
 
     public void Populate(
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>

@@ -19,7 +19,7 @@ public class FixedSeedTests(ITestOutputHelper output)
     [InlineData(Features.Streams, "deliveries")]
     [InlineData(Features.Shipping, "restored cuts")]
     [InlineData(Features.States | Features.Streams, "existing states")]
-    [InlineData(Features.Upgrade, "control records")]
+    [InlineData(Features.Upgrade, "frames with the old formats")]
     public void No_violation_in_short_runs_of_a_workload_until_it_has_done_its_work(Features workload, string work)
     {
         SimulationOptions options = Shorter with { With = workload | Features.Platform, Engine = EngineLayout.Disk };

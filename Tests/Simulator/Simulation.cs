@@ -43,7 +43,7 @@ public sealed class Simulation
     private readonly StreamWorld? _streams;
     private readonly ShippingWorld? _shipping;
     private readonly TimeSpan _upgradeEndsAt;
-    private int _oldControlFrames, _controlRecords;
+    private int _framesWithOldFormats;
     private SimulatedClient[] _clients = [];
     private string? _picture;
 
@@ -221,23 +221,12 @@ public sealed class Simulation
 
     private void NoteSent(NodeName from, ReadOnlyMemory<byte> frame)
     {
-        if (ControlFrame.IsControlFrame(frame.Span)) NoteControlFrame(from, frame.Span);
+        if (_cluster.Time.Now < _upgradeEndsAt) _framesWithOldFormats++;
         ReadMessages(frame, (address, message) =>
         {
             _invariants.NoteSent(from, address, message);
             _faults.NoteSent(from, message);
         });
-    }
-
-    private void NoteControlFrame(NodeName from, ReadOnlySpan<byte> frame)
-    {
-        if (!ControlFrame.HoldsRecord(frame))
-        {
-            _oldControlFrames++;
-            return;
-        }
-        _controlRecords++;
-        if (_cluster.Time.Now < _upgradeEndsAt) NoteViolation($"{from} sent a record that version 0.7.0 cannot read");
     }
 
     private void NoteSentByEarlier(NodeName from, ReadOnlyMemory<byte> frame) => ReadMessages(frame,
@@ -379,8 +368,7 @@ public sealed class Simulation
             .. WorkOf(Features.RangeDeletes, ("range deletes", _ranges.Deletes), ("counts", _ranges.Counts)),
             .. WorkOf(Features.Views, ("view loads", _views.Loads), ("view barriers", _views.Barriers),
                 ("view changes", _views.Changes)),
-            .. WorkOf(Features.Upgrade, ("old control frames", _oldControlFrames),
-                ("control records", _controlRecords)),
+            .. WorkOf(Features.Upgrade, ("frames with the old formats", _framesWithOldFormats)),
             .. WorkOf(Features.Fills, ("restores", _fills.Restores))]),
         FramesDelivered = _cluster.Network.Delivered,
         FramesDropped = _cluster.Network.Dropped,

@@ -104,7 +104,7 @@ public sealed class OrleansRaftSiloOptions
     /// 600. Default: 15.</summary>
     public int? StopWithin { get; set; }
 
-    /// <summary>While this is set on any silo, the cluster switches to no formats newer than those of 0.7.0, so that it
+    /// <summary>While this is set on any silo, the cluster switches to no formats newer than those of 0.8.0, so that it
     /// can go back to that version. Default: false, so <see cref="KeepFormatsFor"/> decides.</summary>
     public bool KeepFormats { get; set; }
 

@@ -115,7 +115,7 @@ internal static class SharedSettings
             (rules, count) => rules with { MaxMoves = count }),
         Flag("NoBalance", "A new cluster does not balance replicas and leaders until 'balance on'.",
             store => store.Controller = store.Controller with { IsBalanceOn = false }),
-        Flag("KeepFormats", "While any silo has this, the cluster switches to no formats newer than those of 0.7.0, "
+        Flag("KeepFormats", "While any silo has this, the cluster switches to no formats newer than those of 0.8.0, "
             + "so that it can be rolled back.", store => store.KeepFormats = true) with { IsForAnyStore = true },
         Number("KeepFormatsFor", "For how many seconds an upgraded cluster keeps the formats of the previous version, "
             + "unless 'upgrade finish' comes first (default 86400).", 0, Largest, (store, seconds) =>

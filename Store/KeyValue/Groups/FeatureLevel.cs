@@ -45,7 +45,7 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Increments that give a new key a time to live.</summary>
     public const int ExpiringIncrements = Release070;
 
-    /// <summary>The level of 0.8.0. No call or setting of an earlier release may switch it on.</summary>
+    /// <summary>The level of 0.8.0.</summary>
     public const int Release080 = 7;
 
     /// <summary>Control messages as records with named members.</summary>
@@ -54,6 +54,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>Increments with a minimum and a maximum.</summary>
     public const int BoundedIncrements = Release080;
 
+    /// <summary>The level of 0.9.0. No call or setting of an earlier release may switch it on.</summary>
+    public const int Release090 = 8;
+
     /// <summary>
     /// The level of the previous release, which clients and providers take for granted. A cluster rises to it as soon
     /// as no running node is older. A higher level waits, so that the upgrade can be rolled back.
@@ -61,18 +64,18 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <remarks>
     /// Groups still run below it: new ones begin at level 0, old data replays, and the seeds' store stays at level 1.
     /// </remarks>
-    public const int Floor = Release070;
+    public const int Floor = Release080;
 
     /// <summary>The level before any entry has raised it.</summary>
     public static readonly FeatureLevel First = new(0, "0.1.0");
 
     /// <summary>The highest level that this program supports.</summary>
-    public static readonly FeatureLevel Highest = new(Release080, "0.8.0");
+    public static readonly FeatureLevel Highest = new(Release090, "0.9.0");
 
     private static readonly FeatureLevel[] s_known =
     [
         First, new(Versions, "0.2.0"), new(Ranges, "0.3.0"), new(Release040, "0.4.0"), new(Patches, "0.5.0"),
-        new(Release060, "0.6.0"), new(Release070, "0.7.0"), Highest,
+        new(Release060, "0.6.0"), new(Release070, "0.7.0"), new(Release080, "0.8.0"), Highest,
     ];
 
     /// <summary>

@@ -231,7 +231,7 @@ internal sealed class AdministrationRequestTarget : FuzzTarget
             12 => new FinishUpgradeRequest
             {
                 Level = random.Of(FeatureLevel.Release040, FeatureLevel.Patches, FeatureLevel.Release060,
-                    FeatureLevel.Release070, FeatureLevel.Release080),
+                    FeatureLevel.Release070, FeatureLevel.Release080, FeatureLevel.Release090),
             },
             _ => new BalanceStatusRequest { WithAges = random.OneIn(2) },
         };

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Fuzz;
 /// <summary>A store that answers everything at once; the value of each key is the key itself.</summary>
 internal sealed class FuzzStore : FakeStore, IClusterAdministration, IFaultControl, INodeControl
 {
-    public const string Formats = "formats 0.8.0";
+    public const string Formats = "formats 0.9.0";
 
     private static readonly ClusterStatus s_status = new(
         [new GroupStatus(new GroupId(1), default, default, new NodeName("node-1"), new Term(1), new LogIndex(1))], [],

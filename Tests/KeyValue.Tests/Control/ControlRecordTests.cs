@@ -106,7 +106,7 @@ public sealed class ControlRecordTests
     [Fact]
     public void Nodes_send_old_frames_until_the_upgrade_is_finished_and_then_only_records()
     {
-        int limit = FeatureLevel.Floor;
+        int limit = FeatureLevel.Release070;
         (StoreCluster cluster, List<(NodeName From, NodeName To, bool IsRecord)> sent) = Start(() => limit);
         Assert.Equal([false], sent.Select(frame => frame.IsRecord).Distinct());
 

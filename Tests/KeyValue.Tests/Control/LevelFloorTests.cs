@@ -18,18 +18,18 @@ public sealed class LevelFloorTests
 
     [Theory]
     [InlineData(0)]
-    [InlineData(FeatureLevel.Release060)]
+    [InlineData(FeatureLevel.Release070)]
     public void The_level_rises_to_the_floor_when_the_last_old_node_is_upgraded(int level)
     {
         Start(level);
         foreach (NodeName node in _cluster.Names)
         {
             RequireLevel(level);
-            Assert.Contains($"a version before 0.7.0 or has KeepFormats (reported by {node}", Status);
+            Assert.Contains($"a version before 0.8.0 or has KeepFormats (reported by {node}", Status);
             Restart(node, options => options);
         }
         RequireLevel(FeatureLevel.Floor);
-        Assert.StartsWith("formats 0.7.0: kept for", Status);
+        Assert.StartsWith("formats 0.8.0: kept for", Status);
         Assert.Equal((1, 1), (_cluster.Count(_client), _cluster.DeletePrefix(_client, "a")));
     }
 
@@ -37,9 +37,9 @@ public sealed class LevelFloorTests
     public void A_client_that_asks_for_formats_below_the_floor_is_told_to_upgrade()
     {
         Start(FeatureLevel.Floor);
-        AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Release060 });
+        AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Release070 });
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
-        Assert.Contains("Use version 0.7.0 or later", answer.Text);
+        Assert.Contains("Use version 0.8.0 or later", answer.Text);
         RequireLevel(FeatureLevel.Floor);
     }
 
@@ -47,7 +47,7 @@ public sealed class LevelFloorTests
     public void No_format_changes_beside_an_old_node_that_supports_more_than_the_cluster_uses()
     {
         Start(FeatureLevel.Release040);
-        Restart(_cluster.Names[0], options => options with { KnownLevel = FeatureLevel.Release060 });
+        Restart(_cluster.Names[0], options => options with { KnownLevel = FeatureLevel.Release070 });
         foreach (NodeName node in _cluster.Names.Skip(1)) Restart(node, options => options);
         AdministrationAnswer answer = _cluster.Administer(new FinishUpgradeRequest { Level = FeatureLevel.Floor });
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
@@ -57,7 +57,7 @@ public sealed class LevelFloorTests
 
     [Theory]
     [InlineData(0)]
-    [InlineData(FeatureLevel.Release060)]
+    [InlineData(FeatureLevel.Release070)]
     public void Old_data_rises_to_the_floor_and_no_further_while_one_node_is_lost(int level)
     {
         Start(level);
@@ -70,7 +70,7 @@ public sealed class LevelFloorTests
         }
         _cluster.RunFor(Seconds(20));
         RequireLevel(FeatureLevel.Floor);
-        Assert.Equal("formats 0.7.0: kept, because some nodes do not answer (node-1)", Status);
+        Assert.Equal("formats 0.8.0: kept, because some nodes do not answer (node-1)", Status);
         Assert.Equal(1, _cluster.Count(_client));
     }
 

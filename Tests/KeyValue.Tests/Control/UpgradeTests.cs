@@ -6,7 +6,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>A cluster that begins with the formats of version 0.7.0.</summary>
+/// <summary>A cluster that begins with the formats of version 0.8.0.</summary>
 public sealed class UpgradeTests
 {
     private static readonly TimeSpan Hold = TimeSpan.FromMinutes(10);
@@ -37,24 +37,25 @@ public sealed class UpgradeTests
     public void A_new_cluster_begins_with_the_newest_formats()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Controller = new ControllerOptions() });
-        Assert.Equal("0.8.0", cluster.Run(() => cluster.CreateClient().GetFormatsAsync()));
-        Assert.StartsWith("formats 0.8.0: older versions cannot", cluster.Administer(new UpgradeStatusRequest()).Text);
+        Assert.Equal("0.9.0", cluster.Run(() => cluster.CreateClient().GetFormatsAsync()));
+        Assert.StartsWith("formats 0.9.0: older versions cannot", cluster.Administer(new UpgradeStatusRequest()).Text);
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public void The_old_formats_stay_for_the_set_time_and_a_new_controller_continues_the_count()
     {
         RestartAll(options => options);
-        Assert.StartsWith("formats 0.7.0: kept for 0 h 10 min more", Status);
+        Assert.StartsWith("formats 0.8.0: kept for 0 h 10 min more", Status);
         _cluster.RunFor(Hold / 2);
         Restart(_cluster.Leader(GroupId.Meta), options => options);
         _cluster.RunFor(Hold * 0.4);
-        // The calls of 0.7.0 do not end the wait.
+        // The calls of 0.8.0 do not end the wait.
         Assert.Equal(2, _cluster.Run(() => _client.IncrementAsync("a", 1, Hold)));
+        Assert.True(_cluster.Run(() => _client.IncrementWithinAsync("a", -1, min: 0)).Applied);
         Assert.Equal((1, 1), (_cluster.Count(_client), _cluster.DeletePrefix(_client, "a")));
-        Assert.Equal("0.7.0", Formats);
-        _cluster.RunFor(Hold * 0.25);
         Assert.Equal("0.8.0", Formats);
+        _cluster.RunFor(Hold * 0.25);
+        Assert.Equal("0.9.0", Formats);
         Assert.All(_cluster.Nodes.Values.SelectMany(node => node.Replicas),
             replica => Assert.Equal(FeatureLevel.Highest, replica.State.Level));
     }
@@ -73,7 +74,7 @@ public sealed class UpgradeTests
     public void Finishing_is_refused_while_a_node_is_older_or_down_and_then_takes_effect_at_once()
     {
         foreach (NodeName node in _cluster.Names.Skip(1)) Restart(node, options => options);
-        RequireRefused("a version before 0.8.0 or has KeepFormats (reported by node-1)");
+        RequireRefused("a version before 0.9.0 or has KeepFormats (reported by node-1)");
         Restart(_cluster.Names[0], options => options with { LevelLimit = () => FeatureLevel.Floor });
         RequireRefused("KeepFormats (reported by node-1)");
         _cluster.CrashNode(_cluster.Names[0]);
@@ -89,33 +90,24 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public void An_increment_with_bounds_is_refused_until_all_nodes_are_upgraded_and_then_ends_the_wait()
-    {
-        CounterResult Sell() => _cluster.Run(() => _client.IncrementWithinAsync("a", -1, min: 0));
-        Assert.Throws<UpgradeNeededException>(() => Sell());
-        RestartAll(options => options);
-        Assert.Equal((true, false, "0.8.0"), (Sell().Applied, Sell().Applied, Formats));
-    }
-
-    [Fact]
     public void The_first_call_that_needs_the_new_formats_ends_the_wait()
     {
-        Assert.StartsWith("A new call needs all nodes to run version 0.8.0", Assert.Throws<UpgradeNeededException>(
-            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release080, "A new call", default))).Message);
+        Assert.StartsWith("A new call needs all nodes to run version 0.9.0", Assert.Throws<UpgradeNeededException>(
+            () => _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release090, "A new call", default))).Message);
         RestartAll(options => options);
-        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release080, "A new call", default));
-        Assert.StartsWith("formats 0.8.0: older versions cannot", Status);
+        _cluster.Run(() => _client.UseFormatsAsync(FeatureLevel.Release090, "A new call", default));
+        Assert.StartsWith("formats 0.9.0: older versions cannot", Status);
     }
 
     [Theory]
     [InlineData(new byte[] { 1, 0, 15 }, "This client is too old for the cluster")]
-    [InlineData(new byte[] { 1, 0, 15, FeatureLevel.Floor }, "formats 0.7.0: kept for")]
+    [InlineData(new byte[] { 1, 0, 15, FeatureLevel.Floor }, "formats 0.8.0: kept for")]
     public void The_tool_of_an_earlier_version_leaves_the_way_back_open(byte[] finish, string answer)
     {
         RestartAll(options => options);
         Assert.True(AdministrationCodec.TryDecodeRequest(finish, out AdministrationRequest released));
         Assert.StartsWith(answer, _cluster.Complete(released).Text);
-        Assert.StartsWith("formats 0.7.0: kept for", Status);
+        Assert.StartsWith("formats 0.8.0: kept for", Status);
     }
 
     [Fact]
@@ -144,7 +136,7 @@ public sealed class UpgradeTests
         Assert.Equal(AdministrationStatus.Refused, answer.Status);
         Assert.Contains(why, answer.Text);
         Assert.Contains(why, Status);
-        Assert.Equal("0.7.0", Formats);
+        Assert.Equal("0.8.0", Formats);
     }
 
     private void RestartAll(Func<StoreNodeOptions, StoreNodeOptions> program)

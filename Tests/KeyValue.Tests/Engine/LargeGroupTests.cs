@@ -8,15 +8,12 @@ namespace Orleans.Raft.KeyValue.Tests;
 /// <summary>Groups on disk may grow larger than those in memory, and can still be copied under load.</summary>
 public sealed class LargeGroupTests
 {
-    [Theory]
-    [InlineData(FeatureLevel.Floor)]
-    [InlineData(FeatureLevel.NamedMessages)]
-    public void Groups_split_at_the_larger_size_only_while_no_node_keeps_its_rows_in_memory(int level)
+    [Fact]
+    public void Groups_split_at_the_larger_size_only_while_no_node_keeps_its_rows_in_memory()
     {
         var stage = new EngineStage(nodes: 3, change: options => options with
         {
             Controller = new ControllerOptions(),
-            PerNode = node => node with { KnownLevel = level },
         });
         Assert.True(AreAllOnDisk());
 

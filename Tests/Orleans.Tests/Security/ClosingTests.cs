@@ -22,7 +22,6 @@ public sealed class ClosingTests : IAsyncLifetime
     private readonly ApplicationSilos _hosts = new();
     private readonly int[] _seeds = ReservedPorts.Next(3), _gateways = ReservedPorts.Next(3);
     private readonly IHost[] _silos = new IHost[3];
-    private bool _keepsFormats;
 
     private IAccessAdministration Administration => _silos[0].Get<IAccessAdministration>();
 
@@ -62,33 +61,6 @@ public sealed class ClosingTests : IAsyncLifetime
         await Assert.ThrowsAsync<ConnectionFailedException>(() => ConnectAsync(Old));
         Assert.Equal("kept", (await (await ConnectAsync(token)).Get<IKeyValueStore>().ReadAsync("key"))?.Text);
         Assert.Empty((await Administration.DescribeAsync()).Obstacles);
-    }
-
-    [Fact, Trait(Tier.Name, Tier.All)]
-    public async Task A_closed_cluster_with_old_formats_offers_no_rollback_silo_by_silo()
-    {
-        _keepsFormats = true;
-        await Task.WhenAll(Enumerable.Range(0, 3).Select(async i => _silos[i] = await StartAsync(i, "none")));
-        for (int i = 0; i < 3; i++) await RestartAsync(i, Old);
-        await WaitForObstacleAsync("a rollback to 0.7.0 is still possible");
-        Assert.StartsWith("formats 0.7.0: kept, because", await RunAsync("upgrade", "status"));
-
-        await RunAsync("secret", "close");
-
-        Assert.Contains("cannot go back silo by silo", await RunAsync("upgrade", "status"));
-        Assert.DoesNotContain("waits", await RunAsync("secret"));
-
-        async Task<string> RunAsync(params string[] command)
-        {
-            using var output = new MemoryStream();
-            var session = new Shell.ShellSession(
-                _silos[0].Get<IKeyValueStore>(), _silos[0].Get<IClusterAdministration>(), null, null, new())
-            {
-                Access = Administration,
-            };
-            Assert.Equal(0, await session.ExecuteAsync(command, output));
-            return System.Text.Encoding.UTF8.GetString(output.ToArray());
-        }
     }
 
     [Fact]
@@ -194,7 +166,7 @@ public sealed class ClosingTests : IAsyncLifetime
     private Task<IHost> StartAsync(int i, string secret) => _hosts.StartAsync($"silo-{i}", options =>
     {
         (options.Name, options.Seeds) = ($"silo-{i}", ReservedPorts.AsSeeds(_seeds));
-        (options.SeedPort, options.GatewayPort, options.KeepFormats) = (_seeds[i], _gateways[i], _keepsFormats);
+        (options.SeedPort, options.GatewayPort) = (_seeds[i], _gateways[i]);
     }, silo => silo.UseOrleansRaft().UseOrleansRaftSecurity(security => security.Secret = secret));
 
     private Task<IHost> ConnectAsync(string? credential) => _hosts.StartAsync(SecuredCluster.PatientClient(client =>

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// <content>Tells which formats the cluster writes.</content>
 public sealed partial class KvClient
 {
-    /// <summary>The oldest release that can read the cluster's data, such as <c>0.7.0</c>.</summary>
+    /// <summary>The oldest release that can read the cluster's data, such as <c>0.8.0</c>.</summary>
     /// <exception cref="UnavailableException">The cluster did not answer before the deadline.</exception>
     /// <exception cref="UpgradeNeededException">The formats are newer than this client.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
