@@ -65,6 +65,9 @@ internal sealed record StoreClusterOptions
     /// <summary>Wraps each node's storage; null for no wrapper.</summary>
     public Func<NodeName, INodeStorage, INodeStorage>? WrapStorage { get; init; }
 
+    /// <summary>Wraps the network of a node, to change the frames that it sends.</summary>
+    public Func<NodeName, INetwork, INetwork>? WrapNetwork { get; init; }
+
     /// <summary>Changes the options of single nodes, to set them up differently from the others.</summary>
     public Func<StoreNodeOptions, StoreNodeOptions>? PerNode { get; init; }
 }
@@ -340,7 +343,8 @@ internal sealed partial class StoreCluster : IStoreConnection
             };
             options = Hosted(options);
             node = await StoreNode.StartAsync(_options.PerNode?.Invoke(options) ?? options,
-                context => OpenStorageAsync(name, context), Network.For(name));
+                context => OpenStorageAsync(name, context),
+                _options.WrapNetwork?.Invoke(name, Network.For(name)) ?? Network.For(name));
             Nodes[name] = life.Node = node;
             _up = null;
             Network.Attach(name, frame => life.Receive(node, frame), life.Lane);

@@ -48,9 +48,6 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The level of 0.8.0.</summary>
     public const int Release080 = 7;
 
-    /// <summary>Control messages as records with named members.</summary>
-    public const int NamedMessages = Release080;
-
     /// <summary>Increments with a minimum and a maximum.</summary>
     public const int BoundedIncrements = Release080;
 

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Fuzz;
 
@@ -50,12 +51,12 @@ internal sealed class ControlFrameTarget(bool isOld) : FuzzTarget
             11 => new Introduction([.. Enumerable.Range(0, random.Below(4)).Select(_ => new FormationNode(AnyNode(random), new StoreId(random.Guid())))]),
             _ => new Redirect(random.OneIn(2) ? AnyNode(random) : null, FuzzFormation.Descriptor(random)),
         };
-        byte[] old = OldControlFrame.Encode(address, message);
+        byte[] old = OldControlWriter.Encode(address, message);
         if (isOld) return old;
         // A record must carry all that the old form does.
         byte[] frame = ControlFrame.Encode(address, message);
         if (ControlFrame.TryDecode(frame, out _, out ControlMessage? read) == FrameStatus.Ok)
-            RequireSame(old, OldControlFrame.Encode(address, read!));
+            RequireSame(old, OldControlWriter.Encode(address, read!));
         return frame;
     }
 
@@ -92,18 +93,13 @@ internal sealed class ControlFrameTarget(bool isOld) : FuzzTarget
     public override void Check(byte[] input, Reading reading)
     {
         if (reading.Content is not (FrameHeader address, ControlMessage message)) return;
-        if (!ControlFrame.HoldsRecord(input))
-        {
-            RequireSame(input, OldControlFrame.Encode(address, message));
-            return;
-        }
-        // A record has many spellings, but one that was accepted must survive another trip.
+        // A message has many spellings, but one that was accepted must survive another trip.
         byte[] again = ControlFrame.Encode(address, message);
         if (ControlFrame.TryDecode(again, out _, out ControlMessage? read) != FrameStatus.Ok)
             throw new FindingException("the input was accepted, but not after it was encoded again");
         RequireSame(again, ControlFrame.Encode(address, read!));
         // This encoder touches every member, so it fails at a null that the reader has let through.
-        OldControlFrame.Encode(address, message);
+        OldControlWriter.Encode(address, message);
     }
 
     // A group takes only a few bytes in the input, but becomes a report with its own descriptor and lists.

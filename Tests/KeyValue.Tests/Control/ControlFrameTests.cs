@@ -71,24 +71,22 @@ public sealed class ControlFrameTests
         Assert.Equal(Messages["reply"], read);
     }
 
-    /// <summary>Version 0.7.0 refuses a message that has extra bytes after the fields it knows.</summary>
     [Fact]
-    public void Levels_are_encoded_so_that_older_nodes_can_read_the_report()
+    public void An_old_frame_tells_its_level_and_no_loads()
     {
         var report = (NodeReport)Messages["report"];
-        byte[] frame = OldControlFrame.Encode(Address, report with { Level = 1 });
+        byte[] frame = OldControlWriter.Encode(Address, report with { Level = 1 });
         ControlFrame.TryDecode(frame, out _, out ControlMessage? read);
         Assert.Equal((1, report.MergeTroubles.Count), (((NodeReport)read!).Level, ((NodeReport)read).MergeTroubles.Count));
-        // The feature level is encoded as a MergeTrouble, so older nodes read it as a problem with an unknown merge.
-        Assert.Equal(frame, OldControlFrame.Encode(Address, report with
-        {
-            MergeTroubles = [.. report.MergeTroubles, new MergeTrouble(new(ulong.MaxValue), "1")],
-        }));
+        GroupReport loaded = report.Groups[0] with { Load = new GroupLoad(Writes: 1, Reads: 2) };
+        ControlFrame.TryDecode(OldControlWriter.Encode(Address, report with { Groups = [loaded] }), out _, out read);
+        Assert.Equal(report.MergeTroubles, ((NodeReport)read!).MergeTroubles);
+        Assert.Null(((NodeReport)read).Groups[0].Load);
         var orders = (Orders)Messages["orders"];
-        int length = OldControlFrame.Encode(Address, orders).Length;
+        int length = OldControlWriter.Encode(Address, orders).Length;
         foreach (int level in new[] { -1, 0, 1 })
         {
-            frame = OldControlFrame.Encode(Address, orders with { Level = level });
+            frame = OldControlWriter.Encode(Address, orders with { Level = level });
             Assert.Equal(length + 1, frame.Length);
             ControlFrame.TryDecode(frame, out _, out read);
             Assert.Equal(level, ((Orders)read!).Level);
@@ -136,7 +134,7 @@ public sealed class ControlFrameTests
     [Fact]
     public void A_newer_version_and_an_unknown_kind_are_told_apart()
     {
-        byte[] frame = OldControlFrame.Encode(Address, Messages["redirect"]);
+        byte[] frame = OldControlWriter.Encode(Address, Messages["redirect"]);
         frame[8] += 3;
         Assert.Equal(FrameStatus.UnknownVersion, ControlFrame.TryDecode(Repaired(frame), out _, out _));
         frame[8] -= 3;
@@ -147,7 +145,7 @@ public sealed class ControlFrameTests
     [Fact]
     public void A_count_beyond_the_input_allocates_no_memory()
     {
-        byte[] frame = OldControlFrame.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
+        byte[] frame = OldControlWriter.Encode(Address, new NodeReport(0, 0, default, "", false, [], [], [], []));
         // The number of groups is followed by four empty lists.
         frame = Repaired([.. frame[..^5], 0xff, 0xff, 0xff, 0x07, 0, 0, 0, 0]);
         var status = FrameStatus.Ok;
@@ -271,7 +269,7 @@ public sealed class ControlFrameTests
     };
 
     private static byte[] Encode(bool isOld, ControlMessage message) =>
-        isOld ? OldControlFrame.Encode(Address, message) : ControlFrame.Encode(Address, message);
+        isOld ? OldControlWriter.Encode(Address, message) : ControlFrame.Encode(Address, message);
 
     private static GroupDescriptor Group(uint id) => new(new GroupId(id), [1], [2, 3], 4, 5,
         [new ReplicaPlacement(new ReplicaId(1), new("node-1")), new ReplicaPlacement(new ReplicaId(2), new("node-2"))]);

@@ -8,7 +8,7 @@ using static Orleans.Raft.KeyValue.Tests.StoreClusterExtensions;
 
 namespace Orleans.Raft.KeyValue.Tests.Control;
 
-/// <summary>Control messages as records with named members, and when nodes send them.</summary>
+/// <summary>Control messages as records with named members.</summary>
 public sealed class ControlRecordTests
 {
     private const string Group = "\"AQIBAQICAwQFAgEGbm9kZS0xAgZub2RlLTI=\"";
@@ -103,57 +103,5 @@ public sealed class ControlRecordTests
     [InlineData("""{"$type":"MergeChanges","Target":4294967296}""")]
     public void A_record_that_lacks_a_part_or_holds_a_wrong_one_is_refused(string json) => Assert.Null(Read(json));
 
-    [Fact]
-    public void Nodes_send_old_frames_until_the_upgrade_is_finished_and_then_only_records()
-    {
-        int limit = FeatureLevel.Release070;
-        (StoreCluster cluster, List<(NodeName From, NodeName To, bool IsRecord)> sent) = Start(() => limit);
-        Assert.Equal([false], sent.Select(frame => frame.IsRecord).Distinct());
-
-        limit = FeatureLevel.NamedMessages;
-        cluster.RunFor(Seconds(5));
-        sent.Clear();
-        Assert.Equal(AdministrationStatus.Done, cluster.Complete(new SplitRequest(Bytes.Of("m"))).Status);
-        Assert.Equal([true], sent.Select(frame => frame.IsRecord).Distinct());
-    }
-
-    [Fact]
-    public void A_node_that_is_pinned_to_an_old_level_answers_each_peer_in_the_form_that_it_used_last()
-    {
-        (StoreCluster cluster, List<(NodeName From, NodeName To, bool IsRecord)> sent) =
-            Start(() => FeatureLevel.Versions);
-        NodeName controller = cluster.Leader(GroupId.Meta);
-        NodeName[] others = [.. cluster.Names.Where(node => node != controller)];
-        FormationRecord record = cluster.Nodes[controller].Formation;
-        var header = new FrameHeader(record.Cluster, record.StoreOf(controller), record.StoreOf(others[0]));
-        var notice = new NodeNotice(IsStopping: false, IsNew: false);
-        cluster.CrashNode(controller);
-
-        foreach (bool isRecord in new[] { true, false })
-        {
-            cluster.Nodes[others[0]].Receive(
-                isRecord ? ControlFrame.Encode(header, notice) : OldControlFrame.Encode(header, notice));
-            sent.Clear();
-            foreach (NodeName to in new[] { controller, others[1] }) cluster.Nodes[others[0]].Control!.Send(to, notice);
-            Assert.Equal([(others[0], controller, isRecord), (others[0], others[1], false)], sent);
-        }
-    }
-
     private static ControlMessage? Read(string json) => ControlJson.Read(Encoding.UTF8.GetBytes(json));
-
-    private static (StoreCluster, List<(NodeName, NodeName, bool)>) Start(Func<int> levelLimit)
-    {
-        StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions
-        {
-            Controller = new ControllerOptions(),
-            PerNode = node => node with { LevelLimit = levelLimit },
-        });
-        List<(NodeName, NodeName, bool)> sent = [];
-        cluster.Network.Sent = (from, to, frame) =>
-        {
-            if (ControlFrame.IsControlFrame(frame.Span)) sent.Add((from, to, ControlFrame.HoldsRecord(frame.Span)));
-        };
-        cluster.RunFor(Seconds(5));
-        return (cluster, sent);
-    }
 }

@@ -146,8 +146,7 @@ internal sealed partial class ClusterController(IControlNode node, ControllerOpt
 
     /// <summary>Whether this node keeps its rows on disk, and knows of no node that keeps them in memory.</summary>
     internal bool AreAllOnDisk(MetaRegistry registry) => node.Engine == StoreEngine.Disk
-        && !registry.Nodes.Values.Any(one => one is { Engine: StoreEngine.Memory, Row.Intent: not NodeIntent.Removed })
-        && (registry.Level >= FeatureLevel.NamedMessages || !node.HearsRowsInMemory);
+        && !registry.Nodes.Values.Any(one => one is { Engine: StoreEngine.Memory, Row.Intent: not NodeIntent.Removed });
 
     private static bool HasLearner(GroupReport group) => group.Descriptor.Replicas.Any(one => one.Role == ReplicaRole.Learner);
 

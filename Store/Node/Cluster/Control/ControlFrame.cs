@@ -20,9 +20,6 @@ internal static class ControlFrame
     public static bool IsControlFrame(ReadOnlySpan<byte> frame) =>
         frame.Length >= CheckedFrom && BinaryPrimitives.ReadUInt32LittleEndian(frame) == Magic;
 
-    /// <summary>Whether a valid control frame has this form, and not that of <see cref="OldControlFrame"/>.</summary>
-    public static bool HoldsRecord(ReadOnlySpan<byte> frame) => frame[CheckedFrom] == Version;
-
     /// <exception cref="InvalidOperationException">The frame would exceed <see cref="MaxBytes"/>.</exception>
     public static byte[] Encode(in FrameHeader header, ControlMessage message)
     {

@@ -96,8 +96,8 @@ internal sealed record Orders(Term Controller, ulong Boot, ulong Number, ulong S
     public uint NextGroup { get; init; }
 
     /// <summary>
-    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null if a controller
-    /// of 0.7.0 does not know yet whether the node supports levels.
+    /// The cluster's <see cref="FeatureLevel"/>; -1 while the controller is finding it out. Null only in
+    /// an <see cref="OldControlFrame"/>.
     /// </summary>
     public int? Level { get; init; }
 

@@ -20,9 +20,6 @@ internal interface IControlNode
     /// <summary>Where this node keeps its rows.</summary>
     StoreEngine Engine => StoreEngine.Memory;
 
-    /// <summary>Whether another node's liveness frames say that it keeps its rows in memory.</summary>
-    bool HearsRowsInMemory => false;
-
     /// <summary>The term in which this node's replica leads the meta group; null while it does not.</summary>
     Term? MetaTerm { get; }
 

@@ -21,7 +21,7 @@ internal sealed class LoadHistory
         Advice = Latest.Advice,
     };
 
-    /// <summary>A node of version 0.4.0 reports only operations, which then count as writes.</summary>
+    /// <summary>If the report has no load, its operations count as writes.</summary>
     public void Take(GroupReport report) => Latest = report.Load
         ?? new GroupLoad(double.IsFinite(report.OperationsPerSecond) ? report.OperationsPerSecond : 0, 0);
 

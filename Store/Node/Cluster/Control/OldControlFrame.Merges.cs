@@ -4,47 +4,14 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
 
-/// <content>The encoding of merge reports, and of the content that one group sends to the other.</content>
+/// <content>The reports of merges, and the content that one group sends to the other.</content>
 internal static partial class OldControlFrame
 {
-    private static readonly MergeId LevelTag = new(ulong.MaxValue);
+    /// <summary>A report's level travels as its last problem, with this impossible merge id.</summary>
+    public static readonly MergeId LevelTag = new(ulong.MaxValue);
 
-    private static void Write(ByteBuffer buffer, in MergeProgress progress)
-    {
-        buffer.Varint(progress.Last.Value);
-        buffer.Flag(progress.HasTaken);
-        buffer.Varint(progress.Frozen.Value);
-        buffer.Varint(progress.Incoming.Value);
-    }
-
-    private static void Write(ByteBuffer buffer, MergePart part)
-    {
-        buffer.Byte((byte)Kind.MergePart);
-        buffer.Varint(part.Target.Value);
-        buffer.Varint(part.Chunk.Merge.Value);
-        buffer.Block(part.Chunk.Source.Encode());
-        buffer.Varint((ulong)part.Chunk.OffsetBytes);
-        buffer.Varint((ulong)part.Chunk.TotalBytes);
-        buffer.UInt32(part.Chunk.Checksum);
-        buffer.Block(part.Chunk.Data.Span);
-    }
-
-    private static void Write(ByteBuffer buffer, MergeChanges changes)
-    {
-        buffer.Byte((byte)Kind.MergeChanges);
-        buffer.Varint(changes.Target.Value);
-        buffer.Varint(changes.Merge.Value);
-        buffer.Block(changes.Content.Span);
-    }
-
-    private static void Write(ByteBuffer buffer, MergeReply reply)
-    {
-        buffer.Byte((byte)Kind.MergeReply);
-        buffer.Varint(reply.Merge.Value);
-        buffer.Byte((byte)reply.Status);
-        buffer.Varint((ulong)reply.NextOffsetBytes);
-        buffer.Text(reply.Text);
-    }
+    /// <summary>The loads of its groups travel in the same way. They are skipped, because seeds do not split.</summary>
+    public static readonly MergeId LoadsTag = new(ulong.MaxValue - 1);
 
     private static bool TryReadProgress(ref ByteReader reader, out MergeProgress progress)
     {
@@ -54,25 +21,6 @@ internal static partial class OldControlFrame
             return false;
         progress = new MergeProgress(last, hasTaken, frozen, incoming);
         return true;
-    }
-
-    /// <summary>
-    /// Writes the list of merge problems, and appends the node's feature level as a fake entry with an impossible merge
-    /// id.
-    /// </summary>
-    private static void WriteTroubles(ByteBuffer buffer, NodeReport report)
-    {
-        List<MergeTrouble> all = [.. report.MergeTroubles];
-        if (EncodeLoads(report.Groups) is { } loads) all.Add(new MergeTrouble(LoadsTag, loads));
-        if (report.Level > 0) all.Add(new MergeTrouble(LevelTag, report.Level.ToString(CultureInfo.InvariantCulture)));
-        buffer.Varint((ulong)all.Count);
-        foreach (MergeTrouble trouble in all) Write(buffer, trouble);
-    }
-
-    private static void Write(ByteBuffer buffer, MergeTrouble trouble)
-    {
-        buffer.Varint(trouble.Merge.Value);
-        buffer.Text(trouble.Reason);
     }
 
     private static MergeTrouble[]? ReadTroubles(ref ByteReader reader, out int level)
@@ -85,10 +33,11 @@ internal static partial class OldControlFrame
             if (!TryMerge(ref reader, out MergeId merge) || !reader.TryText(out string reason)) return null;
             troubles[i] = new MergeTrouble(merge, reason);
         }
-        if (count == 0 || troubles[^1].Merge != LevelTag) return troubles;
-        bool read = int.TryParse(troubles[^1].Reason, NumberStyles.None, CultureInfo.InvariantCulture, out level)
-            && level > 0 && troubles[^1].Reason[0] != '0';
-        return read ? troubles[..^1] : null;
+        if (troubles is [.., var last] && last.Merge == LevelTag)
+        {
+            if (!int.TryParse(last.Reason, NumberStyles.None, CultureInfo.InvariantCulture, out level)) return null;
+        }
+        return Array.FindAll(troubles, trouble => trouble.Merge != LevelTag && trouble.Merge != LoadsTag);
     }
 
     private static MergedGroup[]? ReadMerged(ref ByteReader reader)

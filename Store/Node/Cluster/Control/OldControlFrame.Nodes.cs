@@ -6,16 +6,6 @@ namespace Orleans.Raft.Node;
 /// <content>The messages that any two nodes exchange. A lag is in ticks plus one, and 0 if it is unknown.</content>
 internal static partial class OldControlFrame
 {
-    private static void Write(ByteBuffer buffer, Introduction introduction)
-    {
-        buffer.Byte((byte)Kind.Introduction);
-        foreach (FormationNode node in introduction.Nodes)
-        {
-            buffer.Name(node.Name);
-            buffer.Guid(node.Store.Value);
-        }
-    }
-
     private static Introduction? ReadIntroduction(ref ByteReader reader)
     {
         List<FormationNode> nodes = [];
@@ -27,36 +17,10 @@ internal static partial class OldControlFrame
         return new Introduction(nodes);
     }
 
-    private static void Write(ByteBuffer buffer, Newcomer newcomer)
-    {
-        buffer.Byte((byte)Kind.Newcomer);
-        buffer.Name(newcomer.Name);
-        buffer.Varint(newcomer.Replica.Value);
-        buffer.Varint(newcomer.ExpelledCount);
-    }
-
     private static Newcomer? ReadNewcomer(ref ByteReader reader) =>
         reader.TryName(out NodeName name) && reader.TryVarint(out ulong replica) && reader.TryVarint(out ulong expelled)
             ? new Newcomer(name, new ReplicaId(replica), expelled)
             : null;
-
-    private static void Write(ByteBuffer buffer, NodeNotice notice, Kind kind = Kind.NodeNotice)
-    {
-        buffer.Byte((byte)kind);
-        buffer.Flag(notice.IsStopping);
-        buffer.Flag(notice.IsNew);
-    }
-
-    private static void Write(ByteBuffer buffer, Outlook outlook)
-    {
-        if (outlook.Seen is not { } seen)
-        {
-            buffer.Byte((byte)Kind.Outlook);
-            return;
-        }
-        Write(buffer, seen, Kind.Outlook);
-        buffer.Texts([outlook.WhyWait ?? "", outlook.WhatStopCosts ?? "", outlook.WhyNotRedundant ?? ""]);
-    }
 
     private static NodeNotice? ReadNodeNotice(ref ByteReader reader) =>
         reader.TryFlag(out bool isStopping) && reader.TryFlag(out bool isNew) ? new(isStopping, isNew) : null;
@@ -71,41 +35,12 @@ internal static partial class OldControlFrame
         static string? OrNull(string text) => text.Length == 0 ? null : text;
     }
 
-    private static void Write(ByteBuffer buffer, SpaceNotice notice)
-    {
-        buffer.Byte((byte)Kind.SpaceNotice);
-        buffer.Byte((byte)notice.State);
-    }
-
-    private static void Write(ByteBuffer buffer, RecoveryMessage message)
-    {
-        buffer.Byte((byte)Kind.Recovery);
-        buffer.UInt64(message.Call);
-        buffer.Flag(message.IsSurvey);
-        buffer.Block(message.Body.Span);
-    }
-
     private static RecoveryMessage? ReadRecovery(ref ByteReader reader) =>
         reader.TryUInt64(out ulong call) && reader.TryFlag(out bool isSurvey)
         && reader.TryBlock(out ReadOnlySpan<byte> body) ? new RecoveryMessage(call, isSurvey, body.ToArray()) : null;
 
     private static SpaceNotice? ReadSpaceNotice(ref ByteReader reader) =>
         reader.TryByte(out byte state) && Enum.IsDefined((SpaceState)state) ? new SpaceNotice((SpaceState)state) : null;
-
-    private static void Write(ByteBuffer buffer, StepsCall call)
-    {
-        buffer.Byte((byte)Kind.StepsCall);
-        buffer.UInt64(call.Call);
-        buffer.UInt32(call.Group.Value);
-        buffer.Block(call.Batch.Span);
-    }
-
-    private static void Write(ByteBuffer buffer, StepsReply reply)
-    {
-        buffer.Byte((byte)Kind.StepsReply);
-        buffer.UInt64(reply.Call);
-        buffer.Block(reply.Answers.Span);
-    }
 
     private static StepsCall? ReadStepsCall(ref ByteReader reader) =>
         reader.TryUInt64(out ulong call) && reader.TryUInt32(out uint group)
@@ -117,20 +52,6 @@ internal static partial class OldControlFrame
         reader.TryUInt64(out ulong call) && reader.TryBlock(out ReadOnlySpan<byte> answers)
             ? new StepsReply(call, answers.ToArray())
             : null;
-
-    private static void Write(ByteBuffer buffer, StrainNotice notice)
-    {
-        buffer.Byte((byte)Kind.StrainNotice);
-        buffer.Flag(notice.IsBusy);
-        buffer.Flag(notice.IsSlow);
-    }
-
-    private static void WriteProbe(ByteBuffer buffer, Kind kind, ulong number, TimeSpan? lag)
-    {
-        buffer.Byte((byte)kind);
-        buffer.Varint(number);
-        buffer.Varint((ulong)(lag?.Ticks + 1 ?? 0));
-    }
 
     private static StrainNotice? ReadStrainNotice(ref ByteReader reader) =>
         reader.TryFlag(out bool isBusy) && reader.TryFlag(out bool isSlow) ? new(isBusy, isSlow) : null;

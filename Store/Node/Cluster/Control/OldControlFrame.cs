@@ -5,22 +5,22 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Node;
 
 /// <summary>
-/// The body of a <see cref="ControlFrame"/> as version 0.7.0 reads and writes it: kind u8, fields.
-/// Integers are varints.
+/// Reads the binary body of a <see cref="ControlFrame"/>: kind u8, fields. Integers are varints.
 /// </summary>
 /// <remarks>
-/// Its reader refuses unknown bytes, so never add a field. Delete the files named Old* when
-/// <see cref="FeatureLevel.Floor"/> reaches <see cref="FeatureLevel.NamedMessages"/>;
-/// <see cref="OldFramePeers"/> says what must take its place.
+/// A node of 0.8.0 sends this form while its level is unknown or below 7, and so do its seeds, whose store stays at
+/// level 1. It switches to records for each member that has sent it one. A node that it has removed, or does not know
+/// as a member yet, cannot make it switch, so all kinds of message must be read. This program sends only records, so
+/// the release after 0.9.0 can delete this class.
 /// </remarks>
 internal static partial class OldControlFrame
 {
-    private const byte Version = 3;
+    public const byte PlainVersion = 3;
 
     // For orders that include the cluster's feature level.
-    private const byte VersionWithLevel = 4;
+    public const byte VersionWithLevel = 4;
 
-    private enum Kind : byte
+    public enum Kind : byte
     {
         Report = 1,
         Orders = 2,
@@ -42,7 +42,7 @@ internal static partial class OldControlFrame
         ProbeEcho = 18,
     }
 
-    private enum OrderKind : byte
+    public enum OrderKind : byte
     {
         AddLearner = 1,
         Promote = 2,
@@ -55,37 +55,7 @@ internal static partial class OldControlFrame
         Thaw = 9,
     }
 
-    public static bool IsOld(byte version) => version is Version or VersionWithLevel;
-
-    /// <inheritdoc cref="ControlFrame.Encode"/>
-    public static byte[] Encode(in FrameHeader header, ControlMessage message)
-    {
-        byte version = message is Orders { Level: not null } ? VersionWithLevel : Version;
-        ByteBuffer buffer = ControlFrame.Begin(version, header);
-        switch (message)
-        {
-            case NodeReport report: Write(buffer, report); break;
-            case Orders orders: Write(buffer, orders); break;
-            case Redirect redirect: Write(buffer, redirect); break;
-            case MergePart part: Write(buffer, part); break;
-            case MergeChanges changes: Write(buffer, changes); break;
-            case MergeReply reply: Write(buffer, reply); break;
-            case StepsCall call: Write(buffer, call); break;
-            case StepsReply reply: Write(buffer, reply); break;
-            case Introduction introduction: Write(buffer, introduction); break;
-            case Dismissal dismissal: Write(buffer, dismissal); break;
-            case SpaceNotice notice: Write(buffer, notice); break;
-            case RecoveryMessage recovery: Write(buffer, recovery); break;
-            case NodeNotice notice: Write(buffer, notice); break;
-            case Outlook outlook: Write(buffer, outlook); break;
-            case Newcomer newcomer: Write(buffer, newcomer); break;
-            case StrainNotice notice: Write(buffer, notice); break;
-            case Probe probe: WriteProbe(buffer, Kind.Probe, probe.Number, probe.Lag); break;
-            case ProbeEcho echo: WriteProbe(buffer, Kind.ProbeEcho, echo.Number, echo.Lag); break;
-            default: throw new InvalidOperationException($"{message.GetType().Name} has no encoding.");
-        }
-        return ControlFrame.Seal(buffer);
-    }
+    public static bool IsOld(byte version) => version is PlainVersion or VersionWithLevel;
 
     public static FrameStatus TryRead(ref ByteReader reader, byte version, out ControlMessage? message)
     {
@@ -115,150 +85,6 @@ internal static partial class OldControlFrame
         };
         return message is not null ? FrameStatus.Ok
             : Enum.IsDefined((Kind)kind) ? FrameStatus.Malformed : FrameStatus.UnknownType;
-    }
-
-    private static void Write(ByteBuffer buffer, NodeReport report)
-    {
-        buffer.Byte((byte)Kind.Report);
-        buffer.Varint(report.Boot);
-        buffer.Varint(report.Number);
-        buffer.Varint(report.Map.Controller.Value);
-        buffer.Varint(report.Map.Number);
-        buffer.Text(report.Zone);
-        buffer.Flag(report.IsFull);
-        buffer.Varint((ulong)report.Groups.Count);
-        foreach (GroupReport group in report.Groups) Write(buffer, group);
-        buffer.Varint((ulong)report.Left.Count);
-        foreach (GroupId group in report.Left) buffer.Varint(group.Value);
-        buffer.Varint((ulong)report.Unready.Count);
-        foreach (ReplicaSighting replica in report.Unready)
-        {
-            buffer.Varint(replica.Group.Value);
-            buffer.Varint(replica.Replica.Value);
-            buffer.Varint(replica.ConfigVersion);
-        }
-        buffer.Varint((ulong)report.Joining.Count);
-        foreach (FormationNode joining in report.Joining)
-        {
-            buffer.Name(joining.Name);
-            buffer.Guid(joining.Store.Value);
-        }
-        WriteTroubles(buffer, report);
-    }
-
-    private static void Write(ByteBuffer buffer, GroupReport group)
-    {
-        buffer.Block(group.Descriptor.Encode());
-        buffer.Varint(group.Term.Value);
-        buffer.Varint((ulong)group.Bytes);
-        buffer.Varint((ulong)group.Keys);
-        buffer.UInt64((ulong)BitConverter.DoubleToInt64Bits(group.OperationsPerSecond));
-        WriteOptional(buffer, group.LoadSplitKey);
-        buffer.Varint((ulong)group.Members.Count);
-        foreach (ModelMember member in group.Members)
-        {
-            buffer.Varint(member.Id.Value);
-            buffer.Flag(member.IsCaughtUp);
-            buffer.Varint((ulong)Math.Max(0, (long)member.SilentFor.TotalMilliseconds));
-        }
-        Write(buffer, group.Merges);
-    }
-
-    private static void Write(ByteBuffer buffer, Orders orders)
-    {
-        buffer.Byte((byte)Kind.Orders);
-        buffer.Varint(orders.Controller.Value);
-        buffer.Varint(orders.Boot);
-        buffer.Varint(orders.Number);
-        buffer.Varint(orders.Since);
-        buffer.Varint(orders.Revision);
-        buffer.Varint((ulong)orders.Nodes.Count);
-        foreach (NodeRow node in orders.Nodes) MetaRows.Write(buffer, node);
-        buffer.Varint((ulong)orders.Groups.Count);
-        foreach (GroupDescriptor group in orders.Groups) buffer.Block(group.Encode());
-        Write(buffer, orders.ToDo);
-        buffer.Varint((ulong)orders.Merged.Count);
-        foreach (MergedGroup merged in orders.Merged)
-        {
-            buffer.Varint(merged.Group.Value);
-            buffer.Varint(merged.Into.Value);
-        }
-        buffer.Varint(orders.NextGroup);
-        if (orders.Level is { } level) buffer.Varint((ulong)(level + 1));
-    }
-
-    private static void Write(ByteBuffer buffer, Dismissal dismissal)
-    {
-        buffer.Byte((byte)Kind.Dismissal);
-        Write(buffer, dismissal.ToDo);
-    }
-
-    private static void Write(ByteBuffer buffer, IReadOnlyList<Decision> toDo)
-    {
-        buffer.Varint((ulong)toDo.Count);
-        foreach (Decision order in toDo) Write(buffer, order);
-    }
-
-    private static void Write(ByteBuffer buffer, Redirect redirect)
-    {
-        buffer.Byte((byte)Kind.Redirect);
-        buffer.Flag(redirect.Leader is not null);
-        if (redirect.Leader is { } leader) buffer.Name(leader);
-        buffer.Block(redirect.Meta.Encode());
-    }
-
-    private static OrderKind KindOf(Decision order) => order switch
-    {
-        AddLearnerDecision => OrderKind.AddLearner,
-        PromoteDecision => OrderKind.Promote,
-        RemoveReplicaDecision => OrderKind.RemoveReplica,
-        TransferDecision => OrderKind.Transfer,
-        SplitDecision => OrderKind.Split,
-        RetireDecision => OrderKind.Retire,
-        FreezeDecision => OrderKind.Freeze,
-        AbandonDecision => OrderKind.Abandon,
-        ThawDecision => OrderKind.Thaw,
-        _ => throw new InvalidOperationException($"{order.GetType().Name} has no encoding."),
-    };
-
-    private static void Write(ByteBuffer buffer, Decision order)
-    {
-        buffer.Byte((byte)KindOf(order));
-        buffer.Varint(order.Group.Value);
-        switch (order)
-        {
-            case AddLearnerDecision add:
-                buffer.Varint(add.ConfigVersion);
-                buffer.Name(add.Node);
-                break;
-            case PromoteDecision promote:
-                buffer.Varint(promote.ConfigVersion);
-                buffer.Varint(promote.Learner.Value);
-                buffer.Varint(promote.Removed.Value);
-                break;
-            case RemoveReplicaDecision remove:
-                buffer.Varint(remove.ConfigVersion);
-                buffer.Varint(remove.Replica.Value);
-                break;
-            case TransferDecision transfer: buffer.Name(transfer.To); break;
-            case SplitDecision split:
-                buffer.Varint(split.RangeVersion);
-                WriteOptional(buffer, split.Key);
-                buffer.Varint(split.Child.Value);
-                break;
-            case RetireDecision retire:
-                buffer.Varint(retire.Replica.Value);
-                buffer.Varint(retire.ConfigVersion);
-                break;
-            case FreezeDecision freeze:
-                buffer.Varint(freeze.Merge.Value);
-                buffer.Varint(freeze.RangeVersion);
-                buffer.Varint(freeze.Target.Value);
-                buffer.Name(freeze.TargetNode);
-                break;
-            case AbandonDecision abandon: buffer.Varint(abandon.Merge.Value); break;
-            case ThawDecision thaw: buffer.Varint(thaw.Merge.Value); break;
-        }
     }
 
     private static NodeReport? ReadReport(ref ByteReader reader)
@@ -297,8 +123,7 @@ internal static partial class OldControlFrame
             if (!reader.TryName(out NodeName name) || !reader.TryGuid(out Guid store)) return null;
             joining.Add(new FormationNode(name, new StoreId(store)));
         }
-        if (ReadTroubles(ref reader, out int level) is not { } troubles || !TryTakeLoads(ref troubles, groups))
-            return null;
+        if (ReadTroubles(ref reader, out int level) is not { } troubles) return null;
         var map = new MapRevision(new Term(controller), revision);
         return new NodeReport(boot, number, map, zone, isFull, groups, left, leaderless, joining)
         {
@@ -425,12 +250,6 @@ internal static partial class OldControlFrame
             case OrderKind.Thaw: return new ThawDecision(group, new MergeId(first));
             default: return null;
         }
-    }
-
-    private static void WriteOptional(ByteBuffer buffer, byte[]? bytes)
-    {
-        buffer.Flag(bytes is not null);
-        if (bytes is not null) buffer.Block(bytes);
     }
 
     private static bool TryReadOptional(ref ByteReader reader, out byte[]? bytes)

@@ -144,7 +144,7 @@ internal sealed class ClusterRecord(
         _record = record;
         LivenessSender ??= new LivenessSender(
             record.Cluster, new FormationNode(node.Name, node.Storage.StoreId), network, node.NextRandom(),
-            node.ReplicaOptions.HeartbeatInterval, isOnDisk: node.States.Engine is not null);
+            node.ReplicaOptions.HeartbeatInterval);
         LivenessSender.Update(directory);
     }
 }

@@ -60,11 +60,7 @@ internal sealed class FrameIntake(StoreNode node, ILogger logger)
         if (node.Control is not { } control) return;
         FrameStatus status = ControlFrame.TryDecode(frame, out FrameHeader header, out ControlMessage? message);
         if (status != FrameStatus.Ok || message is null) Refuse($"control frame: {status}");
-        else if (FindSender(header, record) is { } sender)
-        {
-            control.OldPeers.Note(sender, frame);
-            control.Take(sender, message);
-        }
+        else if (FindSender(header, record) is { } sender) control.Take(sender, message);
         // Check for an expelled node first. If it got the usual removal notice, it would delete its data, which may be
         // the only copy.
         else if (node.Folders.TurnAwayIfExpelled(header.From)) return;

@@ -73,8 +73,6 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
 
     public ReturningNodes Returning { get; }
 
-    public OldFramePeers OldPeers { get; } = new();
-
     /// <summary>Null unless <see cref="ControllerOptions.SelfRepair"/> is set.</summary>
     public NodeLifeCycle? LifeCycle { get; }
 
@@ -95,8 +93,6 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     public TimeSpan Now => _host.Now;
 
     public StoreEngine Engine => _host.States.Engine is null ? StoreEngine.Memory : StoreEngine.Disk;
-
-    public bool HearsRowsInMemory => _host.Directory.Nodes.Any(other => _host.Liveness.HasRowsInMemory(other.Name));
 
     public Term? MetaTerm => Own is { Report: { } report } ? report.Term : null;
 
@@ -208,9 +204,7 @@ internal sealed partial class NodeControl : IControlNode, IMergeNode
     private void Send(NodeName to, StoreId store, ControlMessage message)
     {
         var header = new FrameHeader(Formation.Cluster, _host.Storage.StoreId, store);
-        byte[] frame = OldPeers.NeedsOldFrame(to, _host.Ranges.Level)
-            ? OldControlFrame.Encode(header, message)
-            : ControlFrame.Encode(header, message);
+        byte[] frame = ControlFrame.Encode(header, message);
         bool isSideTraffic = message is StepsCall or StepsReply or SpaceNotice or RecoveryMessage
             or NodeNotice or Outlook or Newcomer or StrainNotice or Probe or ProbeEcho;
         (isSideTraffic ? _stepSender : _sender).TrySend(to, frame);

@@ -8,14 +8,14 @@ namespace Orleans.Raft.Node;
 /// frames to an unresponsive node do not pile up.
 /// </summary>
 internal sealed class LivenessSender(ClusterId cluster, FormationNode self, INetwork network, ulong bootNonce,
-    TimeSpan interval, bool isOnDisk)
+    TimeSpan interval)
 {
     // The array is never modified, only replaced.
     private volatile FormationNode[] _peers = [];
     private readonly Lock _lock = new();
     private readonly HashSet<NodeName> _underWay = [];
     private TimeSpan _next;
-    private ulong _sequence = OldSequences.First(isOnDisk);
+    private ulong _sequence;
 
     /// <summary>When the next frames are due.</summary>
     public TimeSpan NextAt

@@ -141,12 +141,6 @@ internal sealed class NodeLiveness(TimeSpan timeout, Func<TimeSpan> clock)
         }
     }
 
-    /// <summary>Whether a node is known to keep its rows in memory.</summary>
-    public bool HasRowsInMemory(NodeName node)
-    {
-        lock (_lock) return _peers.TryGetValue(node, out Peer? peer) && peer.HasRowsInMemory;
-    }
-
     /// <summary>The time since the last frame from a node, not counting time in which this node was paused.</summary>
     public TimeSpan UnheardFor(NodeName node)
     {
@@ -284,8 +278,6 @@ internal sealed class NodeLiveness(TimeSpan timeout, Func<TimeSpan> clock)
         public ulong? Life => _life;
 
         public bool WasAlive => _life is not null;
-
-        public bool HasRowsInMemory => WasAlive && OldSequences.IsInMemory(_sequence);
 
         public HashSet<INodeWatcher> Watchers { get; } = [];
 

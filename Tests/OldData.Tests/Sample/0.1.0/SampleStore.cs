@@ -1,6 +1,5 @@
 using Orleans.Raft.Embedded;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.OldData.Tests;
 

@@ -12,7 +12,7 @@ internal sealed record GroupReport(GroupDescriptor Descriptor, Term Term, long B
 
     public MergeProgress Merges { get; init; }
 
-    /// <summary>The load of the last second; null from a node of version 0.4.0.</summary>
+    /// <summary>The load of the last second; null in a control frame of the old form.</summary>
     public GroupLoad? Load { get; init; }
 }
 
