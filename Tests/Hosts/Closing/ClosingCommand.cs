@@ -10,21 +10,21 @@ internal static class ClosingCommand
     {
         var released = new Option<string>("--released")
         {
-            Description = "A checkout of 0.7.0 with Release builds of Silo and Client.",
+            Description = "A checkout of the last release with Release builds of Silo and Client.",
             Required = true,
         };
-        var command = new Command("closing", "Closes an open cluster of 0.7.0, and changes its secret, under load.")
+        var command = new Command("closing", "Closes an open cluster, and changes its secret, under load.")
         {
             released,
         };
         command.SetAction((parsed, _) => execute(async interrupt =>
         {
             DirectoryInfo directory = Directory.CreateTempSubdirectory("closing-");
-            Console.WriteLine($"Closing from 0.7.0: after a failure, the logs stay in {directory.FullName}");
+            Console.WriteLine($"Closing: after a failure, the logs stay in {directory.FullName}");
             using (var run = new ClosingRun(parsed.GetRequiredValue(released), directory.FullName))
                 await run.RunAsync().WaitAsync(interrupt);
             directory.Delete(recursive: true);
-            Console.WriteLine("Closing from 0.7.0: passed");
+            Console.WriteLine("Closing: passed");
             return true;
         }));
         return command;

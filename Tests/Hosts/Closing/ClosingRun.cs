@@ -6,14 +6,13 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Hosts;
 
 /// <summary>
-/// Upgrades and closes an open cluster of 0.7.0 and then changes its secret, as in <c>docs/operate/security.md</c>.
-/// Clients call all the time.
+/// Upgrades and closes an open cluster of the last release and then changes its secret, as in
+/// <c>docs/operate/security.md</c>. Clients call all the time.
 /// </summary>
-/// <param name="released">A checkout of 0.7.0.</param>
+/// <param name="released">A checkout of the last release.</param>
 internal sealed class ClosingRun(string released, string directory) : IDisposable
 {
-    /// <summary>0.7.0 ignores this name, so the rollback needs no other settings.</summary>
-    private const string SecretVariable = "OrleansRaftSecret";
+    private const string SecretVariable = "OrleansRaft__Secret";
 
     private static readonly int[] s_all = [.. Enumerable.Range(0, SiloCluster.Count)];
 
@@ -26,7 +25,7 @@ internal sealed class ClosingRun(string released, string directory) : IDisposabl
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly ClosingHosts _hosts = new(directory);
 
-    /// <summary>What the operator's <c>kv</c> uses; null while silos of 0.7.0 may run.</summary>
+    /// <summary>What the operator's <c>kv</c> uses; null while silos without the secret may run.</summary>
     private Credential? _operator;
 
     private string[] Confidential => [_first, _second, .. _tokens];
@@ -35,6 +34,7 @@ internal sealed class ClosingRun(string released, string directory) : IDisposabl
     public async Task RunAsync()
     {
         foreach (int silo in s_all) _hosts.Silos.UseProgram(silo, _oldSilo);
+        _hosts.Silos.Variables[SecretVariable] = "none";
         _hosts.Silos.StartMissing();
         await _hosts.Silos.ReadyAsync();
         ClosingLoad plain = await StartLoadAsync("plain", _oldKv, ClosingHost.OldKv, ClosingHost.PlainClient, null);
@@ -76,10 +76,9 @@ internal sealed class ClosingRun(string released, string directory) : IDisposabl
     private async Task UpgradeAsync()
     {
         await RollAsync("to this build, with a secret", _silo, _first);
-        await RollAsync("back to 0.7.0, with the same settings", _oldSilo, _first);
+        await RollAsync("back to the release, with the same settings", _oldSilo, _first);
         await RollAsync("to this build again", _silo, _first);
         _operator = Credential.Secret(_first);
-        RequireText(await AskAsync("secret"), "waits: a rollback to 0.7.0 is still possible");
         Say($"upgrade finish: {await AskAsync("upgrade finish")}");
         string status = await UntilSecretSaysAsync("nor a token of 'kv token', which is allowed until");
         RequireText(status, "open: ");
