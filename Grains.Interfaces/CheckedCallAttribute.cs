@@ -22,22 +22,6 @@ public abstract class CheckedRequest<TResult> : TaskRequest<TResult>, IOutgoingG
         CallSizes.Check(this);
         if (GetArgumentCount() != 1 || GetArgument(0) is not KvTransaction transaction) return context.Invoke();
         transaction.RefuseIfOfCallback();
-        return transaction.Writes.Any(static write => write.HasBounds) && !transaction.HasEmptyKey
-            ? CommitWithBoundsAsync(context)
-            : context.Invoke();
-    }
-
-    /// <summary>A silo of 0.7.0 takes an increment with bounds for one of an empty key.</summary>
-    private static async Task CommitWithBoundsAsync(IOutgoingGrainCallContext context)
-    {
-        try
-        {
-            await context.Invoke();
-        }
-        catch (KvGrainException refusal) when (refusal.Code == KvErrorCodes.EmptyKey)
-        {
-            throw new KvGrainException(KvErrorCodes.UpgradeNeeded,
-                "An increment with bounds needs all nodes to run version 0.8.0 or later; nothing was changed.");
-        }
+        return context.Invoke();
     }
 }

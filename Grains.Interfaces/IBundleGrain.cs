@@ -4,8 +4,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>
 /// Lets the client library send batches for several groups in one message, called a bundle, to the silo that leads
-/// those groups. The <see cref="IKvGrain"/> grain also implements this interface. A silo says so with
-/// <see cref="GroupReplyMessage.TakesBundles"/> in its replies.
+/// those groups. The <see cref="IKvGrain"/> grain also implements this interface.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [Alias("Orleans.Raft.IBundleGrain")]

@@ -22,7 +22,7 @@ internal sealed class RouterGrain(Router router, StatusCollector status, AuditLo
     /// <summary>Null in a silo without the package <c>Orleans.Raft.Server</c>, which has no secret.</summary>
     private IKeyRingCipher? Cipher => ServiceProvider.GetService<IKeyRingCipher>();
 
-    public Task<RoutesMessage> GetRoutes() => Task.FromResult(router.Message with { TakesReports = true });
+    public Task<RoutesMessage> GetRoutes() => Task.FromResult(router.Message);
 
     public Task<RoutesMessage?> WaitForRoutes(Guid seen) => router.NextAsync(seen);
 

@@ -1,7 +1,7 @@
 namespace Orleans.Raft.Grains.Interfaces;
 
 /// <summary>The call with which a client asks which silo a grain key leads to, and whether that silo serves.</summary>
-/// <remarks>It travels as <see cref="IBundleGrain.Collect"/>, because silos of 0.7.0 have no other method.</remarks>
+/// <remarks>It travels as <see cref="IBundleGrain.Collect"/>, because silos of 0.8.0 have no other method.</remarks>
 internal static class GatewayProbe
 {
     /// <summary>No bundle that leaves replies to be collected has this ticket.</summary>

@@ -251,8 +251,6 @@ internal sealed class ServingGateways(Func<long, Task<GroupReplyMessage?>> probe
 
         public string? Silo => (Reply ?? Told)?.ServedBy;
 
-        public bool TakesBundles => (Reply ?? Told)?.TakesBundles == true;
-
         public bool IsWitness => (Reply ?? Told)?.IsWitness == true;
 
         public long HeardAt { get; set; }

@@ -29,9 +29,6 @@ public sealed class KvTransaction
     /// <summary>The writes, in the order in which they are applied.</summary>
     public IReadOnlyList<KvTransactionWrite> Writes => _writes;
 
-    internal bool HasEmptyKey => _writes.Exists(static write => write.Key is [])
-        || _conditions.Exists(static condition => condition is { Stamp: null, SentKey: [] });
-
     private IEnumerable<ReadOnlyMemory<byte>> WrittenKeys =>
         _writes.Select(static write => new ReadOnlyMemory<byte>(write.Key));
 

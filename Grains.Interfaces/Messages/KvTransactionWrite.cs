@@ -71,7 +71,7 @@ public sealed record KvTransactionWrite
     /// <summary>The greatest sum that an increment allows; null unless it has bounds.</summary>
     public long? Max => HasBounds ? BinaryPrimitives.ReadInt64LittleEndian(PlainKey.AsSpan(sizeof(long))) : null;
 
-    /// <summary>The key of a put or delete. For other writes without bounds it is empty, as 0.7.0 expects.</summary>
+    /// <summary>The key of a put or delete. For other writes without bounds it is empty, as 0.8.0 expects.</summary>
     [Id(0)]
     internal byte[] PlainKey { get; init; }
 
@@ -85,13 +85,12 @@ public sealed record KvTransactionWrite
 
     /// <summary>
     /// An increment with a time to live has an empty <see cref="DerivedKey"/> too, and its key in place of the value,
-    /// as 0.7.0 expects.
+    /// as 0.8.0 expects.
     /// </summary>
     internal bool IsExpiringIncrement => this is { Amount: not null, DerivedKey: [], SentValue: not null };
 
     /// <summary>
-    /// An increment with bounds has them and its key in <see cref="PlainKey"/>. A silo of 0.7.0 would skip a new
-    /// member and ignore the bounds, but here it finds an increment of an empty key, which it refuses.
+    /// An increment with bounds has them and its key in <see cref="PlainKey"/>, as 0.8.0 expects.
     /// </summary>
     internal bool HasBounds => this is { Amount: not null, DerivedKey: [], PlainKey.Length: >= BoundsBytes };
 

@@ -18,7 +18,7 @@ public sealed record GroupReplyMessage(
     [property: Id(3)] string ServedBy, [property: Id(4)] string? Reason = null,
     [property: Id(5)] string? LeaderSilo = null)
 {
-    /// <summary>Whether the silo that took the call has <see cref="IBundleGrain"/>.</summary>
+    /// <summary>Always set by <see cref="IBundleGrain"/>. Only clients of 0.8.0 still ask for it.</summary>
     [Id(6)]
     public bool TakesBundles { get; init; }
 
@@ -58,11 +58,7 @@ public sealed record RoutesMessage(
     [Id(5)]
     internal TimeSpan? BatchedCallTimeout { get; init; }
 
-    /// <summary>
-    /// Whether the silo has <see cref="IAuditGrain"/>. Only <see cref="IRouterGrain.GetRoutes"/> sets it.
-    /// </summary>
-    [Id(6)]
-    internal bool TakesReports { get; init; }
+    // Id 6 is retired.
 }
 
 /// <summary>The cluster as its nodes see it.</summary>
@@ -74,7 +70,7 @@ public sealed record ClusterViewMessage([property: Id(0)] byte[]? Formation, [pr
     [Id(2)]
     internal JobMessage[]? Jobs { get; init; }
 
-    /// <summary>The silos that have not told their jobs. Null from a silo of 0.7.0.</summary>
+    /// <summary>The silos that have not told their jobs. Null before the cluster has formed.</summary>
     [Id(3)]
     internal string[]? SilentSilos { get; init; }
 }

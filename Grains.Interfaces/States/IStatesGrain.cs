@@ -44,11 +44,6 @@ internal interface IStatesGrain : IGrainWithStringKey
     Task<(int Rows, string[] Problems, byte[]? Next)?> Check(
         string service, long index, byte[]? after, CancellationToken cancellationToken);
 
-    /// <summary>One page of <see cref="FindStep"/>. Only the tools of 0.7.0 call it.</summary>
-    [Alias("Find")]
-    Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
-        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
-
     /// <summary>Like <see cref="Query"/>, for a caller without the class. Each state is replaced by its row's key.
     /// </summary>
     [Alias("FindStep")]
@@ -113,9 +108,7 @@ internal sealed record StatePage<T>([property: Id(0)] StoredState<T>[] States, [
     [Id(5)]
     public long? Count { get; init; }
 
-    /// <summary>Repeats <see cref="IndexQuery.IsReversed"/>, because callers of 0.7.0 require that.</summary>
-    [Id(6)]
-    public bool IsReversed { get; init; }
+    // Id 6 is retired.
 }
 
 /// <summary>Asks for the encoded values from <paramref name="First"/> to before <paramref name="Before"/>.</summary>

@@ -42,7 +42,7 @@ internal sealed class PooledFrame
         }
     }
 
-    /// <summary>Invariant: on the wire a frame looks like a <c>byte[]</c>, which silos of 0.7.0 expect.</summary>
+    /// <summary>Invariant: on the wire a frame looks like a <c>byte[]</c>, which silos of 0.8.0 expect.</summary>
     [RegisterSerializer, RegisterCopier]
     internal sealed class Codec : ShallowCopier<PooledFrame>, IFieldCodec<PooledFrame>
     {

@@ -26,7 +26,6 @@ internal sealed class ClusterCredentials
     public void AddToSilo(Dictionary<string, object> settings)
     {
         if (Has(settings, "TlsCa")) return;
-        // A directory of 0.7.0 needs this name, which is outside the section.
         if (!Has(settings, "Secret")) settings["OrleansRaftSecretFile"] = _secretFile;
         if (!Has(settings, "DataToken")) settings["OrleansRaft__DataTokenFile"] = _tokenFile;
     }

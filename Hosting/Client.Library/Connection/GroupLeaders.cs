@@ -22,7 +22,7 @@ internal sealed class GroupLeaders(ServingGateways gateways)
         {
             Group group = GroupOf(id);
             ServingGateways.Gateway? gateway = gateways.Choose(group.Leader, ++group.Turn);
-            mayBundle = gateway is { TakesBundles: true } && gateway.Silo == group.Leader;
+            mayBundle = gateway?.Silo is { } silo && silo == group.Leader;
             return gateway;
         }
     }

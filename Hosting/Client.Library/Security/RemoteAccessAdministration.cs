@@ -39,7 +39,7 @@ internal sealed class RemoteAccessAdministration(IGrainFactory grains, Func<bool
     {
         try
         {
-            return await ask(FindGrain());
+            return await ask(grains.GetGrain<IAccessGrain>(0));
         }
         catch (KvGrainException failure)
         {
@@ -50,28 +50,9 @@ internal sealed class RemoteAccessAdministration(IGrainFactory grains, Func<bool
                 _ => new UnavailableException($"{failure.Message} The command can be repeated."),
             };
         }
-        // The gateway could not read the call.
-        catch (TypeLoadException)
-        {
-            throw new AdministrationRefusedException(
-                "A silo runs 0.7.0, which has no secret. Upgrade all silos first.");
-        }
         catch (Exception failure) when (failure.IsOfTransport())
         {
             throw new UnavailableException("The silo has not answered. The command can be repeated.");
-        }
-    }
-
-    private IAccessGrain FindGrain()
-    {
-        try
-        {
-            return grains.GetGrain<IAccessGrain>(0);
-        }
-        // No silo's manifest has the grain.
-        catch (ArgumentException)
-        {
-            throw new AdministrationRefusedException("The silos run 0.7.0, which has no secret. Upgrade them first.");
         }
     }
 }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -6,7 +5,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Client;
 
 /// <summary>Has a gateway encrypt and decrypt the keys of Data Protection.</summary>
-internal sealed class RemoteKeyRingCipher(IServiceProvider services) : IKeyRingCipher
+internal sealed class RemoteKeyRingCipher(IGrainFactory grains) : IKeyRingCipher
 {
     private const int MaxAttempts = 4;
 
@@ -18,18 +17,14 @@ internal sealed class RemoteKeyRingCipher(IServiceProvider services) : IKeyRingC
     /// <summary>Stays the same for as long as its gateway answers.</summary>
     private int _router;
 
-    /// <remarks>Below the level, a gateway may run 0.7.0, which does not know the call.</remarks>
-    public async Task<byte[]> EncryptAsync(string key, byte[] row, CancellationToken token) =>
-        await services.GetRequiredService<KvClient>().GetLevelAsync(EncryptedKeyRow.Level, token) < EncryptedKeyRow.Level
-            ? row
-            : await AskAsync(gateway => gateway.Encrypt(key, row), token);
+    public Task<byte[]> EncryptAsync(string key, byte[] row, CancellationToken token) =>
+        AskAsync(gateway => gateway.Encrypt(key, row), token);
 
     public Task<byte[]?> DecryptAsync(string key, byte[] row, CancellationToken token) =>
         AskAsync(gateway => gateway.Decrypt(key, row), token);
 
     private async Task<T> AskAsync<T>(Func<IKeyRingGrain, Task<T>> call, CancellationToken token)
     {
-        var grains = services.GetRequiredService<IGrainFactory>();
         for (int attempt = 1; ; attempt++)
         {
             try

@@ -21,7 +21,7 @@ internal static class LinkDialer
             socket.Connect(address.Host, address.Port);
             stream = new ClosingStream(socket, closer);
             // This waits only while an open cluster gets its secret.
-            if (tls is not null && tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, SeedStream.Greeting, closing)
+            if (tls is not null && tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, closing)
                 .AsTask().GetAwaiter().GetResult())
                 stream = tls.Begin(TlsPeer.Silo).Connect(stream);
             stream.Write(SeedStream.Encode(new SeedMessage(SeedMessageKind.Link, 0, ticket.ToByteArray())));

@@ -45,10 +45,6 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     // Not disposed of: writers that still wait must get their turn, and then fail on the closed stream.
     private readonly SemaphoreSlim _writing = new(1);
 
-    /// <summary>A hello of no cluster, which a seed answers and otherwise ignores.</summary>
-    public static ReadOnlyMemory<byte> Greeting { get; } =
-        Encode(new SeedMessage(SeedMessageKind.Hello, 0, new SeedHello("", null, null, [], false, []).Encode()));
-
     /// <summary>The bytes after the last message that was read. An asynchronous write needs a flush.</summary>
     public Stream Rest => stream;
 
@@ -72,7 +68,7 @@ internal sealed class SeedStream(Stream stream) : IDisposable
     public static async Task<SeedStream> CallAsync(Socket socket, ClusterTls? tls, CancellationToken cancellationToken)
     {
         TlsHandshake? handshake =
-            tls is not null && await tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, Greeting, cancellationToken)
+            tls is not null && await tls.UsesTlsTowardsAsync(socket.RemoteEndPoint!, cancellationToken)
             ? tls.Begin(TlsPeer.Silo)
             : null;
         try

@@ -23,9 +23,6 @@ internal sealed class ClosingState(Closing first, bool staysOpen = false)
 
     public Closing Value => _value;
 
-    /// <summary>Whether a silo that uses no TLS is proof enough for this one that its cluster is open.</summary>
-    public bool TrustsPlainSilos { get => field && _value == Closing.Undecided; init; }
-
     /// <summary>What this process tells a silo in a handshake. A client's own state says nothing about the cluster.
     /// </summary>
     public Closing Announced => IsOfClient ? Closing.Undecided : _value;

@@ -53,38 +53,22 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
         ChecksAccounts && LocalAccounts.IsStranger(local, caller);
 
     /// <summary>
-    /// Whether a connection to a silo uses TLS. While the cluster is open, or may be, a second connection finds out
+    /// Whether a connection to a silo uses TLS. While the cluster is open, a second connection finds out
     /// whether that silo has the secret too. A silo that is merely slow does not cause plain traffic.
     /// </summary>
-    /// <param name="greeting">What makes this port of an open silo answer. Orleans' ports need nothing.</param>
     /// <exception cref="SocketException">The second connection cannot be made.</exception>
     /// <exception cref="OperationCanceledException">The silo has not answered in time.</exception>
-    public async ValueTask<bool> UsesTlsTowardsAsync(
-        EndPoint silo, ReadOnlyMemory<byte> greeting, CancellationToken cancellationToken)
+    public async ValueTask<bool> UsesTlsTowardsAsync(EndPoint silo, CancellationToken cancellationToken)
     {
-        if (!HasCredentials || !(AllowsPlain || closing.TrustsPlainSilos)) return HasCredentials;
-        TlsHandshake? failed = await ProbeAsync(silo, cancellationToken).ConfigureAwait(false);
-        if (failed is { MayBeOpen: true } && closing.TrustsPlainSilos
-            && await AnswersPlainlyAsync(silo, greeting, cancellationToken).ConfigureAwait(false))
-            closing.Follow(Common.Closing.Open);
-        return failed is null || !AllowsPlain;
+        if (!HasCredentials) return false;
+        if (!AllowsPlain) return true;
+        bool hasSecret = await ProbeAsync(silo, cancellationToken).ConfigureAwait(false);
+        // The cluster may have closed during the probe.
+        return hasSecret || !AllowsPlain;
     }
 
-    /// <summary>A handshake also ends early if the silo stops, or if a proxy accepts calls for a silo that is down.
-    /// </summary>
-    private static async Task<bool> AnswersPlainlyAsync(
-        EndPoint silo, ReadOnlyMemory<byte> greeting, CancellationToken cancellationToken)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(ProbeTimeout);
-        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        await socket.ConnectAsync(silo, limit.Token).ConfigureAwait(false);
-        await socket.SendAsync(greeting, limit.Token).ConfigureAwait(false);
-        return await socket.ReceiveAsync(new byte[1], limit.Token).ConfigureAwait(false) == 1;
-    }
-
-    /// <returns>The handshake if it has failed; else null.</returns>
-    private async Task<TlsHandshake?> ProbeAsync(EndPoint silo, CancellationToken cancellationToken)
+    /// <returns>Whether a handshake with the silo has succeeded.</returns>
+    private async Task<bool> ProbeAsync(EndPoint silo, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(ProbeTimeout);
@@ -95,11 +79,11 @@ internal sealed class ClusterTls(AuthorityTls? authority, Func<IReadOnlyList<Sha
         {
             using Stream secured =
                 await handshake.ConnectAsync(new NetworkStream(socket), limit.Token).ConfigureAwait(false);
-            return null;
+            return true;
         }
         catch (AuthenticationException)
         {
-            return handshake;
+            return false;
         }
     }
 }

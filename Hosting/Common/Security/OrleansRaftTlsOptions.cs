@@ -46,9 +46,6 @@ public abstract class OrleansRaftTlsOptions
 
     internal bool UsesTls => (TlsCa ?? TlsCert ?? TlsKey ?? TlsPassword ?? TlsPasswordFile ?? TlsSiloNames) is not null;
 
-    /// <summary>Whether the secret is set in the section, where an application of 0.7.0 would refuse it.</summary>
-    internal bool HasSecretInSection { get; private set; }
-
     /// <exception cref="SecuritySettingException">The setting or its file cannot be used.</exception>
     internal ClusterSecret ReadSecret() => SecretSetting.Read(nameof(Secret), Secret, SecretFile);
 
@@ -58,8 +55,8 @@ public abstract class OrleansRaftTlsOptions
         ReadSection(section);
         (string? text, string? file) =
             (configuration[Section + nameof(Secret)], configuration[Section + nameof(SecretFile)]);
-        HasSecretInSection = (Secret ?? SecretFile) is not null;
-        if (!HasSecretInSection) (Secret, SecretFile) = (text, file);
+        bool hasSecretInSection = (Secret ?? SecretFile) is not null;
+        if (!hasSecretInSection) (Secret, SecretFile) = (text, file);
         else if ((text ?? file) is not null)
             throw new SecuritySettingException(nameof(Secret),
                 $"and {Section}Secret are both set; set only one of them");

@@ -33,13 +33,10 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     /// <summary>Whether the handshake has failed for a reason that another attempt cannot change.</summary>
     public bool HasRefused => _refusal is not null && !_isTemporary;
 
-    /// <summary>Whether the silo that was called has shown no certificate, or has said that it has no secret.</summary>
-    public bool MayBeOpen { get; private set; } = true;
-
     /// <summary>Why the handshake failed, if it did.</summary>
     private string Problem => _refusal ?? (_certificates is not null
         ? "the TLS handshake failed; check that both ends use TLS and trust each other's certificates"
-        : "the TLS handshake failed. The other end may be stopping or overloaded, or run 0.7.0, which has no secret. "
+        : "the TLS handshake failed. The other end may be stopping or overloaded, or use no TLS. "
             + "To close an open cluster, see docs/operate/security.md");
 
     public string Caller => Key is { } key ? key.IsSecret ? "the secret" : $"the token {key.Id}"
@@ -126,7 +123,6 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
 
     private bool AcceptsSilo(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
-        MayBeOpen = shown?.Subject == $"CN={NoSecret}";
         Key = shown is X509Certificate2 silo ? _keys.FirstOrDefault(key => key.IsOf(silo)) : null;
         if (Key is not null) return true;
         if (_certificates is not null && (_keys.Count == 0 || shown?.Subject != $"CN={NotReady}"))

@@ -24,7 +24,7 @@ internal static class TlsSteps
         IPeerConnection connection, ClusterTls tls, Func<Task> next, Action<string> failed)
     {
         TlsHandshake handshake = tls.Begin(TlsPeer.Silo);
-        await (await tls.UsesTlsTowardsAsync(connection.RemoteEndPoint!, greeting: default, connection.Closed)
+        await (await tls.UsesTlsTowardsAsync(connection.RemoteEndPoint!, connection.Closed)
             ? RunAsync(connection, handshake, handshake.ConnectAsync, next, failed)
             : next());
     }

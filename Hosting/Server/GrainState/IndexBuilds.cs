@@ -23,7 +23,7 @@ internal sealed class IndexBuilds(IClusterManifestProvider manifests, IClusterMe
             s_code.GetOrAdd(function.Method.Module.Assembly, CodeOf), s_code.GetOrAdd(state.Assembly, CodeOf)))), 0, 8);
 
     /// <param name="isCurrent">Whether a silo that has just joined must count, which takes a read.</param>
-    /// <returns>Null if an active silo does not show its builds, as one on 0.7.0 does not.</returns>
+    /// <returns>Null if an active silo's manifest has not arrived.</returns>
     public async Task<string[]?> ListAsync(Type state, IndexShape shape, bool isCurrent, CancellationToken token)
     {
         if (isCurrent) await membership.Refresh(default, token);
@@ -35,7 +35,6 @@ internal sealed class IndexBuilds(IClusterManifestProvider manifests, IClusterMe
             // A manifest comes a moment after its silo.
             if (!manifests.Current.Silos.TryGetValue(member.SiloAddress, out GrainManifest? manifest)) return null;
             if (!manifest.Grains.TryGetValue(Publisher, out GrainProperties? shown)) continue;
-            if (!shown.Properties.ContainsKey(IndexBuildsAttribute.Shown)) return null;
             builds.UnionWith(new[] { shape.Class, ClassNames.AliasOf(state) }
                 .Select(name => shown.Properties.GetValueOrDefault(IndexBuildsAttribute.PropertyOf(name, shape)))
                 .OfType<string>());
@@ -63,7 +62,8 @@ internal sealed class IndexBuilds(IClusterManifestProvider manifests, IClusterMe
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class IndexBuildsAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
-    public const string Shown = "orleans-raft-index-builds";
+    /// <summary>Silos of 0.8.0 ignore the builds of a silo without this property.</summary>
+    private const string Shown = "orleans-raft-index-builds";
 
     public static string PropertyOf(string stateClass, IndexShape index) =>
         $"{Shown} {stateClass} {index.Name} {(index.IsUnique ? "unique" : "plain")}";

@@ -52,7 +52,6 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
             Cursor = page.Cursor,
             Rows = page.Rows,
             Count = query.Counts ? page.Count ?? 0 : null,
-            IsReversed = query.IsReversed,
         };
 
     private async Task<StatePage<T>> ReadListAsync<T>(StateKind kind, byte[]? start, CancellationToken token)

@@ -115,15 +115,11 @@ internal sealed partial class UniqueIndexRollout(SiloStates states, ILocalSiloDe
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class UniqueIndexesAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
-    /// <summary>Silos of 0.7.0 assume that a silo without this property lacks every new index.</summary>
-    private const string Shown = "orleans-raft-unique";
-
-    public static string PropertyOf(string stateClass, string index) => $"{Shown} {stateClass} {index}";
+    public static string PropertyOf(string stateClass, string index) => $"orleans-raft-unique {stateClass} {index}";
 
     public void Populate(
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
-        properties[Shown] = "1";
         foreach (StateRules rules in services.GetServices<StateRules>())
         {
             foreach (string index in UniqueIndexRollout.NamesIn(rules))

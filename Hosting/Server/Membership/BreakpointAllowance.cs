@@ -77,7 +77,7 @@ internal sealed class BreakpointAllowance(
         _stopping.Dispose();
     }
 
-    /// <summary>Null for a silo that lacks this class, as one of 0.7.0 does.</summary>
+    /// <summary>Null for a silo that does not use this class.</summary>
     private static int? SecondsOf(GrainManifest manifest) =>
         int.TryParse(SiloProperties.Read(manifest, Property), CultureInfo.InvariantCulture, out int seconds)
             ? seconds

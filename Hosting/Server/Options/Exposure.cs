@@ -27,9 +27,6 @@ internal interface IExposureMemory
     /// <summary>That of the last run; null if there was none.</summary>
     Exposure? LastExposure { get; }
 
-    /// <summary>Whether 0.7.0 or an earlier release made the last run.</summary>
-    bool IsOfOldRelease { get; }
-
     /// <summary>Since when only plain clients have kept the cluster open; null if that is not so.</summary>
     DateTimeOffset? ClosableSince { get; }
 

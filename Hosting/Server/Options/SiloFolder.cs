@@ -12,9 +12,7 @@ namespace Orleans.Raft.Server;
 /// <param name="HasStore">Whether the silo has been a node of a formed store. Then it never forms a new one.</param>
 internal sealed record SiloMemory(int Version, string Name, string? LastRun = null, bool HasStore = false)
 {
-    /// <summary>
-    /// Null if 0.7.0 wrote the file. It drops this member, so a cluster can open again after a rollback.
-    /// </summary>
+    /// <summary>Null if 0.7.0 or an earlier release wrote the file.</summary>
     public Exposure? Exposure { get; init; }
 
     /// <inheritdoc cref="IExposureMemory.ClosableSince"/>
@@ -83,10 +81,15 @@ internal sealed class SiloFolder : IExposureMemory
 
     public SiloAddress? LastRun => _memory?.LastRun is { } run ? SiloAddress.FromParsableString(run) : null;
 
-    public Exposure? LastExposure => !IsOfOldRelease ? _memory?.Exposure
-        : LastRun is { } run && IPAddress.IsLoopback(run.Endpoint.Address) ? Exposure.Loopback : Exposure.Unknown;
-
-    public bool IsOfOldRelease => _memory is { Exposure: null };
+    public Exposure? LastExposure
+    {
+        get
+        {
+            if (_memory is not { Exposure: null }) return _memory?.Exposure;
+            bool wasOnLoopback = LastRun is { } run && IPAddress.IsLoopback(run.Endpoint.Address);
+            return wasOnLoopback ? Exposure.Loopback : Exposure.Unknown;
+        }
+    }
 
     public DateTimeOffset? ClosableSince => _memory?.ClosableSince;
 

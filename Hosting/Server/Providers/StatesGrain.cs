@@ -56,14 +56,6 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
                 : null,
             other => other.Check(service, index, after, cancellationToken));
 
-    public Task<((byte[] RowKey, string Place)[] States, string? Next)?> Find(
-        string service, string stateClass, IndexQuery query, CancellationToken cancellationToken) =>
-        AskAsync<((byte[], string)[], string?)?>(
-            async calls => await calls.FindAsync(service, stateClass, query, cancellationToken) is { } page
-                ? (Array.ConvertAll(page.States, state => (state.State, state.Place)), page.Next)
-                : null,
-            other => other.Find(service, stateClass, query, cancellationToken));
-
     public Task<StatePage<byte[]>?> FindStep(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken) => AskAsync(
         calls => calls.FindAsync(service, stateClass, query, cancellationToken),

@@ -57,7 +57,7 @@ internal static class CallRules
         if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
         if (contract == typeof(IStatesGrain))
             return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Check)
-                or nameof(IStatesGrain.Find) or nameof(IStatesGrain.FindStep) or nameof(IStatesGrain.FindKeyKind)
+                or nameof(IStatesGrain.FindStep) or nameof(IStatesGrain.FindKeyKind)
                 or nameof(IStatesGrain.ListSlow) or nameof(IStatesGrain.History) or nameof(IStatesGrain.DecodeChange);
         // Every client reads the manifest, which lists the cluster's grain types, and cancels its own calls.
         return contract.FullName
@@ -123,7 +123,8 @@ internal static class CallRules
                     : "an administration request");
         }
         if (group == GroupId.Meta) return Privileged("a request for the cluster's own records");
-        return kind switch
+        // The kinds that share the byte of a watch have its rights, also if they come with their own bytes.
+        return (RequestKind)GroupRequest.FromWire((byte)kind, batch).WireKind switch
         {
             RequestKind.LinearizableRead or RequestKind.LeaseRead or RequestKind.StaleRead or RequestKind.Watch =>
                 s_read,

@@ -31,8 +31,7 @@ internal static class ClosingRules
     public static readonly TimeSpan Grace = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// A silo allows plain traffic only if it did so at the same kind of address in its last run. After a run of 0.7.0,
-    /// it does so once it has met a silo without TLS.
+    /// A silo allows plain traffic only if it did so at the same kind of address in its last run.
     /// </summary>
     /// <param name="before">Null for a silo with a new directory, or without one.</param>
     public static ClosingState AtStart(Exposure? before, bool isLoopback, bool listsNone = false) => new(before switch
@@ -41,8 +40,7 @@ internal static class ClosingRules
         Exposure.Loopback when isLoopback => Closing.Open,
         Exposure.Closed => Closing.Closed,
         _ => Closing.Undecided,
-    }, listsNone)
-    { TrustsPlainSilos = before == Exposure.Unknown };
+    }, listsNone);
 
     /// <summary>Names the silos that a closing would cut off, or that would not follow it.</summary>
     /// <param name="current">The id of the deciding silo's current secret.</param>
@@ -57,8 +55,8 @@ internal static class ClosingRules
         }).OfType<string>();
 
     /// <summary>Whether only plain clients keep an open cluster from closing.</summary>
-    public static bool IsReady(IReadOnlyList<SecretReport> reports, string current, bool mayRollBack) =>
-        reports.Any(report => report.IsOpen) && !mayRollBack && !FindSilosBehind(reports, current).Any();
+    public static bool IsReady(IReadOnlyList<SecretReport> reports, string current) =>
+        reports.Any(report => report.IsOpen) && !FindSilosBehind(reports, current).Any();
 
     /// <summary>Whether a silo closes, and with it the cluster.</summary>
     /// <param name="readyFor">How long <see cref="IsReady"/> has held; null if it does not hold now.</param>

@@ -31,7 +31,6 @@ internal sealed class SiloSecurity : IDisposable
         if (options.UsesTls || options.TlsOptionalClientCert)
             Certificates = new AuthorityTls(options, isSilo: true, servesOnlyHttp);
         AuthorityTls? authority = servesOnlyHttp ? null : Certificates;
-        AdmitsCertificates = authority is not null;
         Tls = new ClusterTls(authority, () => keys,
             authority is null ? ClosingRules.AtStart(before, isLoopback, Secret.ListsNone) : new(Closing.Closed))
         {
@@ -59,9 +58,6 @@ internal sealed class SiloSecurity : IDisposable
     /// <summary>Null without <c>TlsCert</c>.</summary>
     public AuthorityTls? Certificates { get; }
 
-    /// <summary>Whether a silo without the secret can join with its certificate.</summary>
-    public bool AdmitsCertificates { get; }
-
     public AccessRules Rules { get; }
 
     /// <summary>Whether the silo has no secret, certificate or access rule.</summary>
@@ -71,7 +67,6 @@ internal sealed class SiloSecurity : IDisposable
 
     /// <summary>What the silo's directory must say about this run.</summary>
     public Exposure Exposure => Tls.AllowsPlain ? Tls.ChecksAccounts ? Exposure.Loopback : Exposure.Open
-        : Tls.Closing.TrustsPlainSilos ? Exposure.Unknown
         : Tls.Closing.Value == Closing.Undecided ? Exposure.Undecided : Exposure.Closed;
 
     /// <summary>Why anybody who reaches the silo can use it; null if that is not so.</summary>

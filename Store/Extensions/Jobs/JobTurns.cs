@@ -2,7 +2,7 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>Chooses one silo for a piece of work, by a lock. Silos of 0.7.0 take the same locks.</summary>
+/// <summary>Chooses one silo for a piece of work, by a lock. Silos of 0.8.0 take the same locks.</summary>
 /// <param name="instance">The locks' <see cref="OrleansRaftLockOptions.InstanceName"/>.</param>
 internal sealed class JobTurns(IKeyValueStore store, string instance)
 {

@@ -14,9 +14,6 @@ namespace Orleans.Raft.Extensions;
 /// </param>
 internal sealed record EncryptedKeyRow(string SecretId, bool IsInherited)
 {
-    /// <summary>The feature level that such rows need, because 0.7.0 cannot read them.</summary>
-    public const int Level = FeatureLevel.Release080;
-
     private const byte Version = 2;
     private const int NonceStart = 10, TagStart = NonceStart + 12, TagBytes = 16, TextStart = TagStart + TagBytes;
 

@@ -15,11 +15,7 @@ internal sealed record TokenInfo(string Id, string Name, Access Access, DateTime
 /// <summary>Whether a cluster is closed, and how far a change of its secret has come.</summary>
 /// <param name="Secrets">The ids of the secrets that the answering silo accepts, the current one first.</param>
 /// <param name="Obstacles">What keeps the cluster open, or keeps an old secret in use.</param>
-internal sealed record SecretStatus(bool IsClosed, string[] Secrets, string[] Obstacles)
-{
-    /// <summary>The obstacle of a closed cluster that still has the formats of 0.7.0. Nothing waits for it.</summary>
-    public const string BarsOldSilos = "silos of 0.7.0 cannot join, because the cluster is closed with a secret";
-}
+internal sealed record SecretStatus(bool IsClosed, string[] Secrets, string[] Obstacles);
 
 /// <summary>How <c>kv</c> manages a cluster's tokens and its closing. All calls need an administrator.</summary>
 /// <remarks>A refusal is an <c>AdministrationRefusedException</c>.</remarks>

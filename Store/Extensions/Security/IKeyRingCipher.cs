@@ -6,7 +6,7 @@ namespace Orleans.Raft.Extensions;
 /// </summary>
 internal interface IKeyRingCipher
 {
-    /// <summary>Returns the row to store: the given one if the cluster has no secret, or can be rolled back.</summary>
+    /// <summary>Returns the row to store: the given one if the cluster has no secret, or is still open.</summary>
     Task<byte[]> EncryptAsync(string key, byte[] row, CancellationToken token);
 
     /// <summary>Decrypts an <see cref="EncryptedKeyRow"/>. Null if the cluster lacks the row's secret.</summary>

@@ -4,13 +4,12 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>Keeps the keys of Data Protection encrypted with the cluster's current secret. Each silo has one.</summary>
 /// <remarks>
-/// Invariant: a row is only encrypted with a secret that every silo has, and only once 0.7.0 cannot return. A row is
-/// replaced under its own key, and only if it is unchanged, so no key of a ring is lost, doubled or brought back.
+/// Invariant: a row is only encrypted with a secret that every silo has. A row is replaced under its own key,
+/// and only if it is unchanged, so no key of a ring is lost, doubled or brought back.
 /// </remarks>
 /// <param name="store">Can also read while the silo is a standby.</param>
-/// <param name="getLevel">Returns the cluster's feature level.</param>
 internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollout, Func<IKeyValueStore> store,
-    Func<CancellationToken, Task<int>> getLevel, ProviderRuntime runtime) : IKeyRingCipher, ISecretUser
+    ProviderRuntime runtime) : IKeyRingCipher, ISecretUser
 {
     /// <summary>How long a new cluster's first key waits for the silos to report their secrets.</summary>
     private static readonly TimeSpan RolloutTimeout = TimeSpan.FromSeconds(5);
@@ -31,7 +30,6 @@ internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollou
     public async Task EncryptStoredAsync(CancellationToken token)
     {
         if (secrets.Current is not { } current || !rollout.IsEverywhere) return;
-        if (await getLevel(token) < EncryptedKeyRow.Level) return;
         InvalidDataException? damage = null;
         foreach (KeyValueEntry row in await ReadElementsAsync(token))
         {
@@ -70,7 +68,7 @@ internal sealed class KeyRingKeeper(ClusterSecret secrets, ISecretRollout rollou
     /// <summary>Chooses the secret for a new key; null if the key must be stored in plain text for now.</summary>
     private async Task<SecretText?> ChooseSecretAsync(CancellationToken token)
     {
-        if (secrets.Current is null || await getLevel(token) < EncryptedKeyRow.Level) return null;
+        if (secrets.Current is null) return null;
         if (rollout.IsEverywhere) return secrets.Current;
         // The secret is changing, or a silo has only just joined. A secret that is in use has been everywhere.
         HashSet<string?> used =

@@ -5,7 +5,7 @@ namespace Orleans.Raft.KeyValue;
 /// about to expire. Nothing was applied, and the client waits and tries again.
 /// </summary>
 /// <remarks>
-/// It travels as <see cref="AnswerStatus.WrongRange"/>, to which clients of version 0.7.0 already react by waiting and
+/// It travels as <see cref="AnswerStatus.WrongRange"/>, to which clients of version 0.8.0 already react by waiting and
 /// trying again. A client tells the two apart by the descriptor in the answer, which here contains all the keys.
 /// </remarks>
 internal static class LockedAnswer

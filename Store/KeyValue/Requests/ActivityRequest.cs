@@ -9,7 +9,7 @@ namespace Orleans.Raft.KeyValue;
 /// </summary>
 /// <param name="Since">
 /// In milliseconds since 1970. A negative time counts back from the end of the node's last slice, so that it does not
-/// depend on the caller's clock. Version 0.7.0 then sends all slices.
+/// depend on the caller's clock.
 /// </param>
 internal sealed record ActivityRequest(NodeName Node, byte Span, long Since, int MostKeys)
 {

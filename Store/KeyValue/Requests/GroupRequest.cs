@@ -75,8 +75,9 @@ internal readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<by
 
     /// <summary>
     /// The byte that travels beside the batch. Four kinds share that of <see cref="RequestKind.Watch"/>, because
-    /// silos of 0.7.0 expect it. Their batches begin with their own kind, which no <c>WatchRequest</c> does.
+    /// silos of 0.8.0 expect it. Their batches begin with their own kind, which no <c>WatchRequest</c> does.
     /// </summary>
+    /// <remarks><see cref="FromWire"/> also reads their own bytes, so the release after 0.9.0 can send those.</remarks>
     public byte WireKind => (byte)(IsNamedInBatch((byte)Kind) ? RequestKind.Watch : Kind);
 
     /// <summary>Decodes the kind of a request that has come from another process.</summary>
@@ -84,6 +85,7 @@ internal readonly record struct GroupRequest(RequestKind Kind, ReadOnlyMemory<by
     {
         RequestKind.Watch when batch.Span is [var first, ..] && IsNamedInBatch(first) => (RequestKind)first,
         <= RequestKind.WriteFromReserve and var known => known,
+        var named when IsNamedInBatch(kind) && batch.Span.StartsWith(kind) => named,
         _ => RequestKind.Unknown,
     }, batch);
 

@@ -48,7 +48,7 @@ internal readonly record struct LockWaitTimes(uint StepMilliseconds, uint LeftMi
 /// <param name="Leaves">Whether the write gives up its place instead, because its call has ended.</param>
 internal readonly record struct LockWaitRequest(LockTicket Ticket, bool Leaves = false)
 {
-    /// <summary>Null in the form that a leader of 0.7.0 understands.</summary>
+    /// <summary>Null if the write leaves the line.</summary>
     public LockWaitTimes? Times { get; init; }
 
     /// <summary>A reply that does not answer the question counts as <see cref="LockWaitStatus.NoPlace"/>.</summary>

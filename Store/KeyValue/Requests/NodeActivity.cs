@@ -4,7 +4,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>What a node remembers of the requests that it has answered, and of the groups that it has led.</summary>
 /// <param name="Slices">Oldest first. A slice without requests is left out.</param>
-/// <param name="End">When its last slice has ended, in milliseconds since 1970. Version 0.7.0 sends none.</param>
+/// <param name="End">When its last slice has ended, in milliseconds since 1970.</param>
 internal sealed record NodeActivity(
     IReadOnlyList<ActivitySlice> Slices, IReadOnlyList<GroupEvent> Events, long? End = null)
 {
@@ -14,7 +14,7 @@ internal sealed record NodeActivity(
 
 /// <param name="Start">In milliseconds since 1970.</param>
 /// <param name="Milliseconds">How much of the slice has passed.</param>
-/// <param name="Conflicts">The writes that a condition or a lock has refused. Version 0.7.0 sends none.</param>
+/// <param name="Conflicts">The writes that a condition or a lock has refused.</param>
 internal sealed record ActivitySlice(
     long Start, long Milliseconds, OperationSample Reads, OperationSample Writes, OperationSample? Conflicts = null);
 

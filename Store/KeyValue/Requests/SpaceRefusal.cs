@@ -2,7 +2,7 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>
 /// Handles a batch when a disk or the memory is nearly full: refuses the commands that store values, and runs the
-/// others. A refused command is answered <see cref="AnswerStatus.Busy"/>, a status that clients of version 0.7.0 also
+/// others. A refused command is answered <see cref="AnswerStatus.Busy"/>, a status that clients of version 0.8.0 also
 /// understand, and the reply's reason gives the cause.
 /// </summary>
 internal static class SpaceRefusal

@@ -3,7 +3,7 @@ using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.KeyValue.Tests.Routing;
 
-/// <summary>Tests how the kinds of requests travel. Silos and clients of 0.7.0 send and expect these bytes.</summary>
+/// <summary>Tests how the kinds of requests travel. Silos and clients of 0.8.0 send and expect these bytes.</summary>
 public sealed class RequestKindTests
 {
     private static readonly SessionId Session = new(1);
@@ -24,6 +24,7 @@ public sealed class RequestKindTests
         {
             Assert.Equal((kind, 5, batch), (request.Kind, request.WireKind, Convert.ToHexString(request.Batch.Span)));
             Assert.Equal(request, GroupRequest.FromWire(request.WireKind, request.Batch));
+            Assert.Equal(request, GroupRequest.FromWire((byte)kind, request.Batch));
             Assert.Equal(kind != RequestKind.ReportBacklog, request.IsLongPoll);
         }
     }
@@ -36,8 +37,10 @@ public sealed class RequestKindTests
             for (int first = 0; first <= byte.MaxValue; first++)
             {
                 var request = GroupRequest.FromWire((byte)kind, (byte[])[(byte)first]);
-                int expected = kind > 8 ? 255 : kind == 5 && first is >= 0x80 and <= 0x83 ? first : kind;
-                Assert.Equal((expected, kind > 8 ? 255 : kind), ((int)request.Kind, (int)request.WireKind));
+                bool isShared = kind is >= 0x80 and <= 0x83 && first == kind;
+                int wire = isShared ? 5 : kind > 8 ? 255 : kind;
+                int expected = isShared ? kind : kind == 5 && first is >= 0x80 and <= 0x83 ? first : wire;
+                Assert.Equal((expected, wire), ((int)request.Kind, (int)request.WireKind));
             }
         }
     }
@@ -49,7 +52,9 @@ public sealed class RequestKindTests
     [InlineData(5, "83")]
     [InlineData(5, "84")]
     [InlineData(9, "")]
-    [InlineData(0x82, "82")]
+    [InlineData(0x80, "")]
+    [InlineData(0x82, "83")]
+    [InlineData(0x84, "84")]
     public void A_leader_answers_Malformed_to_a_request_that_it_cannot_read(byte kind, string batch)
     {
         var cluster = StoreCluster.Start();

@@ -173,24 +173,15 @@ public sealed class LockLineTests
     }
 
     [Theory]
-    [InlineData(false, 2)]
-    [InlineData(true, 2)]
-    [InlineData(false, 3)]
-    public void A_line_that_is_longer_than_the_timeout_keeps_committing(bool isOlder, int groups)
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_line_that_is_longer_than_the_timeout_keeps_committing(int groups)
     {
         // A decision that is in flight at its deadline leaves its lock to the nodes, so they must resolve it.
         StoreCluster cluster = new HeldCommit(groups: groups).Cluster;
         string[] starts =
             [.. cluster.Nodes.Values.First().Ranges.Groups.Select(group => Encoding.UTF8.GetString(group.Start))];
-        KvClient client = cluster.CreateWrappedClient(inner =>
-        {
-            var connection = new WrappedConnection(inner);
-            connection.Handle = (_, send) =>
-                isOlder && LockWaitRequest.TryDecode(connection.Requests[^1], out LockWaitRequest _)
-                ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed))
-                : send();
-            return connection;
-        });
+        KvClient client = cluster.CreateClient();
         // A commit takes about 60 ms, so that 85 fit into the timeout. 40 begin in each second.
         cluster.Network.Faults = new NetworkFaults { Delay = (Seconds(0.01), Seconds(0.01)) };
         List<Running<TransactionResult>> commits = [];
@@ -214,23 +205,6 @@ public sealed class LockLineTests
         Assert.Equal(Sample, Convert.ToHexString(question.Encode().Batch.Span));
         Assert.True(LockWaitRequest.TryDecode(question.Encode(), out LockWaitRequest read));
         Assert.Equal(question, read);
-    }
-
-    [Fact]
-    public void A_client_still_waits_in_the_line_of_a_leader_that_refuses_questions_with_times()
-    {
-        var connection = new WrappedConnection(_cluster.Connect());
-        connection.Handle = (_, send) =>
-            LockWaitRequest.TryDecode(connection.Requests[^1], out LockWaitRequest asked) && asked.Times is not null
-                ? Task.FromResult(GroupReply.Of(GroupReplyStatus.Malformed))
-                : send();
-        KvClient client = _cluster.CreateWrappedClient(_ => connection);
-        Running<TransactionResult>[] commits = [.. Enumerable.Range(0, 4).Select(number =>
-            BeginAndWait(() => client.Transaction().Put($"B{number}", "1").Increment("m").CommitAsync()))];
-        _held.Release();
-        Assert.Equal([2, 3, 4, 5], commits.Select(commit => commit.Result.Counters[0]));
-        Assert.Single(connection.Requests, request =>
-            LockWaitRequest.TryDecode(request, out LockWaitRequest asked) && asked.Times is not null);
     }
 
     [Fact]

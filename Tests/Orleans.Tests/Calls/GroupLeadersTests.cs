@@ -11,7 +11,7 @@ public sealed class GroupLeadersTests
     private readonly GroupLeaders _leaders;
     private readonly List<string> _probed = [];
     private Func<long, string> _leadsTo = key => $"silo-{(-key % 3) + 1}";
-    private bool _refusesProbes, _takesBundles = true;
+    private bool _refusesProbes;
 
     public GroupLeadersTests()
     {
@@ -87,13 +87,10 @@ public sealed class GroupLeadersTests
     }
 
     [Theory]
-    [InlineData("silo-1", true, true)]
-    [InlineData("silo-9", true, false)]
-    [InlineData("silo-1", false, false)] // A silo of version 0.1.0.
-    public async Task Bundles_go_only_to_a_leaders_silo_that_accepts_them(string leader, bool takesBundles,
-        bool isBundled)
+    [InlineData("silo-1", true)]
+    [InlineData("silo-9", false)]
+    public async Task Bundles_go_only_to_the_leaders_silo(string leader, bool isBundled)
     {
-        _takesBundles = takesBundles;
         await _gateways.RunCycleAsync();
         Call(1, leader);
         Assert.Equal(isBundled, MayBundle());
@@ -116,7 +113,7 @@ public sealed class GroupLeadersTests
     private bool MayBundle() => _leaders.Choose(new(1), out bool mayBundle) is not null && mayBundle;
 
     private GroupReplyMessage? Reply(long key, string? leader) =>
-        new(0, [], leader, _leadsTo(key), LeaderSilo: leader) { TakesBundles = _takesBundles };
+        new(0, [], leader, _leadsTo(key), LeaderSilo: leader);
 
     private string Call(uint group, string? leader)
     {

@@ -19,13 +19,11 @@ public sealed class UpgradeScriptTests : IDisposable
     [InlineData("touch a.broken", "", "wait a", "the restart of a failed with exit code 1")]
     [InlineData("echo ERR SiloNeeded: g1; [[ $* != *--without* ]]", "", "wait", "--allow-pause")]
     [InlineData("[[ $* != *--without* ]]", "--allow-pause", "wait a wait wait b wait wait c wait", "")]
-    [InlineData("echo ERR Unavailable; [ $1 = wait ]", "--back --version 0.7.0", "wait status", "formats are unknown")]
-    [InlineData("echo formats 0.10.0", "--back --version 0.7.0", "wait status", "uses the new formats of 0.10.0")]
-    [InlineData("echo formats 0.7.0", "--back --version 0.7.0 --from c", "wait status upgrade c wait status", "")]
-    [InlineData("echo formats 0.7.0: kept, but the cluster cannot go back silo by silo", "--back --version 0.7.0",
-        "wait status upgrade", "silo by silo\nFinished: none")]
+    [InlineData("echo ERR Unavailable; [ $1 = wait ]", "--back --version 0.8.0", "wait status", "formats are unknown")]
+    [InlineData("echo formats 0.10.0", "--back --version 0.8.0", "wait status", "uses the new formats of 0.10.0")]
+    [InlineData("echo formats 0.8.0", "--back --version 0.8.0 --from c", "wait status c wait status", "")]
     [InlineData("echo ERR Start; [ $(wc -l <steps) != 3 ]", "--from c", "wait c wait wait", "")]
-    [InlineData("echo node a state=up", "--version 0.7.0", "wait a wait status", "a reports no version")]
+    [InlineData("echo node a state=up", "--version 0.8.0", "wait a wait status", "a reports no version")]
     [InlineData("echo node s up silo=c; echo health s version=2", "--version 3 --from c",
         "wait c wait status", "c runs version 2")]
     [InlineData("echo node c up; echo health c version=2", "--version 2 --from c", "wait c wait status", "")]

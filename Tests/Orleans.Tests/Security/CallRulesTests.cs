@@ -62,6 +62,7 @@ public sealed class CallRulesTests
             Allowed(kind => CallRules.OfBatch(Group, (RequestKind)kind, put), Access.Read).Select(kind =>
                 (RequestKind)kind));
         Assert.Empty(Allowed(kind => CallRules.OfBatch(GroupId.Meta, (RequestKind)kind, put)));
+        Assert.Equal(Access.Read, CallRules.OfBatch(Group, RequestKind.WaitForLock, new byte[] { 0x83 }).Access);
         byte[] list = AdministrationCodec.Encode(new ListGroupsRequest());
         Assert.Equal([0], Allowed(id => CallRules.OfBatch(new((uint)id), RequestKind.Administer, list)));
     }

@@ -6,7 +6,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>
-/// Runs the rules of closing through random restarts, rollbacks, lost disks and waits. Every two silos that run must be
+/// Runs the rules of closing through random restarts, lost disks and waits. Every two silos that run must be
 /// able to talk. Once all have closed, none opens again. In the end, the cluster must be closed.
 /// </summary>
 public sealed class ClosingModelTests
@@ -17,8 +17,7 @@ public sealed class ClosingModelTests
     public void A_cluster_closes_without_cutting_off_a_silo_and_stays_closed() => Assert.Null(FindFault(bug: null));
 
     [Theory]
-    [InlineData("takes a directory of 0.7.0 for open")]
-    [InlineData("closes during the time for a rollback")]
+    [InlineData("overlooks a silo without the secret")]
     [InlineData("a new directory begins open")]
     [InlineData("forgets that it has closed")]
     public void A_deliberate_bug_is_found(string bug) => Assert.NotNull(FindFault(bug));
@@ -27,56 +26,38 @@ public sealed class ClosingModelTests
         .Select(seed => new Model(new Random(seed), bug).Run() is { } fault ? $"seed {seed}: {fault}" : null)
         .FirstOrDefault(fault => fault is not null);
 
-    /// <param name="Tls">Null while the silo runs 0.7.0.</param>
+    /// <param name="Tls">Null while the silo has no secret.</param>
     private sealed record Silo(ClusterTls? Tls)
     {
         public bool IsOpen => Tls?.AllowsPlain ?? true;
 
-        public Exposure Exposure => Tls is null or { Closing.TrustsPlainSilos: true } ? Exposure.Unknown
-            : IsOpen ? Exposure.Open : Tls.Closing.Value == Closing.Closed ? Exposure.Closed : Exposure.Undecided;
+        public Exposure Exposure => IsOpen ? Exposure.Open
+            : Tls!.Closing.Value == Closing.Closed ? Exposure.Closed : Exposure.Undecided;
     }
 
     private sealed class Model(Random random, string? bug)
     {
         private readonly Silo[] _silos = [new(null), new(null), new(null)];
         private readonly bool _hasPlainClient = random.Next(2) == 0;
-        private bool _mayRollBack = true, _wasClosed;
+        private bool _wasClosed;
         private TimeSpan _readyFor;
 
-        public string? Run() => random.Next(10) == 0 ? ReplaceCertificates() : Close();
-
-        /// <summary>The silos of 0.7.0 use TLS, and so the cluster must never be open.</summary>
-        private string? ReplaceCertificates()
-        {
-            for (int step = 0; step < 10; step++)
-            {
-                int i = random.Next(_silos.Length);
-                Start(i, _silos[i].Exposure, meetsPlainSilos: false);
-                if (_silos[i].IsOpen) return "a cluster with certificates is open";
-            }
-            return null;
-        }
-
-        private string? Close()
+        public string? Run()
         {
             for (int step = 0; step < 60; step++)
             {
                 int i = random.Next(_silos.Length);
-                switch (random.Next(6))
+                switch (random.Next(5))
                 {
                     case 0 or 1: Start(i, _silos[i].Exposure); break;
-                    case 2 when _mayRollBack: _silos[i] = new Silo(null); break;
                     // A silo without a directory needs another one with the secret, which tells it that all is open.
-                    case 3 when _silos.Where((_, other) => other != i).Any(silo => silo.Tls is not null):
+                    case 2 when _silos.Where((_, other) => other != i).Any(silo => silo.Tls is not null):
                         Start(i, null); break;
-                    case 4 when random.Next(4) == 0 && _silos.All(silo => silo.Tls is not null):
-                        _mayRollBack = false; break;
                     default: Wait(i, random.Next(2) == 0 ? TimeSpan.FromMinutes(2) : TimeSpan.FromHours(9)); break;
                 }
                 if (Check() is { } fault) return $"step {step}: {fault}";
             }
             for (int i = 0; i < _silos.Length; i++) Start(i, _silos[i].Exposure);
-            _mayRollBack = false;
             Wait(0, ClosingRules.Grace);
             return Check() ?? (_silos.Any(silo => silo.IsOpen) ? "the cluster stays open" : null);
         }
@@ -90,18 +71,15 @@ public sealed class ClosingModelTests
                 ? "two silos cannot talk" : null;
         }
 
-        private void Start(int i, Exposure? before, bool meetsPlainSilos = true)
+        private void Start(int i, Exposure? before)
         {
             if ((bug, before) is ("a new directory begins open", null)
-                or ("forgets that it has closed", Exposure.Closed)
-                or ("takes a directory of 0.7.0 for open", Exposure.Unknown))
+                or ("forgets that it has closed", Exposure.Closed))
                 before = Exposure.Open;
             var tls = new ClusterTls(null, () => [s_key], ClosingRules.AtStart(before, isLoopback: false));
             _silos[i] = new Silo(tls);
             // Its ports are open before it has talked to the others.
             if (_wasClosed && tls.AllowsPlain) return;
-            if (meetsPlainSilos && tls.Closing.TrustsPlainSilos && _silos.Any(silo => silo.Tls is null))
-                tls.Closing.Follow(Closing.Open);
             foreach (ClusterTls other in _silos.Select(silo => silo.Tls).OfType<ClusterTls>())
             {
                 tls.Closing.Follow(other.Closing.Value);
@@ -118,8 +96,9 @@ public sealed class ClosingModelTests
                 IsOpen = silo.IsOpen,
                 PlainCallers = _hasPlainClient ? ["a client"] : [],
             })];
-            bool isReady =
-                ClosingRules.IsReady(reports, s_key.Id, _mayRollBack && bug != "closes during the time for a rollback");
+            if (bug == "overlooks a silo without the secret")
+                reports = Array.FindAll(reports, report => report.Secrets is not []);
+            bool isReady = ClosingRules.IsReady(reports, s_key.Id);
             _readyFor = isReady ? _readyFor + time : TimeSpan.Zero;
             if (ClosingRules.Closes(reports, s_key.Id, isReady ? _readyFor : null, time))
                 tls.Closing.Follow(Closing.Closed);

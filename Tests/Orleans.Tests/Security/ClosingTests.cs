@@ -1,7 +1,5 @@
 using System.Net;
-using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -76,35 +74,23 @@ public sealed class ClosingTests : IAsyncLifetime
     [Theory]
     [InlineData("10.0.0.1", "Unknown")]
     [InlineData("127.0.0.1", "Loopback")]
-    public async Task A_directory_of_the_last_release_tells_only_whether_it_was_on_loopback(string address, string expected)
+    public async Task A_directory_of_0_7_0_tells_only_whether_it_was_on_loopback(string address, string expected)
     {
         string folder = Directory.CreateDirectory(_hosts.DirectoryOf("old")).FullName;
         await File.WriteAllTextAsync(Path.Combine(folder, "silo.state"),
             $$"""{"Version":1,"Name":"old","LastRun":"{{address}}:11111@1","HasStore":true}""");
         var memory = new SiloFolder(folder);
-        Assert.Equal((true, expected), (memory.IsOfOldRelease, $"{memory.LastExposure}"));
+        Assert.Equal(expected, $"{memory.LastExposure}");
         await memory.RememberAsync(Exposure.Closed, closableSince: null);
         Assert.Contains("\"Exposure\":\"Closed\"", await File.ReadAllTextAsync(Path.Combine(folder, "silo.state")));
         Assert.Equal(Exposure.Closed, new SiloFolder(folder).LastExposure);
     }
 
-    [Theory]
-    [InlineData("plain text", true)]
-    [InlineData("a certificate", false)]
-    [InlineData("nothing", false)]
-    public async Task An_upgraded_silo_allows_plain_traffic_only_beside_a_silo_without_TLS(string answer, bool opens)
+    [Fact]
+    public void A_silo_whose_directory_does_not_say_that_it_was_open_allows_no_plain_traffic()
     {
         using var upgraded = new SiloSecurity(new() { Secret = Old }, NullLogger.Instance, false, Exposure.Unknown);
-        Assert.Equal((false, Exposure.Unknown), (upgraded.Tls.AllowsPlain, upgraded.Exposure));
-        using var other = new TcpListener(IPAddress.Loopback, 0);
-        other.Start();
-        using var ended = new CancellationTokenSource();
-        Task answering = AnswerAsync(other, answer, ended.Token);
-
-        Assert.Equal(!opens, await upgraded.Tls.UsesTlsTowardsAsync(other.LocalEndpoint, default, default));
-        Assert.Equal(opens ? Exposure.Open : Exposure.Unknown, upgraded.Exposure);
-        await ended.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => answering);
+        Assert.Equal((false, Exposure.Undecided), (upgraded.Tls.AllowsPlain, upgraded.Exposure));
     }
 
     [Fact, Trait(Tier.Name, Tier.All)]
@@ -122,23 +108,6 @@ public sealed class ClosingTests : IAsyncLifetime
         await first.Get<IAccessAdministration>().RevokeTokenAsync(id);
         await RaftTestCluster.WaitAsync("the silo has dropped the token",
             () => bare.Get<SiloSecurity>().Rules.FindToken(id).Key is null);
-    }
-
-    /// <summary>Answers as a silo of 0.7.0 does, or as a proxy does whose silo is down.</summary>
-    private static async Task AnswerAsync(TcpListener listener, string answer, CancellationToken ended)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        SslStreamCertificateContext certificate = Common.SharedKey.SelfSign("silo", key);
-        while (true)
-        {
-            using TcpClient caller = await listener.AcceptTcpClientAsync(ended);
-            if (answer == "plain text") await caller.GetStream().WriteAsync("a preamble"u8.ToArray(), ended);
-            if (answer != "a certificate") continue;
-            await using var secured = new SslStream(caller.GetStream());
-            // The caller refuses the certificate, which this end may or may not notice.
-            await Record.ExceptionAsync(() =>
-                secured.AuthenticateAsServerAsync(new() { ServerCertificateContext = certificate }, ended));
-        }
     }
 
     /// <summary>Does what <c>kv</c> does if it is given the wrong port.</summary>

@@ -70,11 +70,10 @@ internal sealed class ContentionRun(ContentionOptions options)
         return _violation ?? cluster.Run(calls.FindLostIncrementAsync) ?? cluster.Run(calls.FindWrongStockAsync);
     }
 
-    /// <summary>In a mix, some clients are farther away than others, and some do not ask for their turn.</summary>
+    /// <summary>In a mix, some clients are farther away than others.</summary>
     private KvClient Connect(StoreCluster cluster) => cluster.CreateWrappedClient(connection =>
         options.Load == ContentionLoad.Mixed
-            ? new DistantConnection(connection, cluster.Time, TimeSpan.FromMilliseconds(_random.Next(3)), default,
-                isOlder: _random.Next(4) == 0)
+            ? new DistantConnection(connection, cluster.Time, TimeSpan.FromMilliseconds(_random.Next(3)), default)
             : connection);
 
     private async Task CallUntilAsync(Caller caller, KvClient client, int number, VirtualTime time, TimeSpan end)

@@ -15,8 +15,6 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
 {
     private static readonly SecretText Old = new(new string('o', 32)), New = new(new string('n', 32));
 
-    private int _level = FeatureLevel.Release080;
-
     public enum Bug
     {
         None,
@@ -37,19 +35,18 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
     }
 
     [Fact]
-    public async Task Existing_keys_are_encrypted_when_no_rollback_is_possible_and_one_new_key_follows_them()
+    public async Task Existing_keys_are_encrypted_when_the_cluster_has_closed_and_one_new_key_follows_them()
     {
-        _level = FeatureLevel.Release070;
-        KeyRingKeeper silo = Silo([Old]);
+        KeyRingKeeper silo = Silo([Old], isEverywhere: false);
         IServiceProvider[] hosts = [HostOf(silo), HostOf(silo), HostOf(silo)];
         string cookie = Protector(hosts[0]).Protect("ada");
         Assert.All(hosts, host => Assert.Equal("ada", Protector(host).Unprotect(cookie)));
         await silo.EncryptStoredAsync(default);
-        // This host has no secret, as one of 0.7.0.
-        IServiceProvider rolledBack = Host(more: keys => keys.DisableAutomaticKeyGeneration());
-        Assert.Equal("ada", Protector(rolledBack).Unprotect(cookie));
+        // This host has no secret yet.
+        IServiceProvider plain = Host(more: keys => keys.DisableAutomaticKeyGeneration());
+        Assert.Equal("ada", Protector(plain).Unprotect(cookie));
 
-        _level = FeatureLevel.Release080;
+        silo = Silo([Old]);
         DateTimeOffset began = DateTimeOffset.UtcNow;
         await silo.EncryptStoredAsync(default);
 
@@ -62,7 +59,7 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
         Assert.Null((await RingAsync(silo)).FindSuccessorActivation(DateTimeOffset.UtcNow));
         Assert.Equal("ada", Protector(restarted).Unprotect(cookie));
         // A host that has not read the new key yet still accepts the others' logins.
-        Assert.Equal("bob", Protector(rolledBack).Unprotect(Protector(restarted).Protect("bob")));
+        Assert.Equal("bob", Protector(plain).Unprotect(Protector(restarted).Protect("bob")));
     }
 
     [Fact]
@@ -131,7 +128,7 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
     private async Task<string?> RunHistoryAsync(Random random, Bug bug)
     {
         SecretText[][] stages = [[], [Old], [New, Old], [New]];
-        (int restarts, int keys, _level) = (0, 0, FeatureLevel.Release070);
+        int restarts = 0, keys = 0;
         while (restarts < 9)
         {
             int actor = random.Next(3);
@@ -140,10 +137,7 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
                 case 0:
                     await new KeyRingRows(() => Store, Name, Running(actor), Guid.Empty).AddAsync(Key(++keys), default);
                     break;
-                case 1:
-                    _level = FeatureLevel.Release080;
-                    break;
-                case 2 or 3:
+                case 1 or 2 or 3:
                     await Running(actor).EncryptStoredAsync(default);
                     break;
                 default:
@@ -152,12 +146,9 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
                         || await Running(actor).FindObstaclesAsync(default) is []) restarts++;
                     break;
             }
-            if (_level < FeatureLevel.Release080 && (await RingAsync(null)).Unreadable > 0)
-                return "0.7.0 cannot read a key";
             for (int silo = 0; silo < 3; silo++)
                 if ((await RingAsync(Running(silo))).Elements.Count != keys) return $"silo {silo} lacks a key";
         }
-        _level = FeatureLevel.Release080;
         await Silo([New]).EncryptStoredAsync(default);
         return (await RowsAsync()).All(row => EncryptedKeyRow.Of(row.Value.Span)?.SecretId == New.Id)
             ? null
@@ -179,7 +170,7 @@ public sealed class KeyEncryptionTests(EmbeddedSite site) : KeyRingFixture(site)
 
     private KeyRingKeeper Silo(SecretText[] accepted, SecretText? earlier = null, bool isEverywhere = true) => new(
         new ClusterSecret(accepted, earlier is null ? [] : [earlier]), new Rollout(isEverywhere), () => Store,
-        _ => Task.FromResult(_level), ProviderRuntime.System with { Time = new LeapingClock() });
+        ProviderRuntime.System with { Time = new LeapingClock() });
 
     private ServiceProvider HostOf(IKeyRingCipher silo, Action<IDataProtectionBuilder>? more = null) =>
         Host(more: keys =>

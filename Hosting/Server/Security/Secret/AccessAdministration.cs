@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -7,7 +6,8 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Carries out <c>kv token</c> and <c>kv secret</c> on the silo that has received them.</summary>
 internal sealed class AccessAdministration(
-    SiloSecurity security, SecretKeeper keeper, SecretPeers peers, IServiceProvider services) : IAccessAdministration
+    SiloSecurity security, SecretKeeper keeper, SecretPeers peers, IEnumerable<ISecretUser> users)
+    : IAccessAdministration
 {
     private const int MaxTokens = 1000;
     private const int MaxNameLength = 64;
@@ -65,13 +65,10 @@ internal sealed class AccessAdministration(
             .. ClosingRules.FindSilosBehind(reports, current), .. survey.Absent!,
             .. ClosingRules.FindOldSecrets(reports, current), .. isOpen ? DescribeWait(reports) : [],
         ];
-        // A lone silo goes back with one restart.
-        if (!isOpen && reports.Length > 1 && keeper.MayRollBack && !security.AdmitsCertificates)
-            obstacles.Add(SecretStatus.BarsOldSilos);
         await Tokens.SyncAsync();
         if (Tokens.SealedFor is [_, ..] ids && !ids.Contains(current))
             obstacles.Add($"the tokens are encrypted with the secret {ids[0]}, which this silo lacks");
-        foreach (ISecretUser user in services.GetServices<ISecretUser>())
+        foreach (ISecretUser user in users)
             obstacles.AddRange(await user.FindObstaclesAsync(CancellationToken.None));
         return new SecretStatus(!isOpen, [.. security.Secret.Accepted.Select(secret => secret.Id)], [.. obstacles]);
     }
@@ -87,7 +84,6 @@ internal sealed class AccessAdministration(
 
     private IEnumerable<string> DescribeWait(SecretReport[] reports)
     {
-        if (keeper.MayRollBack) yield return "a rollback to 0.7.0 is still possible; see 'kv upgrade status'";
         string until = keeper.ClosesAt is { } time ? $", which is allowed until {time.UtcDateTime:s}Z" : "";
         foreach (SecretReport report in reports)
             foreach (string caller in report.PlainCallers)

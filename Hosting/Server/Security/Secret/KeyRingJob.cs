@@ -10,16 +10,17 @@ namespace Orleans.Raft.Server;
 /// while a promotion would end the logins.
 /// </summary>
 internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, ISecretRollout rollout,
-    IServiceProvider services, ProviderRuntime runtime, BackupSettings? backups = null, StoreClosure? closure = null)
+    IServiceProviderIsService registered, ProviderRuntime runtime, BackupSettings? backups = null,
+    StoreClosure? closure = null)
     : Job("login-keys", TimeSpan.FromSeconds(2))
 {
     /// <summary>How often the job reads the rows while nothing has changed that it can see without them.</summary>
     private static readonly TimeSpan ReadPeriod = TimeSpan.FromMinutes(1);
 
-    private (Conditions Conditions, long Time)? _lastSuccess;
+    private (bool IsSecretEverywhere, long Time)? _lastSuccess;
 
     public override bool IsNeeded => (secrets.Current is not null || backups?.Follow is not null)
-        && services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(SiloStore));
+        && registered.IsService(typeof(SiloStore));
 
     public override bool ServesApplication => false;
 
@@ -30,7 +31,6 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
             () => provider.GetService<StoreClosure>()?.Reason is null
                 ? provider.GetStore()
                 : provider.GetRequiredService<ServingDriver>().Client,
-            token => provider.GetRequiredService<SiloStore>().Client.GetLevelAsync(EncryptedKeyRow.Level, token),
             provider.GetRequiredService<ProviderRuntime>()));
         services.AddSingleton<IKeyRingCipher>(provider => provider.GetRequiredService<KeyRingKeeper>());
         services.AddSingleton<ISecretUser>(provider => provider.GetRequiredService<KeyRingKeeper>());
@@ -45,11 +45,13 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
                 throw new InvalidOperationException($"A promotion would end the logins: {string.Join(". ", keys)}.");
             return;
         }
-        var now = new Conditions(rollout.IsEverywhere, services.GetRequiredService<Router>().Routes?.Ranges.Level);
-        if (_lastSuccess is var (last, time) && last == now && runtime.Time.GetElapsedTime(time) < ReadPeriod) return;
-        await keeper.EncryptStoredAsync(token);
-        _lastSuccess = (now, runtime.Time.GetTimestamp());
-    }
+        bool isSecretEverywhere = rollout.IsEverywhere;
+        bool isUpToDate = _lastSuccess is { } last
+            && last.IsSecretEverywhere == isSecretEverywhere
+            && runtime.Time.GetElapsedTime(last.Time) < ReadPeriod;
+        if (isUpToDate) return;
 
-    private sealed record Conditions(bool IsSecretEverywhere, int? Level);
+        await keeper.EncryptStoredAsync(token);
+        _lastSuccess = (isSecretEverywhere, runtime.Time.GetTimestamp());
+    }
 }

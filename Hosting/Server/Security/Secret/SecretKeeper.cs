@@ -58,10 +58,6 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 
     public bool IsOpen => _survey?.IsOpen ?? true;
 
-    /// <summary>Whether the cluster still uses the formats of 0.7.0, or has not said which it uses.</summary>
-    public bool MayRollBack =>
-        _services.GetService<Router>() is { } router && !(router.Routes?.Ranges.Level >= FeatureLevel.Release080);
-
     /// <summary>When plain clients stop keeping the cluster open; null if something else does.</summary>
     public DateTimeOffset? ClosesAt => _readyAt + ClosingRules.Grace;
 
@@ -104,7 +100,7 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     {
         MembershipVersion version = Peers.Version;
         SecretReport[] reports = await Peers.SurveyAsync(_security.Tls.Closing.Value == Closing.Closed ? Own : []);
-        findsAbsent |= Own.Length > 1 || ClosingRules.IsReady(reports, Current, MayRollBack);
+        findsAbsent |= Own.Length > 1 || ClosingRules.IsReady(reports, Current);
         return _survey = new SecretSurvey(version, reports, findsAbsent ? await FindAbsentAsync(reports) : null);
     }
 
@@ -134,7 +130,7 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     {
         if (_security.Tls.Closing.Value == Closing.Closed) return;
         SecretReport[] reports = survey.Reports;
-        bool isReady = ClosingRules.IsReady(reports, Current, MayRollBack) && !Peers.IsChanging && survey.Absent is [];
+        bool isReady = ClosingRules.IsReady(reports, Current) && !Peers.IsChanging && survey.Absent is [];
         // A restart of some silo does not begin the day anew, but a silo without the secret does.
         if (isReady) _readyAt ??= _time.GetUtcNow();
         else if (reports.Any(report => report is { Secrets: [] } or { ListsNone: true })) _readyAt = null;

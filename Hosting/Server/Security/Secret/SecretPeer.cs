@@ -66,8 +66,6 @@ internal sealed class SecretPeer(GrainId id, Runtime.Silo silo, ILoggerFactory l
 internal sealed class SecretPeers(IServiceProvider services, IClusterMembershipService membership)
     : GrainServiceClient<ISecretPeer>(services)
 {
-    private readonly IServiceProvider _services = services;
-
     public MembershipVersion Version => membership.CurrentSnapshot.Version;
 
     /// <summary>Whether a silo joins or leaves, and so cannot be asked.</summary>
@@ -78,10 +76,10 @@ internal sealed class SecretPeers(IServiceProvider services, IClusterMembershipS
         .Where(silo => silo.Status == SiloStatus.Active).OrderBy(silo => silo.Name, StringComparer.Ordinal);
 
     public Task<SecretReport[]> SurveyAsync(string[] closedWith) => Task.WhenAll(Active.Select(silo =>
-        AskAsync(silo, peer => peer.Report(closedWith), isOld => new SecretReport(silo.Name, isOld ? [] : null))));
+        AskAsync(silo, peer => peer.Report(closedWith), new SecretReport(silo.Name, Secrets: null))));
 
     public async Task<byte[][]> CollectTokensAsync() =>
-        [.. (await Task.WhenAll(Active.Select(silo => AskAsync(silo, peer => peer.GetTokens(), _ => null))))
+        [.. (await Task.WhenAll(Active.Select(silo => AskAsync(silo, peer => peer.GetTokens(), null))))
             .OfType<byte[]>()];
 
     /// <returns>The names of the silos that have not confirmed it.</returns>
@@ -90,23 +88,18 @@ internal sealed class SecretPeers(IServiceProvider services, IClusterMembershipS
         {
             await peer.ReadTokens();
             return null;
-        }, isOld => isOld ? null : silo.Name)))).OfType<string>()];
+        }, silo.Name)))).OfType<string>()];
 
-    /// <param name="otherwise">Gets true for a silo of 0.7.0, and false for one that does not answer.</param>
-    private async Task<T> AskAsync<T>(ClusterMember silo, Func<ISecretPeer, Task<T>> ask, Func<bool, T> otherwise)
+    /// <param name="otherwise">The result if the silo does not answer.</param>
+    private async Task<T> AskAsync<T>(ClusterMember silo, Func<ISecretPeer, Task<T>> ask, T otherwise)
     {
-        if (_services.GetService<SiloVersions>()?.Levels is { } levels)
-        {
-            if (!levels.TryGetValue(silo.SiloAddress, out int level)) return otherwise(false);
-            if (level < FeatureLevel.Release080) return otherwise(true);
-        }
         try
         {
             return await ask(GetGrainService(silo.SiloAddress));
         }
         catch (Exception failure) when (failure.IsOfTransport() || failure.IsStoreOutage())
         {
-            return otherwise(false);
+            return otherwise;
         }
     }
 }

@@ -31,7 +31,7 @@ internal static class SecurityServices
             restoresOrFollows: provider.GetService<BackupSettings>() is { Source: not StoreSource.None }))(provider));
     }
 
-    /// <exception cref="OrleansConfigurationException">The silo would be open, or could not be rolled back.</exception>
+    /// <exception cref="OrleansConfigurationException">The silo would be open.</exception>
     private static SiloSecurity Create(IServiceProvider services)
     {
         OrleansRaftSiloSecurityOptions options =
@@ -39,14 +39,8 @@ internal static class SecurityServices
         IPAddress? address =
             SiloProtection.FindOpenAddress(services.GetRequiredService<IOptions<EndpointOptions>>().Value);
         IExposureMemory? memory = services.GetService<IExposureMemory>();
-        bool isUpgrade = memory is { IsOfOldRelease: true };
         if (address is not null && (options.Secret ?? options.SecretFile) is null && !options.UsesTls)
-            throw SiloProtection.RefuseOpen(address, isUpgrade ? "OrleansRaftSecret" : "OrleansRaft__Secret");
-        if (isUpgrade && options.HasSecretInSection)
-            throw new OrleansConfigurationException(
-                "This silo is being upgraded from 0.7.0, which does not know the setting "
-                + "OrleansRaft:Secret, so a rollback could not start. Name the setting OrleansRaftSecret, or "
-                + "OrleansRaftSecretFile. 0.7.0 ignores those.");
+            throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret");
         var security = new SiloSecurity(options,
             services.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category), address is null,
             memory?.LastExposure);

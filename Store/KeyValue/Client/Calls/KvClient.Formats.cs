@@ -21,21 +21,6 @@ public sealed partial class KvClient
     internal Task<int> GetLevelAsync(CancellationToken token) => AwaitLevelAsync(FeatureLevel.First.Number, token);
 
     /// <summary>
-    /// Asks the cluster for its feature level, and gives it a few seconds to reach a wanted one. A new cluster has the
-    /// previous release's level until its controller knows the version of every silo.
-    /// </summary>
-    internal async Task<int> GetLevelAsync(int wanted, CancellationToken token)
-    {
-        TimeSpan end = Now + TimeSpan.FromSeconds(3);
-        for (int failures = 1; ; failures++)
-        {
-            int level = await GetLevelAsync(token);
-            if (level >= wanted || Now >= end) return level;
-            await BackOffAsync(failures, end);
-        }
-    }
-
-    /// <summary>
     /// Ends the wait after an upgrade, up to a feature level. A call or setting that came with that level begins with
     /// this. Calls of earlier versions must not: they keep to the formats that the cluster uses.
     /// </summary>

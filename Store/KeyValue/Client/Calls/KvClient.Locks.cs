@@ -19,14 +19,8 @@ public sealed partial class KvClient
     /// </summary>
     private const int MaxPromptRetries = 3;
 
-    /// <summary>
-    /// After a leader of 0.7.0 has refused a question with times, the client asks without them so long.
-    /// </summary>
-    private static readonly TimeSpan OldLeaderTime = TimeSpan.FromSeconds(10);
-
     // Measures the attempts that a lock has refused, which take as long as one that gets the lock.
     private readonly StepTime _attemptTime = new();
-    private long _oldLeaderUntilTicks;
 
     /// <summary>
     /// The first retry does not wait, because the step that unlocks the keys is usually already in flight.
@@ -41,54 +35,71 @@ public sealed partial class KvClient
     private async Task<bool> WaitInLineAsync(GroupId group, LockTicket ticket, int waitsSoFar, TimeSpan deadline,
         Func<bool> hasEnded, bool takesLock = false)
     {
-        if (waitsSoFar > 0 && TimeToWait(deadline) > TimeSpan.Zero)
+        // A write can ask for its turn only after its second refusal.
+        bool mayAsk = waitsSoFar > 0 && TimeToWait(deadline) > TimeSpan.Zero;
+        if (mayAsk)
         {
             if (waitsSoFar > MaxPromptRetries) await WaitForLockAsync(waitsSoFar - MaxPromptRetries, deadline);
-            var status = LockWaitStatus.Waiting;
-            while (status == LockWaitStatus.Waiting && !IsDisposed && !hasEnded()
-                && TimeToWait(deadline) is { Ticks: > 0 } left)
-            {
-                status = await AskForTurnAsync(group, ticket, left, takesLock);
-            }
+            LockWaitStatus status = await AskUntilCalledAsync(group, ticket, deadline, hasEnded, takesLock);
             if (IsDisposed) return false;
-            if (status == LockWaitStatus.Free && !hasEnded()) return true;
-            // Otherwise the others would wait until the leader notices that this write no longer comes.
-            if (status != LockWaitStatus.NoPlace)
-                _ = Connection.ExecuteAsync(group, new LockWaitRequest(ticket, Leaves: true).Encode());
+
+            bool isCalled = status == LockWaitStatus.Free && !hasEnded();
+            if (isCalled) return true;
+            if (status != LockWaitStatus.NoPlace) LeaveLine(group, ticket);
         }
         await WaitForLockAsync(waitsSoFar, deadline);
         return false;
     }
 
-    /// <summary>
-    /// How much longer a call can wait for a lock, and still finish. It needs a step to hear of its turn, one for its
-    /// prepare, maybe one for another group's, and one for the decision, which may first wait for a batch in flight.
-    /// </summary>
-    private TimeSpan TimeToWait(TimeSpan deadline)
+    /// <returns><see cref="LockWaitStatus.Waiting"/> if the call has ended, or has no time left to wait.</returns>
+    private async Task<LockWaitStatus> AskUntilCalledAsync(
+        GroupId group, LockTicket ticket, TimeSpan deadline, Func<bool> hasEnded, bool takesLock)
     {
-        (TimeSpan attempt, TimeSpan decision) = (_attemptTime.Bound, Coordinator.DecisionTime.Bound);
-        // The client may not have sent a decision yet.
-        TimeSpan needed = (3 * attempt) + (2 * (decision > attempt ? decision : attempt));
-        // One long pause, such as an election, must not make the client give up all its waits.
-        return EndOf(deadline) - Now - (needed < Options.BoundedTimeout / 2 ? needed : Options.BoundedTimeout / 2);
+        while (!IsDisposed && !hasEnded())
+        {
+            TimeSpan left = TimeToWait(deadline);
+            if (left <= TimeSpan.Zero) break;
+
+            LockWaitStatus status = await AskForTurnAsync(group, ticket, left, takesLock);
+            if (status != LockWaitStatus.Waiting) return status;
+        }
+        return LockWaitStatus.Waiting;
     }
 
-    private bool HasOldLeader => Now.Ticks < Volatile.Read(ref _oldLeaderUntilTicks);
+    /// <summary>
+    /// Gives up a place. Otherwise the writes behind it would wait until the leader notices that this one is gone.
+    /// </summary>
+    private void LeaveLine(GroupId group, LockTicket ticket) =>
+        _ = Connection.ExecuteAsync(group, new LockWaitRequest(ticket, Leaves: true).Encode());
+
+    /// <summary>How much longer a call can wait for a lock, and still finish before its deadline.</summary>
+    private TimeSpan TimeToWait(TimeSpan deadline)
+    {
+        TimeSpan attempt = _attemptTime.Bound;
+        // A client that has not sent a decision yet has not measured one. It takes at least as long as an attempt.
+        TimeSpan measured = Coordinator.DecisionTime.Bound;
+        TimeSpan decision = measured > attempt ? measured : attempt;
+
+        // The call needs three attempts: to hear of its turn, for its prepare, and maybe for another group's prepare.
+        // Its decision may first have to wait for a batch that is in flight, so it counts twice.
+        TimeSpan needed = (3 * attempt) + (2 * decision);
+
+        // One long pause, such as an election, must not make the client give up all its waits.
+        TimeSpan maxReserved = Options.BoundedTimeout / 2;
+        TimeSpan reserved = needed < maxReserved ? needed : maxReserved;
+        return EndOf(deadline) - Now - reserved;
+    }
 
     private async Task<LockWaitStatus> AskForTurnAsync(GroupId group, LockTicket ticket, TimeSpan left, bool takesLock)
     {
         TimeSpan step = _attemptTime.Bound;
-        var question = new LockWaitRequest(ticket)
-        {
-            Times = HasOldLeader ? null : LockWaitTimes.Of(step, takesLock ? left : null),
-        };
-        // The leader ends the place in time, and a call that it has sent just before must still be heard.
-        TimeSpan limit = question.Times?.Left is null ? left : left + step;
-        GroupReply reply = await Attempt.WithinAsync(Connection.ExecuteAsync(group, question.Encode()),
-            new GroupReply(GroupReplyStatus.Answered, (byte[])[(byte)LockWaitStatus.Waiting]), limit, _time);
-        if (reply.Status != GroupReplyStatus.Malformed || question.Times is null)
-            return LockWaitRequest.StatusOf(reply);
-        Volatile.Write(ref _oldLeaderUntilTicks, (Now + OldLeaderTime).Ticks);
-        return LockWaitStatus.Waiting;
+        var question = new LockWaitRequest(ticket) { Times = LockWaitTimes.Of(step, takesLock ? left : null) };
+
+        // The leader removes a prepare from the line when its time is up. It may have called the prepare just before
+        // that, so the client listens for one more step. Otherwise the keys would be kept for a write that has left.
+        TimeSpan timeout = takesLock ? left + step : left;
+        var stillWaiting = new GroupReply(GroupReplyStatus.Answered, (byte[])[(byte)LockWaitStatus.Waiting]);
+        Task<GroupReply> asking = Connection.ExecuteAsync(group, question.Encode());
+        return LockWaitRequest.StatusOf(await Attempt.WithinAsync(asking, stillWaiting, timeout, _time));
     }
 }

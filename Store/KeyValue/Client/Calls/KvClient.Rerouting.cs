@@ -73,8 +73,8 @@ public sealed partial class KvClient
         {
             Queue.CountInLine(-1);
         }
-        // A leader of 0.7.0 knows a prepare only in the session of its lane.
-        (operation.RetriedAt, operation.IsCalled) = (Now, isCalled && isPrepare && !HasOldLeader);
+        operation.RetriedAt = Now;
+        operation.IsCalled = isCalled && isPrepare;
         return isCalled || !isPrepare || TimeToWait(operation.Deadline) > TimeSpan.Zero;
     }
 

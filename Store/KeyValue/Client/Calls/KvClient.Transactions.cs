@@ -88,7 +88,7 @@ public sealed partial class KvClient
         if (conditions.Count + writes.Count == 0)
             throw new KeyValueArgumentException(
                 "BadArgument", "The transaction is empty; it needs a condition or a write.");
-        (long builtBytes, bool hasRanges, bool hasBounds) = Check(conditions, writes, routes.Limits);
+        (long builtBytes, bool hasRanges) = Check(conditions, writes, routes.Limits);
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         // Whether a transaction is too large must not depend on what its sender happens to remember.
@@ -99,7 +99,6 @@ public sealed partial class KvClient
         TransactionContent? withRanges = hasRanges ? CopyWithRanges(encoded, conditions, routes.Limits) : null;
         GroupId? owner = FindSoleOwner(routes.Ranges, conditions, writes);
         int writeCount = writes.Count;
-        if (hasBounds) await UseFormatsAsync(FeatureLevel.BoundedIncrements, "An increment with bounds", token);
         if (owner is not null)
         {
             OperationAnswer answer =
@@ -110,10 +109,10 @@ public sealed partial class KvClient
             withRanges ?? TransactionContent.Of(encoded, routes.Limits), deadline, token, mayUseReserve);
     }
 
-    private static (long BuiltBytes, bool HasRanges, bool HasBounds) Check(
+    private static (long BuiltBytes, bool HasRanges) Check(
         IReadOnlyList<TransactionCondition> conditions, IReadOnlyList<WriteOperation> writes, StoreLimits limits)
     {
-        (long builtBytes, bool hasRanges, bool hasBounds) = (0, false, false);
+        (long builtBytes, bool hasRanges) = (0, false);
         for (int i = 0; i < conditions.Count; i++)
         {
             TransactionCondition condition = conditions[i];
@@ -124,10 +123,9 @@ public sealed partial class KvClient
         {
             WriteOperation write = writes[i];
             ArgumentChecks.Check(write, limits);
-            hasBounds |= write.Bounds is not null;
             if (write.IsPatch) builtBytes += RowPatch.Of(write.Key.Span, write.Value!.Value.Span).Length;
         }
-        return (builtBytes, hasRanges, hasBounds);
+        return (builtBytes, hasRanges);
     }
 
     /// <summary>The encoded transaction lacks the rows of its ranges, without which they cannot be divided among groups.</summary>

@@ -21,7 +21,7 @@ internal sealed class UnfinishedRestore
         GroupCopy? holder = owner == GroupId.Meta ? null : remains.Best[owner];
         bool hasMajority = holder is not null && remains.IsAlive(owner);
         bool isUnfinished = holder?.Restore is { HasEnded: false };
-        // The record is the first row that a restore writes. A node before 0.4.0 does not report it.
+        // The record is the first row that a restore writes. Only a node in a silo reports it.
         bool wasNeverRestored = holder is { Restore: null, Keys: > 0 } && remains.SurveyOf(holder.Node).Restore is not null;
 
         EndVersion = holder?.Restore is { HasEnded: true } ended ? RestoredVersions.EndVersionOf(ended.BaseVersion) : silos.Max(silo => silo.EndVersion);

@@ -42,9 +42,8 @@ internal sealed partial class GroupState
     }
 
     /// <summary>
-    /// Whether a range delete is told the first locked key. A client before 0.7.0 then narrows its range, which can go
-    /// on for ever under a range lock. Without a key it sends the same delete again, and so keeps its place in the
-    /// line.
+    /// Whether a range delete is told the first locked key. Only entries below the level of the line are answered in
+    /// that way. Without a key, the client sends the same delete again, and so keeps its place in the line.
     /// </summary>
     internal bool NamesLockedKeys => Level.Number < FeatureLevel.LockLine;
 

@@ -14,7 +14,7 @@ internal sealed class SecretCommand : ShellCommand
         The first line begins with open or closed. Each line that begins with "waits:" names a silo, a client or data
         that keeps the cluster open, or that still needs an older secret. Secrets are shown as ids.
         An open cluster closes by itself once all silos have the secret. close does so now, although it cuts off clients
-        without a token, and ends the chance to go back to 0.7.0 silo by silo.
+        without a token.
         """;
 
     public override IReadOnlyList<string> Verbs => ["close"];
@@ -33,7 +33,6 @@ internal sealed class SecretCommand : ShellCommand
             return;
         }
         SecretStatus status = await context.RequireAccess().DescribeAsync();
-        status = status with { Obstacles = [.. status.Obstacles.Where(one => one != SecretStatus.BarsOldSilos)] };
         if (context.Output.Json is { } json)
         {
             json.Flag("closed", status.IsClosed).Texts("secrets", status.Secrets).Texts("waits", status.Obstacles);

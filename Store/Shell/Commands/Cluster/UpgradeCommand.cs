@@ -1,12 +1,9 @@
-using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Shell;
 
 internal sealed class UpgradeCommand : ShellCommand
 {
-    private const string OldFormats = "formats 0.7.0: kept";
-
     public override string Name => "upgrade";
 
     public override string Usage => "upgrade status|finish";
@@ -36,11 +33,6 @@ internal sealed class UpgradeCommand : ShellCommand
             throw new ShellException("BadArgument",
                 $"{what.Quoted} is not a subcommand of upgrade; use status or finish");
         string line = await DescribeAsync(context, cancellationToken);
-        if (line.StartsWith(OldFormats, StringComparison.Ordinal) && await BarsOldSilosAsync(context))
-        {
-            line = $"{OldFormats}, but the cluster cannot go back silo by silo: {SecretStatus.BarsOldSilos}. To go "
-                + "back, stop all silos, and start them with 0.7.0 and without the secret";
-        }
         if (context.Output.Json is { } json) json.Text("upgrade", line);
         else context.Output.Text(line);
     }
@@ -48,18 +40,4 @@ internal sealed class UpgradeCommand : ShellCommand
     /// <summary>Says which formats the cluster uses, and why.</summary>
     public static async Task<string> DescribeAsync(ShellContext context, CancellationToken token) =>
         (await context.AskAsync(new UpgradeStatusRequest(), token)).Text;
-
-    private static async Task<bool> BarsOldSilosAsync(ShellContext context)
-    {
-        try
-        {
-            return context.Access is { } access
-                && (await access.DescribeAsync()).Obstacles.Contains(SecretStatus.BarsOldSilos);
-        }
-        catch (KeyValueException)
-        {
-            // Only an administrator may ask, and only a silo of this version answers.
-            return false;
-        }
-    }
 }

@@ -17,25 +17,16 @@ internal sealed record LoadSample(DateTimeOffset Time, IReadOnlyList<(NodeOvervi
 
     public int GroupsWithoutLeader => Groups.Count(group => group.Leader is null);
 
-    /// <summary>Null if the nodes were not asked, or may not be.</summary>
+    /// <summary>Null if the nodes were not asked.</summary>
     public HotKeys? Hot { get; init; }
 
-    /// <summary>Whether the nodes name their keys only to an administrator, which this client is not.</summary>
-    public bool IsDeniedKeys { get; init; }
-
-    /// <param name="last">
-    /// The sample before this one. A refused request is not repeated, because silos log each.
-    /// </param>
-    public static Task<LoadSample> TakeAsync(
-        ShellContext context, LoadSample? last, CancellationToken cancellationToken) =>
+    public static Task<LoadSample> TakeAsync(ShellContext context, CancellationToken cancellationToken) =>
         context.WithinAsync("the load", context.Options.StatusTimeout, async token =>
         {
             AdministrationAnswer[] answers = await Task.WhenAll(
                 context.AskAsync(new ListNodesRequest(), token), context.AskAsync(new ListGroupsRequest(), token));
             LoadSample sample = Of(context.Options.TimeProvider.GetUtcNow(), answers[0].Nodes, answers[1].Groups);
-            return last is { IsDeniedKeys: true }
-                ? sample with { IsDeniedKeys = true }
-                : await sample.WithKeysAsync(context, token);
+            return await sample.WithKeysAsync(context, token);
         }, cancellationToken);
 
     public static LoadSample Of(DateTimeOffset time, IEnumerable<NodeOverview> nodes, IEnumerable<GroupOverview> groups)
@@ -71,13 +62,6 @@ internal sealed record LoadSample(DateTimeOffset Time, IReadOnlyList<(NodeOvervi
                 ?? Groups.FirstOrDefault(one => one.Descriptor.Replicas.Any(place => place.Node == node.Node.Name))
             where any is not null
             select (node.Node.Name, any.Descriptor.Group);
-        try
-        {
-            return this with { Hot = await HotKeys.AskAsync(client, asked, context.Options.TimeProvider, token) };
-        }
-        catch (AccessDeniedException)
-        {
-            return this with { IsDeniedKeys = true };
-        }
+        return this with { Hot = await HotKeys.AskAsync(client, asked, context.Options.TimeProvider, token) };
     }
 }

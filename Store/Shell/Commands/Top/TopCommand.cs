@@ -75,7 +75,7 @@ internal sealed class TopCommand : ShellCommand
         for (long done = 0; done < plan.Count; done++)
         {
             if (done > 0) await Task.Delay(plan.Interval, context.Options.TimeProvider, token);
-            sample = await LoadSample.TakeAsync(context, sample, token);
+            sample = await LoadSample.TakeAsync(context, token);
             if (context.Output.Json is { } json)
             {
                 sample.Describe(json, plan.Limit);
@@ -100,7 +100,7 @@ internal sealed class TopCommand : ShellCommand
             string heading = $"Every {plan.Interval.TotalSeconds} s. q quits.";
             try
             {
-                sample = await LoadSample.TakeAsync(context, sample, token);
+                sample = await LoadSample.TakeAsync(context, token);
             }
             catch (Exception failure) when (failure is UnavailableException or ShellException { Code: "Timeout" })
             {

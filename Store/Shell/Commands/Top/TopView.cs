@@ -39,8 +39,6 @@ internal static class TopView
 
     private static IEnumerable<string> KeyLines(LoadSample sample, int maxKeys, bool isForScreen)
     {
-        if (sample.IsDeniedKeys && isForScreen)
-            return ["", "Silos of 0.7.0 show the hottest keys only to an administrator."];
         if (sample.Hot is not { } hot || (hot.Keys.Count == 0 && hot.Missing.Count == 0)) return [];
         string missing = hot.Missing.Count == 0
             ? ""

@@ -34,12 +34,6 @@ internal sealed class LockLine(Replica replica)
     /// </summary>
     private static readonly TimeSpan MaxHold = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>
-    /// A client before 0.7.0 does not leave the line before its deadline. Its place counts for only half of the
-    /// default timeout, or a long line would give every lock to a call that has no time left to use it.
-    /// </summary>
-    private static readonly TimeSpan MaxOldClientHold = TimeSpan.FromSeconds(2.5);
-
     /// <summary>How often the places are looked at while no entry is applied and no client asks.</summary>
     private static readonly TimeSpan LookPeriod = TimeSpan.FromMilliseconds(10);
 
@@ -55,10 +49,6 @@ internal sealed class LockLine(Replica replica)
 
     // The end of the latest period in which locked places let others pass.
     private TimeSpan _othersPassUntil;
-
-    // Clients before 0.7.0 do not say that their calls have ended. In a line that is longer than their timeout, the
-    // first place would always be an abandoned one. So after one of those, their places hold nobody back until then.
-    private TimeSpan _oldClientsIgnoredUntil;
 
     public bool IsEmpty => _places.Count == 0;
 
@@ -114,7 +104,7 @@ internal sealed class LockLine(Replica replica)
             }
             // A write whose keys have moved to another group gets the same status as a locked one, but has no claims.
             else if (isRefused && _places.Count < MaxPlaces && ClaimsOf(commands.Operation) is not null)
-                _places.Add(_byTicket[ticket] = new LockPlace(ticket, replica.Now) { Since = replica.Now });
+                _places.Add(_byTicket[ticket] = new LockPlace(ticket) { Since = replica.Now });
         }
     }
 
@@ -128,7 +118,7 @@ internal sealed class LockLine(Replica replica)
         {
             if (asked.Times is { } times) (place.StepTime, place.LeavesAt) = (_stepTime, replica.Now + times.Left);
             place.Questions.Add((question, replica.Now));
-            (place.HasAsked, _hasChanged) = (true, true);
+            _hasChanged = true;
             return;
         }
         if (place is not null && asked.Leaves) Remove(place);
@@ -152,8 +142,6 @@ internal sealed class LockLine(Replica replica)
             // had to say so, every call from the leader would reach a write that has just left.
             if (isAbandoned || (place.Called == 0 && now >= place.LeavesAt))
             {
-                if (place is { IsFree: true, HasAsked: false, HoldsOthers: true })
-                    _oldClientsIgnoredUntil = now + MaxHold;
                 Remove(place);
                 i--;
             }
@@ -180,8 +168,7 @@ internal sealed class LockLine(Replica replica)
         place.LockedSince = isLocked ? place.LockedSince ?? now : place.Ahead?.LockedSince;
         if (now - place.LockedSince >= MaxHold && now - _othersPassUntil >= MaxHold) _othersPassUntil = now + Timeout;
         bool letsOthersPass = isLocked && now < _othersPassUntil;
-        place.HoldsOthers = !letsOthersPass && !IsOldClientOverdue(place, now)
-            && (place.HasAsked || now >= _oldClientsIgnoredUntil);
+        place.HoldsOthers = !letsOthersPass;
         if (place.IsFree) place.Called += place.Questions.Count;
         while (place.Questions is [var (question, since), ..] && (place.IsFree || now - since >= Timeout))
         {
@@ -219,7 +206,7 @@ internal sealed class LockLine(Replica replica)
         if (!MayYield(command.Operation)) return false;
         LockPlace? own = _byTicket.GetValueOrDefault(TicketOf(in command));
         LockClaims? claims = own?.Claims ?? ClaimsOf(command.Operation);
-        int index = own is null || IsOldClientOverdue(own, replica.Now) ? _places.Count : _places.IndexOf(own);
+        int index = own is null ? _places.Count : _places.IndexOf(own);
         return claims is not null && FindAhead(claims, own, index) is not null;
     }
 
@@ -232,9 +219,6 @@ internal sealed class LockLine(Replica replica)
 
     private LockClaims? ClaimsOf(ReadOnlySpan<byte> operation) =>
         LockClaims.Of(ParsedOperation.Parse(operation, State.Limits, out _), State);
-
-    private static bool IsOldClientOverdue(LockPlace place, TimeSpan now) =>
-        !place.HasAsked && now - place.EnteredAt >= MaxOldClientHold;
 
     /// <summary>The nearest place before an index to which a prepare must yield.</summary>
     private LockPlace? FindAhead(LockClaims claims, LockPlace? own, int index)

@@ -3,11 +3,9 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Node;
 
 /// <summary>The place of a refused write in a <see cref="LockLine"/>.</summary>
-internal sealed class LockPlace(LockTicket ticket, TimeSpan enteredAt)
+internal sealed class LockPlace(LockTicket ticket)
 {
     public LockTicket Ticket => ticket;
-
-    public TimeSpan EnteredAt => enteredAt;
 
     /// <summary>
     /// Null until the write is refused a second time; until then it holds nobody back. The first attempt of a
@@ -44,9 +42,6 @@ internal sealed class LockPlace(LockTicket ticket, TimeSpan enteredAt)
     public TimeSpan? StepTime { get; set; }
 
     public bool IsFree { get; set; }
-
-    /// <summary>False for a client before 0.7.0, which backs off and does not ask for its turn.</summary>
-    public bool HasAsked { get; set; }
 
     /// <summary>
     /// Whether the write has waited for a transaction that changes a key of its conditions. It will then probably fail
