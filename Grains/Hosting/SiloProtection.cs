@@ -80,6 +80,7 @@ internal sealed class ProtectionReport(
                 $"{ignored.Path} is set, but AddOrleansRaft alone does not apply it. {Advice}");
         if (IsBare && SiloProtection.FindOpenAddress(endpoints.Value) is { } address)
             throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret", $"{Advice} ");
+        if (IsBare && !OwnAccountConnections.IsPossible) AccountCheck.RefuseWithoutMiddleware();
     }
 
     private static bool IsNone(IConfigurationSection setting) =>

@@ -10,12 +10,14 @@ namespace Orleans.Raft.Grains;
 /// <summary>Keeps the machine's other accounts out of a silo that calls only <c>AddOrleansRaft</c>.</summary>
 internal static class OwnAccountConnections
 {
-    /// <summary>Does nothing if this version of Orleans has no connection middleware.</summary>
+    public static bool IsPossible =>
+        Type.GetType("Orleans.Configuration.SiloConnectionOptions, Orleans.Runtime") is not null;
+
+    /// <summary>Does nothing unless the check <see cref="IsPossible"/>. The caller must then refuse to start.</summary>
     /// <param name="isNeeded">False if the silo has a check of its own, or is open by choice.</param>
     public static void Protect(IServiceCollection services, Func<IServiceProvider, bool> isNeeded)
     {
-        if (Type.GetType("Orleans.Configuration.SiloConnectionOptions, Orleans.Runtime") is not null)
-            AddMiddleware(services, isNeeded);
+        if (IsPossible) AddMiddleware(services, isNeeded);
     }
 
     /// <summary>The runtime can compile this method only if Orleans has the class.</summary>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Providers;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
@@ -15,13 +16,14 @@ internal sealed record OwnUnmovableProvider(string Name);
 internal sealed class UnmovableProviders(IServiceCollection registered, IServiceProvider services, OtherProviders others)
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+    private const string JournalProvider = "Orleans.Journaling.IJournalStorageProvider";
 
     // The interfaces are named by text, because a silo that has only the store lacks their packages.
     private static readonly (string Prefix, string Interface, string Data)[] Kinds =
     [
         (ElsewhereRow.Transactions, typeof(ITransactionalStateStorageFactory).FullName!, "transactional states"),
         (ElsewhereRow.Events, "Orleans.EventSourcing.ILogViewAdaptorFactory", "journaled grains"),
-        (ElsewhereRow.Journals, "Orleans.Journaling.IJournalStorageProvider", "journals and durable jobs"),
+        (ElsewhereRow.Journals, JournalProvider, "journals and durable jobs"),
     ];
 
     /// <summary>Unlike <see cref="All"/>, this creates no provider.</summary>
@@ -45,7 +47,12 @@ internal sealed class UnmovableProviders(IServiceCollection registered, IService
     }
 
     private IEnumerable<ServiceDescriptor> RegistrationsOf(string type) =>
-        registered.Where(service => service.ServiceType.FullName == type && service.ServiceKey is null or string);
+        registered.Where(service => HasName(service.ServiceType, type) && service.ServiceKey is null or string);
+
+    /// <inheritdoc cref="OrleansJournaling.Contains"/>
+    private static bool HasName(Type service, string name) => name == JournalProvider
+        ? OrleansJournaling.Contains(service) && service.FullName == name
+        : service.FullName == name;
 
     private IEnumerable<SiloProvider> Find(string prefix, string type)
     {

@@ -1,24 +1,24 @@
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Common;
 
 namespace Orleans.Raft.States;
 
-/// <summary>Finds what a grain class keeps in its journal. Orleans' types are named by text, because a silo may lack
-/// their package.</summary>
+/// <summary>Finds what a grain class keeps in its journal.</summary>
 internal static class DurableStates
 {
     /// <summary>The names of the states that the constructors show, and an empty name for the journal itself. None if
     /// the class has no journal.</summary>
-    public static IEnumerable<string> NamesOf(Type grain) =>
-        MemberIds.Levels(grain).Any(IsOfJournaling) || HoldersOf(grain).Any(IsOfJournaling) || KeyedOf(grain).Any()
-            ? KeyedOf(grain).Select(state => state.Name).Prepend("")
-            : [];
+    public static IEnumerable<string> NamesOf(Type grain)
+    {
+        string[] names = [.. KeyedOf(grain).Select(state => state.Name)];
+        bool usesJournal = MemberIds.Levels(grain).Concat(HoldersOf(grain)).Any(OrleansJournaling.Contains);
+        return usesJournal || names.Length > 0 ? ["", .. names] : [];
+    }
 
     /// <summary>The types of the values in the states that the constructors and fields show.</summary>
-    public static IEnumerable<Type> ValuesOf(Type grain) => HoldersOf(grain).Where(IsOfJournaling)
+    public static IEnumerable<Type> ValuesOf(Type grain) => HoldersOf(grain).Where(OrleansJournaling.Contains)
         .Concat(KeyedOf(grain).Select(state => state.Holder)).SelectMany(holder => holder.GenericTypeArguments);
-
-    private static bool IsOfJournaling(Type type) => type.Namespace == "Orleans.Journaling";
 
     private static IEnumerable<ParameterInfo> ParametersOf(Type grain) =>
         grain.GetConstructors().SelectMany(one => one.GetParameters());
@@ -30,7 +30,7 @@ internal static class DurableStates
         from parameter in ParametersOf(grain)
         let holder = parameter.ParameterType
         where holder.IsGenericType
-            && (IsOfJournaling(holder) || holder.GetGenericTypeDefinition() == typeof(IPersistentState<>))
+            && (OrleansJournaling.Contains(holder) || holder.GetGenericTypeDefinition() == typeof(IPersistentState<>))
         let name = parameter.GetCustomAttribute<FromKeyedServicesAttribute>()?.Key as string
         where name is not null
         select (holder, name);

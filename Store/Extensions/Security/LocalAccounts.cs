@@ -22,6 +22,9 @@ internal static class LocalAccounts
     /// <summary>Null where the tables are missing or empty, as on other systems and in some sandboxes.</summary>
     private static readonly Lazy<string?> s_own = new(FindOwnAccount, LazyThreadSafetyMode.PublicationOnly);
 
+    /// <summary>Whether this system tells the accounts of its sockets.</summary>
+    public static bool AreKnown => s_own.Value is not null;
+
     /// <summary>Whether the caller is neither this process's account nor root. False where nobody can tell.</summary>
     public static bool IsStranger(EndPoint? local, EndPoint? caller) =>
         local is IPEndPoint here && caller is IPEndPoint there && s_own.Value is { } own

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Orleans.Raft.Processes;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -17,13 +18,17 @@ public sealed class OtherOrleansTests : IDisposable
     [Fact]
     public async Task An_open_silo_serves_a_plain_client_with_a_warning()
     {
-        using ProgramProcess silo = StartSilo();
+        using ProgramProcess silo = StartSilo("--secret-file", WriteSecret("none"));
         Assert.Equal("ready a", await silo.ReadLineAsync());
         using ProgramProcess kv = Start("Client", "--gateways", $"127.0.0.1:{_ports[1]}", "put", "a", "1");
         Assert.Equal("OK", await kv.ReadLineAsync());
         silo.Kill();
         Assert.Contains("the gateway does not limit large calls", (await silo.EndAsync()).Errors);
     }
+
+    [LinuxFact]
+    public Task A_silo_that_would_serve_only_its_own_account_does_not_start() =>
+        RequireRefusedAsync(StartSilo(), "other accounts");
 
     [Fact]
     public Task A_silo_with_access_rules_does_not_start() =>
@@ -55,6 +60,13 @@ public sealed class OtherOrleansTests : IDisposable
         (int exitCode, _, string errors) = await program.EndAsync();
         Assert.NotEqual(0, exitCode);
         Assert.Matches($"does not work with Orleans.*{name}", errors);
+    }
+
+    private string WriteSecret(string secret)
+    {
+        string file = Path.Combine(_folder.FullName, "secret");
+        File.WriteAllText(file, secret);
+        return file;
     }
 
     private string WriteToken()

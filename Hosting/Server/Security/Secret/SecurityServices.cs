@@ -44,6 +44,8 @@ internal static class SecurityServices
         var security = new SiloSecurity(options,
             services.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category), address is null,
             memory?.LastExposure);
+        bool reliesOnAccounts = security.Tls is { AllowsPlain: true, ChecksAccounts: true };
+        if (reliesOnAccounts && SiloConnections.Middleware.Member is null) AccountCheck.RefuseWithoutMiddleware();
         memory?.Begin(security.Exposure);
         if (security.WhyOpen is { } why) SecretLog.Open(security.Logger, why);
         // The keeper is made later, because it needs services that need this one.
