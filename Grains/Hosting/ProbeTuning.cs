@@ -38,12 +38,10 @@ internal sealed record ProbeTuning(TimeSpan Timeout, TimeSpan MaxTimeout, int Mi
         services.AddSingleton<IPostConfigureOptions<ClusterMembershipOptions>, Defaults>();
     }
 
-    private sealed class Defaults(IServiceProvider services)
+    private sealed class Defaults(IOptions<OrleansRaftOptions> store, ProbeTuning? ofClustering = null)
         : IConfigureOptions<ClusterMembershipOptions>, IPostConfigureOptions<ClusterMembershipOptions>
     {
-        private ProbeTuning? Tuning => services.GetRequiredService<IOptions<OrleansRaftOptions>>().Value.Slots is null
-            ? services.GetService<ProbeTuning>()
-            : Slots;
+        private ProbeTuning? Tuning => store.Value.Slots is null ? ofClustering : Slots;
 
         public void Configure(ClusterMembershipOptions options)
         {

@@ -52,7 +52,8 @@ public static class OrleansRaftClientBuilderExtensions
         services.AddSingleton<IFeedDecoder, RemoteFeedDecoder>();
         services.AddSingleton<IKeyRingCipher, RemoteKeyRingCipher>();
         if (!KvGrainClientExtensions.TryAddFailover(services)) services.AddSingleton<IConfigurationValidator, NoFailoverWarning>();
-        services.AddSingleton<KvGrainShortcut>().AddSingleton<IKvCallPath>(provider => provider.GetRequiredService<KvGrainShortcut>());
+        services.AddLateServices().AddSingleton<KvGrainShortcut>()
+            .AddSingleton<IKvCallPath>(provider => provider.GetRequiredService<KvGrainShortcut>());
         services.AddHostedService<RouteFollower>();
         services.AddHostedService<TransactionShutdown>();
         return builder.UseOrleansRaftSecurity();

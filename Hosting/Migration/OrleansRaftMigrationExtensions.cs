@@ -62,7 +62,8 @@ public static class OrleansRaftMigrationExtensions
             throw new InvalidOperationException($"The grain storage '{name}' has a migration already. Keep one of the two.");
         services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
-        services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(provider, name));
+        services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(
+            provider, name, provider.GetRequiredKeyedService<MoveStages>(name)));
         services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
         ServiceDescriptor? states = WrapStorage(services, name), reminders = name == Default ? WrapReminders(services) : null;
         services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name, services, states, reminders));
@@ -101,7 +102,8 @@ public static class OrleansRaftMigrationExtensions
                 ?? ActivatorUtilities.CreateInstance(provider, other.ImplementationType!));
             return table is RaftReminderTable
                 ? table
-                : new MovingReminderTable(provider, provider.GetRequiredKeyedService<MoveStages>(Default), table);
+                : ActivatorUtilities.CreateInstance<MovingReminderTable>(
+                    provider, provider.GetRequiredKeyedService<MoveStages>(Default), table);
         });
         return services[^1];
     }

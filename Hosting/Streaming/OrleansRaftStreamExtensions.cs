@@ -85,7 +85,7 @@ public static class OrleansRaftStreamExtensions
         services.AddCheckedOptions(name, configure, options => options.Validate());
         if (services.Any(service => service.ServiceType == typeof(Publisher) && name.Equals(service.ServiceKey)))
             return false;
-        services.AddKeyedSingleton(name, (provider, _) => new Publisher(provider, name));
+        services.AddLateServices().AddKeyedSingleton(name, (provider, _) => new Publisher(provider, name));
         services.AddKeyedSingleton(name,
             (provider, _) => new QueueAdapter(provider, provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, DeliveryFilter>());

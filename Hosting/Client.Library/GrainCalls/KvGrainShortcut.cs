@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Invocation;
@@ -13,9 +14,10 @@ namespace Orleans.Raft.Client;
 /// Runs the calls of <see cref="IKvGrain"/> with the store's client in this process, so that they get its routing,
 /// batches and safe retries. A call travels alone if a call filter of the application must see it. Thread-safe.
 /// </summary>
-/// <param name="services">Most of them need Orleans' client, which needs this object, so they are looked up late.</param>
+/// <remarks>The late services need Orleans' client, which needs this object.</remarks>
 internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<ClientMessagingOptions> messaging,
-    IServiceProvider services, ILogger<KvGrainShortcut> logger) : IKvCallPath
+    Late<KvClient> store, Late<GatewayFailover> failover, Late<OrleansRuntimes> runtimes,
+    Late<ClusterConnection> cluster, ILogger<KvGrainShortcut> logger) : IKvCallPath
 {
     private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(100);
 
@@ -27,12 +29,12 @@ internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<Clien
 
     public IKvGrain? Batched => terms.Current?.BatchedCallTimeout is { } ofSilos ? TargetFor(ofSilos).Calls : null;
 
-    private KvClient Store => field ??= services.GetRequiredService<KvClient>();
+    private KvClient Store => store.Value;
 
-    private GatewayFailover OneByOne => field ??= services.GetRequiredService<GatewayFailover>();
+    private GatewayFailover OneByOne => failover.Value;
 
     private bool HasOutgoingFilter =>
-        _hasOutgoingFilter ??= services.GetRequiredService<OrleansRuntimes>().HasApplicationFilter;
+        _hasOutgoingFilter ??= runtimes.Value.HasApplicationFilter;
 
     /// <summary>
     /// Runs a call that has come through Orleans' proxy: the first calls of a client, and those with filters.
@@ -94,7 +96,7 @@ internal sealed partial class KvGrainShortcut(GatewayTerms terms, IOptions<Clien
 
     private async Task<bool> AskAsync()
     {
-        var connection = services.GetRequiredService<ClusterConnection>();
+        ClusterConnection connection = cluster.Value;
         long began = TimeProvider.System.GetTimestamp();
         while (!await connection.TryAskForTermsAsync(Store.Learn) && terms.Current is null)
         {

@@ -6,24 +6,22 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Migration;
 
 /// <summary>Says in the store that this silo takes part in a move, and begins the move once all silos do.</summary>
-internal sealed partial class MoveStarter(string name, IServiceProvider services, IClusterMembershipService membership,
+internal sealed partial class MoveStarter(string name, MoveStages stages, IClusterMembershipService membership,
     ILocalSiloDetails self, ILogger<MoveStarter> logger) : Job($"move-{name}", Period)
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
 
-    private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
-
     public override void Check()
     {
-        if (_stages.MovesStates || _stages.MovesReminders) return;
+        if (stages.MovesStates || stages.MovesReminders) return;
         throw new InvalidOperationException($"There is no other grain storage '{name}' to migrate from or to. Add it before "
             + "you call MoveIntoOrleansRaft or MoveOutOfOrleansRaft.");
     }
 
     public override async Task RunAsync(CancellationToken token)
     {
-        bool hasBegun = await _stages.HasBegunAsync(token);
-        await _stages.NotePartsAsync(token);
+        bool hasBegun = await stages.HasBegunAsync(token);
+        await stages.NotePartsAsync(token);
         if (!hasBegun) await BeginAsync(token);
         LogBegun(logger, name);
         HasEnded = true;
@@ -31,7 +29,7 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
 
     private async Task BeginAsync(CancellationToken token)
     {
-        IKeyValueStore store = services.GetStore();
+        IKeyValueStore store = stages.Store;
         await store.Transaction().Put(KeyOf(self.SiloAddress), "1"u8.ToArray(), 60 * Period).CommitAsync(token);
         List<string> missing = [];
         foreach (ClusterMember silo in membership.CurrentSnapshot.Members.Values)
@@ -44,11 +42,11 @@ internal sealed partial class MoveStarter(string name, IServiceProvider services
             throw new JobWaitsException($"The migration of the grain storage '{name}' has not begun. These silos do not take "
                 + $"part: {string.Join(", ", missing.Order())}.");
         }
-        await _stages.BeginAsync(token);
+        await stages.BeginAsync(token);
     }
 
     private byte[] KeyOf(SiloAddress silo) =>
-        _stages.Keys.Of($"silos/{_stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");
+        stages.Keys.Of($"silos/{stages.Direction}/{ProviderKeys.Part(silo.ToParsableString())}");
 
     [LoggerMessage(421, LogLevel.Information, "The migration of the grain storage '{Name}' has begun.")]
     private static partial void LogBegun(ILogger logger, string name);

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -12,19 +14,18 @@ namespace Orleans.Raft.Migration;
 /// A reminder is imported before its first use, with its ETag. A marker row then keeps it from being imported again,
 /// so a removed reminder stays removed.
 /// </remarks>
-internal sealed class MovingReminderTable(IServiceProvider services, MoveStages stages, IReminderTable other)
+internal sealed class MovingReminderTable(MoveStages stages, IReminderTable other, IOptions<ClusterOptions> cluster,
+    ProviderRuntime runtime, Late<BuildRecord> build, Late<ISiloVerdict> verdict)
     : IReminderTable
 {
     /// <summary>The ring of hashes is copied in so many parts, which bounds the memory.</summary>
     private const int Parts = 256;
 
-    private readonly GrainKeys _keys = new("reminders", services.GetCluster().ServiceId);
-    private readonly GrainKeys _markers = new("moves", services.GetCluster().ServiceId, "Default", "reminders");
+    private readonly GrainKeys _keys = new("reminders", cluster.Value.ServiceId);
+    private readonly GrainKeys _markers = new("moves", cluster.Value.ServiceId, "Default", "reminders");
 
-    private ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
-
-    private RaftReminderTable Own => field ??= new(new(services.GetStore), _keys, Runtime,
-        beforeWrite: services.GetRequiredService<BuildRecord>().RequireStoredAsync);
+    private RaftReminderTable Own => field ??= new(new(() => stages.Store), _keys, runtime,
+        beforeWrite: build.Value.RequireStoredAsync);
 
     public Task StartAsync(CancellationToken cancellationToken = default) => other.StartAsync(cancellationToken);
 
@@ -87,7 +88,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
             count += own.Count;
             if (!writes || stages.Direction == MoveDirection.In) continue;
             await stages.ReminderExit.RequireStoreIsCurrentAsync(token);
-            await Runtime.ForEachAsync(
+            await runtime.ForEachAsync(
                 own.Concat(theirs).Select(entry => (entry.GrainId, entry.ReminderName)).Distinct(),
                 Environment.ProcessorCount, id => ExportAsync(id.GrainId, id.ReminderName, token), token);
         }
@@ -115,7 +116,7 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
 
         async Task<T> ChangeOwnAsync()
         {
-            if (services.GetService<ISiloVerdict>() is { } silo) await silo.RequireAcceptedAsync(token);
+            if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(token);
             await stages.ReminderExit.RequireStoreIsCurrentAsync(token);
             await ImportAsync(grain, name, token);
             T result = await change(Own);
@@ -135,11 +136,11 @@ internal sealed class MovingReminderTable(IServiceProvider services, MoveStages 
     }
 
     private Task ImportAsync(IEnumerable<ReminderEntry> entries, CancellationToken token) =>
-        Runtime.ForEachAsync(entries, atOnce: 64, entry => ImportAsync(entry.GrainId, entry.ReminderName, entry, token), token);
+        runtime.ForEachAsync(entries, atOnce: 64, entry => ImportAsync(entry.GrainId, entry.ReminderName, entry, token), token);
 
     private async Task ImportAsync(GrainId grain, string name, ReminderEntry? entry, CancellationToken token)
     {
-        IKeyValueStore store = services.GetStore();
+        IKeyValueStore store = stages.Store;
         byte[] marker = _markers.Of(grain, name), key = _keys.Of(grain, name);
         if (await store.GetAsync(marker, default, token) is not null) return;
         // If a condition fails, another import has come first, or the move has finished.

@@ -47,7 +47,7 @@ internal static class BackupServices
         services.AddSingleton<StoreHost>().AddSingleton<IStoreHost>(provider => provider.GetRequiredService<StoreHost>());
 
         void Show(string job, Func<BackupSettings, bool> isNeeded, Func<ServingDriver, Exception?> findFailure) =>
-            services.AddSingleton<Job>(provider => new ServingJob(provider, job, isNeeded, findFailure));
+            services.AddSingleton<Job>(provider => ServingJob.Create(provider, job, isNeeded, findFailure));
     }
 
     /// <summary>A silo whose providers use another store has no driver.</summary>

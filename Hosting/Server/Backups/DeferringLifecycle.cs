@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
@@ -8,8 +9,9 @@ namespace Orleans.Raft.Server;
 /// Lets a silo start while its store is closed, so that its gateway, page and probes answer. The application's
 /// <see cref="LifecycleSteps"/> wait for the promotion. It also gives the <see cref="EarlyGateway"/> its step.
 /// </summary>
-internal sealed class DeferringLifecycle(IServiceCollection registered, IServiceProvider services, EarlyGateway gateway,
-    ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo) : SiloLifecycleSubject(logger, silo)
+internal sealed class DeferringLifecycle(IServiceCollection registered, BackupSettings settings,
+    Late<ServingDriver> driver, EarlyGateway gateway, ILogger<SiloLifecycleSubject> logger, ILocalSiloDetails silo)
+    : SiloLifecycleSubject(logger, silo)
 {
     private readonly HashSet<string> _found = [];
     private readonly List<Deferred> _waiting = [];
@@ -22,12 +24,15 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
                 services.GetRequiredService<ILogger<SiloLifecycleSubject>>(), services.GetRequiredService<ILocalSiloDetails>())
             : ActivatorUtilities.CreateInstance<DeferringLifecycle>(services, silo.Services));
 
-    public override Task OnStart(CancellationToken cancellationToken = default) => LifecycleSteps.ForApplication.FirstOrDefault(
-        kind => !_found.Contains(kind.Step) && registered.Any(one => one.ServiceType.Name == kind.Service)).Step is { } missing
-        && services.GetRequiredService<BackupSettings>().Follow is not null
-        ? throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby must hold "
-            + $"back. Use Orleans {Common.OrleansTie.TestedVersions}, or a newer Orleans.Raft.")
-        : base.OnStart(cancellationToken);
+    public override Task OnStart(CancellationToken cancellationToken = default)
+    {
+        if (settings.Follow is not null && FindMissingStep() is { } missing)
+        {
+            throw new OrleansConfigurationException($"This version of Orleans has no step '{missing}', which a standby "
+                + $"must hold back. Use Orleans {Common.OrleansTie.TestedVersions}, or a newer Orleans.Raft.");
+        }
+        return base.OnStart(cancellationToken);
+    }
 
     /// <summary>Runs the waiting steps as Orleans does: stage by stage, and those of one stage side by side.</summary>
     public async Task ResumeAsync(int lastStage, CancellationToken token)
@@ -48,6 +53,11 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
             LifecycleSteps.IsOfApplication(observerName, stage, observer) ? new Deferred(this, stage, observer) : observer);
     }
 
+    /// <summary>Names a step whose service is registered, but which Orleans has not subscribed by that name.</summary>
+    private string? FindMissingStep() => LifecycleSteps.ForApplication
+        .Where(kind => registered.Any(one => one.ServiceType.Name == kind.Service))
+        .Select(kind => kind.Step).FirstOrDefault(step => !_found.Contains(step));
+
     private List<Deferred> TakeStage(int lastStage)
     {
         lock (_waiting)
@@ -63,7 +73,7 @@ internal sealed class DeferringLifecycle(IServiceCollection registered, IService
     {
         lock (_waiting)
         {
-            ServingState state = services.GetRequiredService<ServingDriver>().State;
+            ServingState state = driver.Value.State;
             if (state.Allows(_hasResumed ? ServingPhase.Starting : ServingPhase.Serving)) return false;
             _waiting.Add(step);
             return true;

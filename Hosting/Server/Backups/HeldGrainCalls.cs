@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Common;
@@ -12,9 +13,10 @@ namespace Orleans.Raft.Server;
 /// application's grains wait here until the start has ended, and so do reminders.
 /// </summary>
 /// <remarks>A call waits before it is sent. In its grain, it could block a startup task that calls the same grain.</remarks>
-internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrainCallFilter
+internal sealed class HeldGrainCalls(Late<ServingDriver> driver, Late<ClosedActivations> activations,
+    IOptions<SiloMessagingOptions> messaging) : IOutgoingGrainCallFilter
 {
-    private ServingDriver Driver => field ??= services.GetRequiredService<ServingDriver>();
+    private ServingDriver Driver => driver.Value;
 
     /// <summary>Any filter slows all calls, and Orleans cannot remove one. So only a silo with <c>Follow</c> gets this one.</summary>
     /// <remarks>A wrapper cannot switch to a runtime without it, because Orleans' grain factory casts the
@@ -30,7 +32,8 @@ internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrain
         services.AddSingleton(provider => (IGrainReferenceRuntime)(provider.GetRequiredService<BackupSettings>().Follow is null
             ? ActivatorUtilities.CreateInstance(provider, orleans)
             : ActivatorUtilities.CreateInstance(provider, orleans,
-                provider.GetServices<IOutgoingGrainCallFilter>().Prepend(new HeldGrainCalls(provider)))));
+                provider.GetServices<IOutgoingGrainCallFilter>()
+                    .Prepend(ActivatorUtilities.CreateInstance<HeldGrainCalls>(provider)))));
     }
 
     /// <summary>Lets the calls of the current asynchronous flow pass, and all that they cause on any silo.</summary>
@@ -44,14 +47,14 @@ internal sealed class HeldGrainCalls(IServiceProvider services) : IOutgoingGrain
         && (call.SourceContext is null || call.SourceContext.GrainId.IsClient()
             || (call.SourceContext is GrainService service && !LifecycleSteps.IsOfOrleans(service.GetType().Assembly))
             || call.InterfaceMethod.DeclaringType == typeof(IRemindable))
-        && services.GetRequiredService<ClosedActivations>().IsOfApplication(call.TargetId);
+        && activations.Value.IsOfApplication(call.TargetId);
 
     private async Task HoldAsync(IOutgoingGrainCallContext call)
     {
         CancellationToken caller = call.Request.GetCancellationToken();
         using (var limit = CancellationTokenSource.CreateLinkedTokenSource(caller))
         {
-            limit.CancelAfter(call.Request.GetDefaultResponseTimeout() ?? services.GetOptions<SiloMessagingOptions>().ResponseTimeout);
+            limit.CancelAfter(call.Request.GetDefaultResponseTimeout() ?? messaging.Value.ResponseTimeout);
             await Driver.UntilAsync(state => !state.IsBeingPromoted || state.IsStopping, limit.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }

@@ -5,13 +5,18 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Shows work of the <see cref="ServingDriver"/> among the silo's jobs.</summary>
-internal sealed class ServingJob(IServiceProvider services, string name, Func<BackupSettings, bool> isNeeded,
-    Func<ServingDriver, Exception?> findFailure) : Job(name, TimeSpan.FromSeconds(1))
+internal sealed class ServingJob(Late<BackupSettings> settings, Late<ServingDriver> driver, string name,
+    Func<BackupSettings, bool> isNeeded, Func<ServingDriver, Exception?> findFailure)
+    : Job(name, TimeSpan.FromSeconds(1))
 {
-    public override bool IsNeeded => isNeeded(services.GetRequiredService<BackupSettings>());
+    public override bool IsNeeded => isNeeded(settings.Value);
 
     public override bool ServesApplication => false;
 
+    public static ServingJob Create(IServiceProvider services, string name, Func<BackupSettings, bool> isNeeded,
+        Func<ServingDriver, Exception?> findFailure) =>
+        ActivatorUtilities.CreateInstance<ServingJob>(services, name, isNeeded, findFailure);
+
     public override Task RunAsync(CancellationToken token) =>
-        findFailure(services.GetRequiredService<ServingDriver>()) is { } failure ? throw failure : Task.CompletedTask;
+        findFailure(driver.Value) is { } failure ? throw failure : Task.CompletedTask;
 }

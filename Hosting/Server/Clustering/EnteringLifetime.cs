@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 using Orleans.Serialization;
@@ -13,7 +15,8 @@ namespace Orleans.Raft.Server;
 /// runs early enough.
 /// </summary>
 internal sealed class EnteringLifetime(
-    [FromKeyedServices(nameof(EnteringLifetime))] IHostLifetime inner, IServiceProvider services) : IHostLifetime
+    [FromKeyedServices(nameof(EnteringLifetime))] IHostLifetime inner, Late<SeedEntrance> entrance,
+    Late<Serializer> serializer, IOptions<OrleansRaftSiloOptions> options) : IHostLifetime
 {
     /// <summary>Wraps the host's current lifetime. The container still creates and disposes of the wrapped
     /// one.</summary>
@@ -30,8 +33,8 @@ internal sealed class EnteringLifetime(
     public async Task WaitForStartAsync(CancellationToken cancellationToken)
     {
         await inner.WaitForStartAsync(cancellationToken);
-        SeedEntrance entrance = services.GetRequiredService<SeedEntrance>();
-        await Task.WhenAll(Task.Run(BuildSerializers, cancellationToken), entrance.EnterAsync(cancellationToken));
+        SeedEntrance entering = entrance.Value;
+        await Task.WhenAll(Task.Run(BuildSerializers, cancellationToken), entering.EnterAsync(cancellationToken));
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => inner.StopAsync(cancellationToken);
@@ -39,7 +42,7 @@ internal sealed class EnteringLifetime(
     /// <summary>This is much of a start, and needs no address, so it can run while the silo waits for seeds.</summary>
     private void BuildSerializers()
     {
-        services.GetRequiredService<Serializer>();
-        if (services.GetOptions<OrleansRaftSiloOptions>().StoresData) ControlJson.Prepare();
+        _ = serializer.Value;
+        if (options.Value.StoresData) ControlJson.Prepare();
     }
 }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -31,7 +32,8 @@ internal static class SeedClustering
         services.AddSingleton<SeedRecords>().AddSingleton<ISeedRecords>(p => p.GetRequiredService<SeedRecords>());
         EnteringLifetime.Wrap(services);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, SeedLifecycle>();
-        services.AddGrainService<SiloGreeting>().QuietGrainService<SiloGreeting>();
+        services.AddGrainService<SiloGreeting>().QuietGrainService<SiloGreeting>().AddSingleton<SiloGreeter>();
+        services.AddLateServices();
         SiloEnd.AddTo(services);
         services.AddSingleton(provider =>
             new StorageFailures(() => [provider.GetRequiredService<SeedGroup>().StorageFailure]));

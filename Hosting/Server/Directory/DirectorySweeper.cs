@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
@@ -5,7 +7,8 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Removes the registrations of dead silos.</summary>
 internal sealed class DirectorySweeper(
-    IEnumerable<RaftGrainDirectory> directories, IClusterMembershipService membership, IServiceProvider services)
+    IEnumerable<RaftGrainDirectory> directories, IClusterMembershipService membership, Late<IKeyValueStore> store,
+    IOptions<ClusterOptions> options)
     : Job("directory", TimeSpan.FromMinutes(1))
 {
     private MembershipVersion _swept = MembershipVersion.MinValue;
@@ -17,9 +20,9 @@ internal sealed class DirectorySweeper(
             || !await directories.ToAsyncEnumerable().AnyAsync((one, reading) => one.MayHaveRowsAsync(reading), token))
             return;
         // One scan by one silo is enough for each change of the membership. Like a lock, the row is not restored.
-        string name = $"{services.GetCluster().ServiceId} {services.GetCluster().ClusterId}";
+        string name = $"{options.Value.ServiceId} {options.Value.ClusterId}";
         byte[] done = ProviderKeys.Encode($"{ProviderKeys.Prefix("locks", "orleans-raft:swept")}{ProviderKeys.Part(name)}");
-        if (await new JobTurns(services.GetStore(), "orleans-raft:directory")
+        if (await new JobTurns(store.Value.ForProviders(), "orleans-raft:directory")
             .TryOnceAsync(name, done, $"{cluster.Version.Value}", holding => SweepAsync(cluster, holding), token))
             _swept = cluster.Version;
     }

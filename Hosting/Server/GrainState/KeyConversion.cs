@@ -7,7 +7,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>This silo's part in giving the states of 0.2.0 their new keys. See <see cref="StateLayout"/>.</summary>
-internal sealed partial class KeyConversion(SiloStates states, IServiceProvider services, ILogger<KeyConversion> logger)
+internal sealed partial class KeyConversion(SiloStates states, Late<SiloStore> store, ILogger<KeyConversion> logger)
 {
     private static readonly Version NewKeysSince = new(0, 3, 0);
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(100);
@@ -35,7 +35,7 @@ internal sealed partial class KeyConversion(SiloStates states, IServiceProvider 
     /// </summary>
     public async Task<bool> MayMoveAsync()
     {
-        if ((services.GetService<SiloStore>()?.Client ?? Rows.Store) is not KvClient client) return true;
+        if ((store.OrNull?.Client ?? Rows.Store) is not KvClient client) return true;
         long began = states.Runtime.Time.GetTimestamp();
         while (Version.Parse(await client.GetFormatsAsync()) < NewKeysSince)
         {

@@ -4,7 +4,7 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Puts this silo's histories and feeds into the catalog. A silo does that once, so that a stopped one stays away.</summary>
-internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider services)
+internal sealed class RecorderRegistrar(SiloStates states, Named<IFeedProvider> providers)
 {
     private readonly OnceEach<StateRules> _classes = new(states.Runtime);
 
@@ -20,7 +20,7 @@ internal sealed class RecorderRegistrar(SiloStates states, IServiceProvider serv
             ? rules.Feeds.Exists(feed => (feed.Provider, feed.Namespace) == (stream.Provider, stream.Namespace))
             : rules.History is not null);
 
-    public IFeedProvider? FindProvider(string name) => services.GetKeyedService<IFeedProvider>(name);
+    public IFeedProvider? FindProvider(string name) => providers.Find(name);
 
     /// <exception cref="OrleansConfigurationException">The silo has no such provider.</exception>
     public IFeedProvider ProviderOf(StateRules rules, FeedRule feed) => FindProvider(feed.Provider)

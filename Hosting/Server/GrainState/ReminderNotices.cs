@@ -1,4 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Reminders;
@@ -9,13 +11,14 @@ namespace Orleans.Raft.Server;
 /// Plans the rows of staged reminders. Orleans reads the table only every few minutes, so each change comes with a notice, which stays
 /// until <see cref="ReminderNoticeJob"/> has told the reminder's silo.
 /// </summary>
-internal sealed class ReminderNotices(IServiceProvider services, SiloStates states)
+internal sealed class ReminderNotices(IOptions<ClusterOptions> cluster, IOptions<ReminderOptions> options,
+    Late<IReminderTable> table, Named<TimeProvider> clocks, SiloStates states)
 {
-    private readonly GrainKeys _reminders = new("reminders", services.GetCluster().ServiceId);
+    private readonly GrainKeys _reminders = new("reminders", cluster.Value.ServiceId);
 
-    public GrainKeys Keys { get; } = new("reminder-notices", services.GetCluster().ServiceId);
+    public GrainKeys Keys { get; } = new("reminder-notices", cluster.Value.ServiceId);
 
-    private TimeProvider Time => services.GetKeyedService<TimeProvider>(ReminderTimeProviderNames.Reminders) ?? states.Runtime.Time;
+    private TimeProvider Time => clocks.Find(ReminderTimeProviderNames.Reminders) ?? states.Runtime.Time;
 
     /// <summary>Checks a reminder as Orleans does, and returns when it starts.</summary>
     /// <param name="times">Null for a removal.</param>
@@ -27,7 +30,7 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
         DateTime now = Time.GetUtcNow().UtcDateTime;
         ArgumentOutOfRangeException.ThrowIfLessThan(dueTime, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(dueTime, DateTime.MaxValue - now);
-        TimeSpan shortest = services.GetOptions<ReminderOptions>().MinimumReminderPeriod;
+        TimeSpan shortest = options.Value.MinimumReminderPeriod;
         return period >= shortest && period > TimeSpan.Zero
             ? (now + dueTime, period)
             : throw new ArgumentException($"The reminder '{name}' has the period {period}; MinimumReminderPeriod is {shortest}. Nothing was staged.");
@@ -52,7 +55,7 @@ internal sealed class ReminderNotices(IServiceProvider services, SiloStates stat
 
     private void RequireOwnTable()
     {
-        if (services.GetService<IReminderTable>() is not RaftReminderTable)
+        if (table.OrNull is not RaftReminderTable)
         {
             throw new InvalidOperationException("This silo's reminders are in another provider, or are being migrated, so they cannot "
                 + "join a state's commit. Nothing was changed. Use RegisterOrUpdateReminder.");

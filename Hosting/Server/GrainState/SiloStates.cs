@@ -45,7 +45,8 @@ internal sealed class SiloStates(
     public UniqueIndexRollout Rollout => LazyInitializer.EnsureInitialized(ref field,
         () => ActivatorUtilities.CreateInstance<UniqueIndexRollout>(services, this));
 
-    public RecorderRegistrar Recorders => LazyInitializer.EnsureInitialized(ref field, () => new RecorderRegistrar(this, services));
+    public RecorderRegistrar Recorders => LazyInitializer.EnsureInitialized(ref field,
+        () => ActivatorUtilities.CreateInstance<RecorderRegistrar>(services, this));
 
     public UnfinishedMoves Moves => field ??= new(
         this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 
@@ -17,7 +18,8 @@ namespace Orleans.Raft.Server;
 /// noticed as soon as ever, because its connections close. Thread-safe.
 /// </summary>
 internal sealed class BreakpointAllowance(
-    IClusterManifestProvider manifests, IOptionsMonitor<ClusterMembershipOptions> membership, IServiceProvider services)
+    IClusterManifestProvider manifests, IOptionsMonitor<ClusterMembershipOptions> membership,
+    Late<DebuggerPeers> peers, Late<ILocalSiloDetails> self)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     private const string Property = "orleans-raft-pause-seconds";
@@ -36,7 +38,8 @@ internal sealed class BreakpointAllowance(
 
     public static void AddTo(IServiceCollection services)
     {
-        services.AddSingleton<BreakpointAllowance>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
+        services.AddLateServices().AddSingleton<BreakpointAllowance>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider =>
             provider.GetRequiredService<BreakpointAllowance>());
         services.AddGrainService<DebuggerPeer>().QuietGrainService<DebuggerPeer>().AddSingleton<DebuggerPeers>();
         services.AddSingleton<IGrainPropertiesProvider>(provider => new Announcer(
@@ -127,8 +130,7 @@ internal sealed class BreakpointAllowance(
     {
         try
         {
-            await services.GetRequiredService<DebuggerPeers>().Of(silo)
-                .SetDebugged(services.GetRequiredService<ILocalSiloDetails>().SiloAddress, isDebugged);
+            await peers.Value.Of(silo).SetDebugged(self.Value.SiloAddress, isDebugged);
             return true;
         }
         catch (Exception failure) when (failure.IsOfTransport())

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Raft.Extensions;
 using Orleans.Runtime.Services;
 using Orleans.Services;
 
@@ -13,12 +14,13 @@ internal interface IDebuggerPeer : IGrainService
     Task SetDebugged(SiloAddress silo, bool isDebugged);
 }
 
-internal sealed class DebuggerPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, IServiceProvider services)
+internal sealed class DebuggerPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers,
+    Late<BreakpointAllowance> allowance)
     : GrainService(id, silo, loggers), IDebuggerPeer
 {
     public Task SetDebugged(SiloAddress silo, bool isDebugged)
     {
-        services.GetRequiredService<BreakpointAllowance>().SetDebugged(silo, isDebugged);
+        allowance.Value.SetDebugged(silo, isDebugged);
         return Task.CompletedTask;
     }
 }

@@ -44,7 +44,7 @@ internal static class ProviderServices
             new RecordStore(services.GetStore(), services.GetRequiredService<ProviderRuntime>()));
         if (!builder.Services.Any(service => typeof(StatePlacement).Equals(service.ServiceKey)))
             builder.AddPlacementDirector<StatePlacement, StatePlacementDirector>();
-        builder.Services.TryAddSingleton<OwnDeath>();
+        builder.Services.AddLateServices().TryAddSingleton<OwnDeath>();
         builder.Services.TryAddSingleton(services =>
         {
             var written = new WrittenRows(WrittenRows.DefaultOwnBytes);
@@ -88,7 +88,7 @@ internal static class ProviderServices
         services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
         services.AddJob<EmptyRowJob>();
         if (services.Has<ReminderNotices>()) return;
-        services.AddSingleton<ReminderNotices>().AddJob<ReminderNoticeJob>();
+        services.AddSingleton<ReminderNotices>().AddSingleton<ReminderNoticeJob.Owners>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
         AtomicClasses.AddTo(services);

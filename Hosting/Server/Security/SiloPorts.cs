@@ -15,7 +15,9 @@ namespace Orleans.Raft.Server;
 /// Adds TLS, the access rules and the limits of large calls to Orleans' connections. They run after the application's
 /// own connection middleware, so that the checks see the same bytes as Orleans.
 /// </summary>
-internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServiceProvider services)
+internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IOptions<SiloMessagingOptions> messaging,
+    Late<Serializer> serializers, Late<GrainClassMap> classes, Late<EarlyGateway> earlyGateway,
+    Late<GatewayClients> clients, Late<Backups.ServingDriver> serving)
 {
     private const string Gateway = "gateway";
     private const string PlainClientHint = $"; {PlainClientAdvice.Text}";
@@ -24,7 +26,7 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
 
     private readonly SecurityLog _log = new(security.Logger);
     private readonly CallMemory _arriving = new(CallMemory.HeapBytes / 16);
-    private readonly Lazy<PlainClientAdvice> _advice = new(() => new(services.GetRequiredService<Serializer>()));
+    private readonly Lazy<PlainClientAdvice> _advice = new(() => new(serializers.Value));
 
     private ClusterTls Tls => security.Tls;
 
@@ -102,14 +104,14 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
                 + (isStranger ? $" {LocalAccounts.Advice}" : ""));
             return;
         }
-        if (services.GetService<EarlyGateway>() is { } early && await early.WhyNotYetAsync() is { } state)
+        if (earlyGateway.OrNull is { } early && await early.WhyNotYetAsync() is { } state)
         {
             await GatewayGreeting.WriteAsync(connection.Transport.Output, "");
             await RefuseAsync(connection, state);
             return;
         }
-        var serializer = services.GetRequiredService<Serializer>();
-        MessagingOptions limits = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value;
+        Serializer serializer = serializers.Value;
+        MessagingOptions limits = messaging.Value;
         using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer)
         {
             Abort = () => connection.Abort("A large call has taken too long to arrive."),
@@ -118,10 +120,10 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IServic
         {
             IsOpen = security.Rules.Everybody == Access.Administration && caller.Key is not { IsSecret: false }
                 && caller.Access == Access.Administration,
-            Classes = services.GetRequiredService<GrainClassMap>(),
+            Classes = classes.Value,
             LargeCalls = large,
-            Clients = services.GetService<GatewayClients>(),
-            Serving = services.GetService<Backups.ServingDriver>(),
+            Clients = clients.OrNull,
+            Serving = serving.OrNull,
         }.RunAsync(connection, next);
     }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 
@@ -9,7 +10,7 @@ namespace Orleans.Raft.Server;
 /// the commands that the providers use.
 /// </summary>
 /// <param name="waitsForLevel">Whether the silo also waits while it does not know the cluster's level.</param>
-internal sealed class FormatFloor(Router router, IServiceProvider services, bool waitsForLevel)
+internal sealed class FormatFloor(Router router, SiloVersions versions, Late<SiloStore> store, bool waitsForLevel)
 {
     private static readonly string s_release = FeatureLevel.Of(FeatureLevel.Floor).Program;
 
@@ -22,7 +23,7 @@ internal sealed class FormatFloor(Router router, IServiceProvider services, bool
     /// <summary>Names the silos that hold the level back, and says what to do.</summary>
     public async Task<string> DescribeAsync(CancellationToken token)
     {
-        string[] old = services.GetRequiredService<SiloVersions>().FindSilosBelow(FeatureLevel.Floor);
+        string[] old = versions.FindSilosBelow(FeatureLevel.Floor);
         string cause = old.Length > 0
             ? $"these silos run a version before {s_release}: {string.Join(", ", old)}"
             : await AskControllerAsync(token);
@@ -34,7 +35,7 @@ internal sealed class FormatFloor(Router router, IServiceProvider services, bool
     {
         try
         {
-            AdministrationAnswer answer = await services.GetRequiredService<SiloStore>().Administration
+            AdministrationAnswer answer = await store.Value.Administration
                 .AdministerAsync(new UpgradeStatusRequest(), token);
             return $"the controller says \"{answer.Text}\"";
         }

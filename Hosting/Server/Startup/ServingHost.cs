@@ -68,7 +68,8 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     public bool IsActive => services.GetRequiredService<ILocalSiloDetails>().SiloAddress
         .Equals(services.GetRequiredService<SiloAddresses>().Find(Name));
 
-    private FormatFloor Floor => field ??= new(progress.Router, services, waitsForLevel: Formation is not null);
+    private FormatFloor Floor => field ??=
+        ActivatorUtilities.CreateInstance<FormatFloor>(services, progress.Router, Formation is not null);
 
     public void Participate(ISiloLifecycle lifecycle)
     {

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
+using Orleans.Raft.Extensions;
 using Orleans.Runtime.Services;
 using Orleans.Services;
 
@@ -25,21 +26,22 @@ internal interface IServingPeer : IGrainService
 }
 
 [Reentrant]
-internal sealed class ServingPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, IServiceProvider services)
+internal sealed class ServingPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers,
+    Late<ClosedActivations> activations, Late<ServingHost> host)
     : GrainService(id, silo, loggers), IServingPeer
 {
     private static readonly TimeSpan LongestAnswer = TimeSpan.FromMilliseconds(500);
 
-    public Task DeactivateGrains() => services.GetRequiredService<ClosedActivations>().DeactivateActiveAsync();
+    public Task DeactivateGrains() => activations.Value.DeactivateActiveAsync();
 
     public async Task<bool> PauseGrains(SiloAddress stopping, TimeSpan duration)
     {
-        Task gone = services.GetRequiredService<ClosedActivations>().PauseAsync(stopping, duration);
+        Task gone = activations.Value.PauseAsync(stopping, duration);
         if (duration > TimeSpan.Zero) await Task.WhenAny(gone, Task.Delay(LongestAnswer));
         return gone.IsCompleted;
     }
 
-    public Task<bool> IsStarting() => Task.FromResult(services.GetRequiredService<ServingHost>().OwesSteps);
+    public Task<bool> IsStarting() => Task.FromResult(host.Value.OwesSteps);
 }
 
 /// <summary>Makes references to other silos' <see cref="ServingPeer"/>.</summary>

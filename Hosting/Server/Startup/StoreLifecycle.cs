@@ -1,9 +1,11 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -13,7 +15,8 @@ namespace Orleans.Raft.Server;
 /// startup tasks and the gateway. It stops after the last grain has been deactivated.
 /// </summary>
 internal sealed partial class StoreLifecycle(
-    SiloNodes nodes, Departures departures, ServingHost serving, IServiceProvider services, ILogger<StoreLifecycle> logger)
+    SiloNodes nodes, Departures departures, ServingHost serving, Late<SiloFolder> folder, Late<SiloStore> store,
+    IOptions<ClusterMembershipOptions> membership, ILogger<StoreLifecycle> logger, IConfiguration? configuration = null)
     : ILifecycleParticipant<ISiloLifecycle>
 {
     public void Participate(ISiloLifecycle lifecycle)
@@ -45,8 +48,8 @@ internal sealed partial class StoreLifecycle(
         if (!nodes.Options.StoresData) return;
         if (serving.Formation is { } formation)
         {
-            string directory = services.GetRequiredService<SiloFolder>().StoreDirectory;
-            if (SettingsWatch.FindAbove(directory, services.GetService<IConfiguration>()) is { } root) LogWatched(logger, root);
+            string directory = folder.Value.StoreDirectory;
+            if (SettingsWatch.FindAbove(directory, configuration) is { } root) LogWatched(logger, root);
             await formation.PlanAsync(nodes.Options);
         }
         await nodes.OpenOwnAsync();
@@ -56,7 +59,7 @@ internal sealed partial class StoreLifecycle(
     {
         using (var joining = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken))
         {
-            joining.CancelAfter(services.GetOptions<ClusterMembershipOptions>().MaxJoinAttemptTime);
+            joining.CancelAfter(membership.Value.MaxJoinAttemptTime);
             await serving.UntilAsync(_ => serving.IsActive, joining.Token);
         }
         await nodes.StartWatchesAsync(cancellationToken);
@@ -77,7 +80,7 @@ internal sealed partial class StoreLifecycle(
     {
         if (!cancellationToken.IsCancellationRequested)
         {
-            await services.GetRequiredService<SiloStore>().Client.FinishTransactionsAsync();
+            await store.Value.Client.FinishTransactionsAsync();
             if (nodes.Host.ShipsAtEnd) await serving.ShipLastAsync(cancellationToken);
         }
         // After a failed start, this runs with a cancelled token while the services are being disposed of.

@@ -43,7 +43,7 @@ internal static class StoreServices
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
         services.AddSiloCheck(isProgram: false);
-        services.AddSingleton<Job>(provider => new ServingJob(provider, "formation",
+        services.AddSingleton<Job>(provider => ServingJob.Create(provider, "formation",
             _ => provider.GetRequiredService<StoreFormation>().MayBeLate, driver => driver.State.AwaitsStore
                 ? new JobWaitsException($"The store has not formed yet: {provider.GetRequiredService<SiloNodes>().WhyNotReady}")
                 : null));
@@ -56,7 +56,8 @@ internal static class StoreServices
             .PostConfigure<IServiceProviderIsService>(SubscriptionStorages.RemoveUnusableGrain);
         // A platform stops the next silo as soon as this one is ready, so this one must have caught up by then.
         services.AddHealthChecks().Add(new HealthCheckRegistration("orleans-raft-caught-up", provider => new StoreHealthCheck(
-            provider, async health => health.AwaitsStore ? null : await health.WhyNotCaughtUpAsync()), null, ["ready"]))
+            provider.GetRequiredService<OrleansRaftHealth>(),
+            async health => health.AwaitsStore ? null : await health.WhyNotCaughtUpAsync()), null, ["ready"]))
             .Add(Check("live", HealthStatus.Unhealthy, (_, provider) => provider.GetRequiredService<SiloNodes>().WhyNotLive))
             .Add(Check("ready", HealthStatus.Unhealthy, (health, _) => health.AwaitsStore ? null : health.WhyNotReady))
             .Add(Check("space", HealthStatus.Degraded, (health, _) => health.WhyShortOfSpace))
@@ -86,16 +87,15 @@ internal static class StoreServices
     private static HealthCheckRegistration Check(string tag, HealthStatus failure,
         Func<OrleansRaftHealth, IServiceProvider, string?> problem, Func<OrleansRaftHealth, string>? summary = null) =>
         new($"orleans-raft-{tag}",
-            services => new StoreHealthCheck(services, health => Task.FromResult(problem(health, services)), summary), failure, [tag]);
+            services => new StoreHealthCheck(services.GetRequiredService<OrleansRaftHealth>(),
+                health => Task.FromResult(problem(health, services)), summary), failure, [tag]);
 
-    private sealed class StoreHealthCheck(IServiceProvider services, Func<OrleansRaftHealth, Task<string?>> problem,
+    private sealed class StoreHealthCheck(OrleansRaftHealth health, Func<OrleansRaftHealth, Task<string?>> problem,
         Func<OrleansRaftHealth, string>? summary = null) : IHealthCheck
     {
-        private readonly OrleansRaftHealth _health = services.GetRequiredService<OrleansRaftHealth>();
-
         public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) => await problem(_health).WaitAsync(cancellationToken) is { } why
+            CancellationToken cancellationToken = default) => await problem(health).WaitAsync(cancellationToken) is { } why
             ? new HealthCheckResult(context.Registration.FailureStatus, why)
-            : HealthCheckResult.Healthy(summary?.Invoke(_health));
+            : HealthCheckResult.Healthy(summary?.Invoke(health));
     }
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Streaming;
 
@@ -6,7 +7,8 @@ namespace Orleans.Raft.Streaming;
 /// Takes part in three of Orleans' own calls. A provider learns in no other way whether a subscriber has taken an
 /// event, or why not. The interfaces are internal to Orleans; <see cref="StreamTies"/> has their signatures.
 /// </summary>
-internal sealed class DeliveryFilter(IServiceProvider services) : IOutgoingGrainCallFilter
+internal sealed class DeliveryFilter(Named<Announcements> announcements, Named<Publisher> publishers)
+    : IOutgoingGrainCallFilter
 {
     public Task Invoke(IOutgoingGrainCallContext context)
     {
@@ -21,8 +23,8 @@ internal sealed class DeliveryFilter(IServiceProvider services) : IOutgoingGrain
                 return Task.CompletedTask;
             // Otherwise the pub-sub grain's silo writes the row.
             case "RegisterConsumer" when context.ArgumentAt(1) is QualifiedStreamId stream
-                && services.GetKeyedService<Announcements>(stream.ProviderName) is { Era: null }:
-                return RegisterAsync(context, services.GetRequiredKeyedService<Publisher>(stream.ProviderName), stream);
+                && announcements.Find(stream.ProviderName) is { Era: null }:
+                return RegisterAsync(context, publishers[stream.ProviderName], stream);
             default:
                 return context.Invoke();
         }

@@ -14,7 +14,9 @@ namespace Orleans.Raft.Streaming;
 /// The pub-sub grain serves one call at a time. So if a row is written before a change, the lookup that the row causes
 /// sees the change's outcome, whichever answer is lost and whichever silo dies.
 /// </remarks>
-internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrainCallFilter
+internal sealed class IncomingFilter(
+    Named<Announcements> announcements, Named<Publisher> publishers, Late<IFeedDecoder> decoder)
+    : IIncomingGrainCallFilter
 {
     public Task Invoke(IIncomingGrainCallContext context) =>
         RequestContext.Get(Publisher.DrainingKey) is null ? Dispatch(context) : DrainAsync(context);
@@ -39,7 +41,7 @@ internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrain
             && Find(stream.ProviderName) is { } publisher =>
             ListAsync(context, stream, publisher),
         "DiagGetConsumers" when context.ArgumentAt(0) is QualifiedStreamId stream
-            && services.GetKeyedService<Announcements>(stream.ProviderName) is { } silos => LookUpAsync(context, silos),
+            && announcements.Find(stream.ProviderName) is { } silos => LookUpAsync(context, silos),
         _ => context.Invoke(),
     };
 
@@ -52,7 +54,7 @@ internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrain
         {
             batch.Types = publisher.Types;
             if (batch.Types is not null) await batch.Types.RequireAcceptedAsync(default);
-            if (batch.HasChanges) await batch.DecodeChangesAsync(services.GetRequiredService<IFeedDecoder>());
+            if (batch.HasChanges) await batch.DecodeChangesAsync(decoder.Value);
             await context.Invoke();
         }
 #pragma warning disable CA1031 // Every exception is thrown again, as one that the reader takes in the same way.
@@ -128,7 +130,7 @@ internal sealed class IncomingFilter(IServiceProvider services) : IIncomingGrain
 
     private static void NoteSeen(IIncomingGrainCallContext context) => context.TargetContext.SetComponent(new Seen());
 
-    private Publisher? Find(string provider) => services.GetKeyedService<Publisher>(provider);
+    private Publisher? Find(string provider) => publishers.Find(provider);
 
     /// <summary>Marks a pub-sub activation whose subscriptions the reader has seen, or will see.</summary>
     private sealed class Seen;

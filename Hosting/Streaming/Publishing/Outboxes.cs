@@ -10,17 +10,19 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.Streaming;
 
 /// <summary>Gives each activation of a silo its outbox.</summary>
-internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers)
+internal sealed class Outboxes(Named<Publisher> publishers, Late<IGrainContextAccessor> contexts,
+    Late<IClusterManifestProvider> manifests, IOptions<ClusterOptions> cluster, ILoggerFactory loggers,
+    ProviderRuntime? runtime = null)
     : IOutboxes, IConfigureGrainContextProvider, IConfigureGrainContext
 {
-    private readonly ProviderRuntime _runtime = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+    private readonly ProviderRuntime _runtime = runtime ?? ProviderRuntime.System;
 
     public ILogger Logger { get; } = loggers.CreateLogger("Orleans.Raft.Streaming");
 
     public IOutbox Current => ActivationOutbox.Of(Contexts.GrainContext);
 
     /// <summary>The accessor depends on Orleans' catalog, which depends on this class.</summary>
-    private IGrainContextAccessor Contexts => field ??= services.GetRequiredService<IGrainContextAccessor>();
+    private IGrainContextAccessor Contexts => contexts.Value;
 
     public static void AddTo(IServiceCollection services)
     {
@@ -30,7 +32,7 @@ internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers
             provider => provider.GetRequiredService<Outboxes>()));
     }
 
-    public Publisher PublisherOf(string provider) => services.GetKeyedService<Publisher>(provider)
+    public Publisher PublisherOf(string provider) => publishers.Find(provider)
         ?? throw new InvalidOperationException($"The grain has migrated with events for the streams '{provider}', which "
             + "this silo lacks. Nothing was written.");
 
@@ -39,10 +41,10 @@ internal sealed class Outboxes(IServiceProvider services, ILoggerFactory loggers
     {
         if (GenericGrainType.TryParse(type, out GenericGrainType generic))
             type = generic.GetUnconstructedGrainType().GrainType;
-        string service = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+        string service = cluster.Value.ServiceId;
         string[] keys = [.. events.Select(staged => staged.Provider).Distinct()
             .Select(provider => Announcement.KeyOf(service, provider))];
-        return services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Values
+        return manifests.Value.Current.Silos.Values
             .Where(silo => silo.Grains.ContainsKey(type))
             .All(silo => !keys.Except(Announcement.In(silo).Select(named => named.Key)).Any());
     }

@@ -62,7 +62,8 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
     public IQueueCache CreateQueueCache(QueueId queueId)
     {
         var subscriptions = new AgentSubscriptions(services, Name, Agent);
-        var receiver = new QueueReceiver(services, publisher, _queues!, (int)queueId.GetNumericId(), subscriptions);
+        var receiver = ActivatorUtilities.CreateInstance<QueueReceiver>(
+            services, publisher, _queues!, (int)queueId.GetNumericId(), subscriptions);
         ((FieldInfo)StreamTies.AgentPubSub.Member!)
             .SetValue(Agent, new AgentPubSub(subscriptions.PubSub, receiver.Cache));
         if (StreamTies.AgentLogger.Member is FieldInfo logger && logger.GetValue(Agent) is ILogger own and not AgentLogger)

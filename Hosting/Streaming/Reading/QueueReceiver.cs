@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Raft.Extensions;
 using Orleans.Streams;
 using Orleans.Streams.Filtering;
 
@@ -23,20 +24,20 @@ internal sealed class QueueReceiver : IQueueAdapterReceiver
     private Task _loop = Task.CompletedTask;
     private CancellationTokenRegistration? _agentStop;
 
-    public QueueReceiver(IServiceProvider services, Publisher publisher, Queues queues, int number,
-        ISubscriptions subscriptions)
+    public QueueReceiver(Publisher publisher, Queues queues, int number, ISubscriptions subscriptions,
+        Named<IStreamFilter> filters, IOptions<SiloMessagingOptions> messaging, ILocalSiloDetails silo)
     {
         _time = publisher.Runtime.Time;
         _callsEnded = new(Timeout.InfiniteTimeSpan, _time);
         var queue = new QueueContext(publisher, queues, number, _stopping.Token);
         Cache = new QueueCache(queue, new QueueIndex(queue))
         {
-            HasFilter = services.GetKeyedService<IStreamFilter>(publisher.Provider) is not null,
-            ClientTimeout = services.GetRequiredService<IOptions<SiloMessagingOptions>>().Value.ClientDropTimeout,
+            HasFilter = filters.Find(publisher.Provider) is not null,
+            ClientTimeout = messaging.Value.ClientDropTimeout,
             CallsEnded = _callsEnded.Token,
             Subscriptions = subscriptions,
         };
-        _reader = new QueueReader(Cache, services.GetRequiredService<ILocalSiloDetails>().Name);
+        _reader = new QueueReader(Cache, silo.Name);
     }
 
     public QueueCache Cache { get; }

@@ -19,18 +19,28 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     /// </summary>
     private static readonly TimeSpan TokenPeriod = TimeSpan.FromSeconds(10);
 
-    private readonly IServiceProvider _services;
     private readonly SiloSecurity _security;
+    private readonly Late<SecretPeers> _peers;
+    private readonly Late<SiloStore> _store;
+    private readonly Late<SiloNodes> _nodes;
+    private readonly Late<Router> _router;
     private readonly TimeProvider _time;
     private volatile SecretSurvey? _survey;
     private long? _readSince, _readySince;
     private DateTimeOffset? _readyAt;
     private bool _wasOpen;
 
-    public SecretKeeper(IServiceProvider services, SiloSecurity security, TimeProvider time)
+    public SecretKeeper(SiloSecurity security, Late<SecretPeers> peers, Late<SiloStore> store, Late<SiloNodes> nodes,
+        Late<Router> router, IServiceProviderIsService registered, TimeProvider time, IExposureMemory? memory = null)
         : base("secret", TimeSpan.Zero)
     {
-        (_services, _security, _time) = (services, security, time);
+        _security = security;
+        _peers = peers;
+        _store = store;
+        _nodes = nodes;
+        _router = router;
+        _time = time;
+        Memory = memory;
         _readyAt = Memory?.ClosableSince;
         _wasOpen = security.Tls.AllowsPlain;
         security.Tls.Closing.Changed += () =>
@@ -38,8 +48,8 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
             if (security.Tls.AllowsPlain) _wasOpen = true;
         };
         if (security.Secret.Current is null) return;
-        bool hasStore = services.GetRequiredService<IServiceProviderIsService>().IsService(typeof(SiloStore));
-        Tokens = new TokenKeeper(security, hasStore ? () => services.GetRequiredService<SiloStore>().Client : null,
+        bool hasStore = registered.IsService(typeof(SiloStore));
+        Tokens = new TokenKeeper(security, hasStore ? () => store.Value.Client : null,
             () => Peers.CollectTokensAsync(), time);
     }
 
@@ -50,11 +60,20 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 
     public override bool ServesApplication => false;
 
-    public bool IsEverywhere =>
-        _survey is { } survey && survey.Version == Peers.Version && !Peers.IsChanging
-        // A silo that is down could come back with only the old secret.
-        && (Own.Length == 1 || survey.Absent is []) && survey.Reports.Length > 0
-        && survey.Reports.All(report => report is { IsOpen: false, Secrets: [var first, ..] } && first == Current);
+    public bool IsEverywhere
+    {
+        get
+        {
+            if (_survey is not { Reports.Length: > 0 } survey) return false;
+            bool isUpToDate = survey.Version == Peers.Version && !Peers.IsChanging;
+            // A silo that is down could come back with only the old secret.
+            bool noneCanLag = Own.Length == 1 || survey.Absent is [];
+            return isUpToDate && noneCanLag && survey.Reports.All(IsClosedWithCurrent);
+
+            bool IsClosedWithCurrent(SecretReport report) =>
+                report is { IsOpen: false, Secrets: [var first, ..] } && first == Current;
+        }
+    }
 
     public bool IsOpen => _survey?.IsOpen ?? true;
 
@@ -67,9 +86,9 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
 
     private string[] Own => [.. _security.Secret.Accepted.Select(secret => secret.Id)];
 
-    private SecretPeers Peers => _services.GetRequiredService<SecretPeers>();
+    private SecretPeers Peers => _peers.Value;
 
-    private IExposureMemory? Memory => _services.GetService<IExposureMemory>();
+    private IExposureMemory? Memory { get; }
 
     public void Participate(ISiloLifecycle lifecycle) =>
         lifecycle.Subscribe("OrleansRaft.Tokens", ServiceLifecycleStage.BecomeActive, _ =>
@@ -83,9 +102,12 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
         Pause = QuickPause;
         if (!IsSettled) await DecideAsync(await SurveyAsync());
         await RememberAsync();
-        if (_services.GetService<SiloNodes>() is { Host.Gate.WhyHeldBack: not null }
-            || _services.GetService<Router>() is { Routes: null }
-            || (_readSince is { } since && _time.GetElapsedTime(since) < TokenPeriod)) return;
+
+        bool isStoreReadable = _nodes.OrNull is not { Host.Gate.WhyHeldBack: not null }
+            && _router.OrNull is not { Routes: null };
+        bool areTokensFresh = _readSince is { } since && _time.GetElapsedTime(since) < TokenPeriod;
+        if (!isStoreReadable || areTokensFresh) return;
+
         bool isAlike = IsEverywhere && _survey!.Reports.All(report => report.Secrets!.SequenceEqual(Own));
         await Tokens!.SyncAsync(dropsOthers: isAlike, cancellationToken: token);
         _readSince = _time.GetTimestamp();
@@ -108,9 +130,9 @@ internal sealed class SecretKeeper : Job, ISecretRollout, ILifecycleParticipant<
     private async Task<string[]> FindAbsentAsync(SecretReport[] reports)
     {
         // A slot has no settings of its own.
-        if (_services.GetService<SiloNodes>() is not { Options.Slots: null }) return [];
+        if (_nodes.OrNull is not { Options.Slots: null }) return [];
         AdministrationAnswer answer =
-            await _services.GetRequiredService<SiloStore>().Administration.AdministerAsync(new ListNodesRequest());
+            await _store.Value.Administration.AdministerAsync(new ListNodesRequest());
         return answer.Status != AdministrationStatus.Done ? ["the store's controller does not answer"] :
         [
             .. answer.Nodes.Where(node => node.State is not (NodeState.Gone or NodeState.Removed))

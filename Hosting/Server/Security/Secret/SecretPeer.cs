@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -28,20 +29,20 @@ internal interface ISecretPeer : IGrainService
 }
 
 [Reentrant]
-internal sealed class SecretPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, IServiceProvider services)
+internal sealed class SecretPeer(GrainId id, Runtime.Silo silo, ILoggerFactory loggers, SiloSecurity security,
+    Late<SecretKeeper> keeper, ILocalSiloDetails self)
     : GrainService(id, silo, loggers), ISecretPeer
 {
     public async Task<SecretReport> Report(string[] closedWith)
     {
-        SiloSecurity security = services.GetRequiredService<SiloSecurity>();
         string[] own = [.. security.Secret.Accepted.Select(secret => secret.Id)];
         if (own.Intersect(closedWith).Any())
         {
             security.Tls.Closing.Follow(Closing.Closed);
-            await services.GetRequiredService<SecretKeeper>().RememberAsync();
+            await keeper.Value.RememberAsync();
         }
         Caller[] callers = security.Tls.Callers.List();
-        return new SecretReport(services.GetRequiredService<ILocalSiloDetails>().Name, own)
+        return new SecretReport(self.Name, own)
         {
             IsOpen = security.Tls.AllowsPlain,
             ListsNone = security.Secret.ListsNone,
@@ -53,13 +54,9 @@ internal sealed class SecretPeer(GrainId id, Runtime.Silo silo, ILoggerFactory l
             [.. callers.Where(counts).Select(caller => $"{caller}").Distinct().Order(StringComparer.Ordinal).Take(20)];
     }
 
-    public Task ReadTokens() => services.GetRequiredService<SecretKeeper>().Tokens?.SyncAsync() ?? Task.CompletedTask;
+    public Task ReadTokens() => keeper.Value.Tokens?.SyncAsync() ?? Task.CompletedTask;
 
-    public Task<byte[]?> GetTokens()
-    {
-        SiloSecurity security = services.GetRequiredService<SiloSecurity>();
-        return Task.FromResult(security.Rules.Stored?.Seal(security.Secret.Accepted));
-    }
+    public Task<byte[]?> GetTokens() => Task.FromResult(security.Rules.Stored?.Seal(security.Secret.Accepted));
 }
 
 /// <summary>Calls the <see cref="SecretPeer"/> of every active silo, this one included.</summary>

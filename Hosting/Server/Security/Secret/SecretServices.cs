@@ -9,8 +9,7 @@ internal static class SecretServices
 {
     public static void AddSecretKeeper(this IServiceCollection services) => services
         .AddGrainService<SecretPeer>().QuietGrainService<SecretPeer>().AddSingleton<SecretPeers>()
-        .AddSingleton(provider =>
-            new SecretKeeper(provider, provider.GetRequiredService<SiloSecurity>(), TimeProvider.System))
+        .AddSingleton(provider => ActivatorUtilities.CreateInstance<SecretKeeper>(provider, TimeProvider.System))
         .AddSingleton<Job>(provider => provider.GetRequiredService<SecretKeeper>())
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => provider.GetRequiredService<SecretKeeper>())
         .AddSingleton<ISecretRollout>(provider => provider.GetRequiredService<SecretKeeper>())

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Common;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -19,7 +20,7 @@ internal static class SecurityServices
         IServiceCollection services = builder.Services;
         if (services.Any(service => service.ServiceType == typeof(SiloSecurity))) return;
         services.ReadFirst<OrleansRaftSiloSecurityOptions>(builder.Configuration);
-        services.AddSingleton(Create).AddSecretKeeper();
+        services.AddLateServices().AddSingleton(Create).AddSecretKeeper();
         KeyRingJob.AddTo(services);
         services.AddHealthChecks().AddCheck<OpenCheck>("orleans-raft-security", tags: ["security"]);
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
