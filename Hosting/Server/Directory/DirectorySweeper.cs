@@ -2,6 +2,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Server;
 

@@ -8,19 +8,23 @@ namespace Orleans.Raft.Server;
 internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys keys, ProviderRuntime runtime,
     JobGate? gate = null, Func<CancellationToken, Task>? beforeWrite = null) : IReminderTable
 {
-    /// <summary>Marks a registration that only tells Orleans of a staged reminder. Its value is that reminder's ETag.</summary>
+    /// <summary>
+    /// Marks a registration that only tells Orleans of a staged reminder. Its value is that reminder's ETag.
+    /// </summary>
     public const string NoticeKey = "orleans.raft.reminder-notice";
 
-    /// <summary>Orleans stops a reminder whose next tick is so far away, and forgets it when it next reads the table.</summary>
+    /// <summary>
+    /// Orleans stops a reminder whose next tick is so far away, and forgets it when it next reads the table.
+    /// </summary>
     private static readonly TimeSpan Never = TimeSpan.FromDays(30);
 
     private static readonly TimeSpan LateStartLife = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The starts that late reminders were given, by their ETags. If Orleans read the stored start before the first tick, it would
-    /// skip that tick.
+    /// The new starts of the reminders whose first tick was overdue when Orleans heard of them, by their ETags. Reads
+    /// of the table show these starts for a while. If Orleans saw the stored start, it would skip the first tick.
     /// </summary>
-    private readonly ConcurrentDictionary<string, (DateTime StartAt, long Timestamp)> _lateStarts = [];
+    private readonly ConcurrentDictionary<string, LateStart> _lateStarts = [];
 
     public static bool IsNotice => RequestContext.Get(NoticeKey) is string;
 
@@ -48,10 +52,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
             ? [keys.Between(first, end)]
             : [keys.Between(first, uint.MaxValue), keys.Between(0, end)];
         ReminderTableData table = await ScanAsync(ranges, cancellationToken);
-        foreach (var late in _lateStarts.Where(late => runtime.Time.GetElapsedTime(late.Value.Timestamp) > LateStartLife))
-            _lateStarts.TryRemove(late);
-        foreach (ReminderEntry reminder in table.Reminders)
-            if (_lateStarts.TryGetValue(reminder.ETag!, out var late)) reminder.StartAt = late.StartAt;
+        ShowLateStarts(table);
         return table;
     }
 
@@ -84,9 +85,12 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
         GrainId grainId, string reminderName, string eTag, CancellationToken cancellationToken)
     {
         byte[] key = keys.Of(grainId, reminderName);
-        return await Store.ReadAsync(key, default, cancellationToken) is { } row
-            && GrainRows.DecodeReminder(key, row.Value).ETag == eTag
-            && (await Store.DeleteAsync(key, ifVersion: row.Version, cancellationToken)).Applied;
+        if (await Store.ReadAsync(key, default, cancellationToken) is not { } row) return false;
+        ReminderEntry stored = GrainRows.DecodeReminder(key, row.Value);
+        if (stored.ETag != eTag) return false;
+
+        var deletion = await Store.DeleteAsync(key, ifVersion: row.Version, cancellationToken);
+        return deletion.Applied;
     }
 
     public Task TestOnlyClearTable() =>
@@ -97,11 +101,39 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
     {
         long began = runtime.Time.GetTimestamp();
         ReminderEntry? stored = await ReadRow(entry.GrainId, entry.ReminderName, token);
+        // The notice asks for a start in a moment. The read has used up a part of that moment.
         DateTime soon = entry.StartAt + runtime.Time.GetElapsedTime(began);
-        bool isLate = stored?.StartAt < soon && stored.ETag == (string?)RequestContext.Get(NoticeKey);
-        if (isLate) _lateStarts[stored!.ETag!] = (soon, began);
-        (entry.StartAt, entry.Period) = (isLate ? soon : stored?.StartAt ?? soon + Never, stored?.Period ?? Never);
-        return stored?.ETag ?? "";
+        if (stored is null)
+        {
+            // The reminder has been removed. Orleans has no call to stop it, so it gets a start that never comes.
+            entry.StartAt = soon + Never;
+            entry.Period = Never;
+            return "";
+        }
+
+        entry.StartAt = stored.StartAt;
+        entry.Period = stored.Period;
+        bool isOfThisNotice = stored.ETag == (string?)RequestContext.Get(NoticeKey);
+        bool isOverdue = stored.StartAt < soon;
+        if (isOfThisNotice && isOverdue)
+        {
+            entry.StartAt = soon;
+            _lateStarts[stored.ETag!] = new LateStart(soon, began);
+        }
+        return stored.ETag ?? "";
+    }
+
+    private void ShowLateStarts(ReminderTableData table)
+    {
+        foreach (KeyValuePair<string, LateStart> late in _lateStarts)
+        {
+            bool isOutdated = runtime.Time.GetElapsedTime(late.Value.Timestamp) > LateStartLife;
+            if (isOutdated) _lateStarts.TryRemove(late);
+        }
+        foreach (ReminderEntry reminder in table.Reminders)
+        {
+            if (_lateStarts.TryGetValue(reminder.ETag!, out LateStart late)) reminder.StartAt = late.StartAt;
+        }
     }
 
     private async Task<ReminderTableData> ScanAsync(KeyRange[] ranges, CancellationToken token)
@@ -114,4 +146,7 @@ internal sealed class RaftReminderTable(Lazy<IKeyValueStore> store, GrainKeys ke
         }
         return new ReminderTableData(reminders);
     }
+
+    /// <param name="Timestamp">When the start was chosen.</param>
+    private readonly record struct LateStart(DateTime StartAt, long Timestamp);
 }

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Backups;
 internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvider time)
 {
     /// <summary>A restore keeps a few blocks of each file of its chain in memory.</summary>
-    private const int MostHours = 100;
+    private const int MaxHours = 100;
 
     /// <summary>For how much of the log's time a verification counts. A locked bucket refuses the same removal in every round.</summary>
     private static readonly TimeSpan VerifiedFor = TimeSpan.FromDays(1);
@@ -27,15 +27,20 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     {
         LogFile[] hours = [.. log.Index.All(LogFileKind.Hour).Where(log.Index.IsUsable)];
         foreach ((long from, long to) in SpansOf(settings.Merged.Minute, upTo.Position))
-            if (!Array.Exists(hours, hour => hour.From <= from && to <= hour.To)) await MergeAsync(LogFileKind.Minute, from, to, token);
-        foreach ((long from, long to) in SpansOf(settings.Merged.Hour, upTo.Position)) await MergeAsync(LogFileKind.Hour, from, to, token);
+        {
+            bool isInHour = Array.Exists(hours, hour => hour.From <= from && to <= hour.To);
+            if (!isInHour) await MergeAsync(LogFileKind.Minute, from, to, token);
+        }
+        foreach ((long from, long to) in SpansOf(settings.Merged.Hour, upTo.Position))
+            await MergeAsync(LogFileKind.Hour, from, to, token);
 
         // The segment at the tip holds the marks, and so stays.
         LogFile[] small = [.. log.Index.All().Where(file => file.Kind < LogFileKind.Hour && file.To < upTo.Position)];
         foreach (LogFile hour in hours)
         {
             if (!await IsOlderAsync(hour, settings.KeepAll, upTo, token)) continue;
-            await RemoveAsync([.. small.Where(file => hour.From <= file.From && file.To <= hour.To)], replacement: hour, upTo, token);
+            LogFile[] covered = Array.FindAll(small, file => hour.From <= file.From && file.To <= hour.To);
+            await RemoveAsync(covered, replacement: hour, upTo, token);
         }
     }
 
@@ -44,23 +49,44 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
     {
         LogFile[] full = [.. log.Index.All(LogFileKind.Full).Where(log.Index.IsUsable)];
         if (full is not [.., var newest]) return;
-        long? position = log.Index.All(LogFileKind.Hour) is [.., var hour] && log.Index.FindWay(hour.To, newest.To) is { } way
-            && (way.Count > MostHours || way.Sum(file => file.File.Length) > Math.Max(newest.File.Length, settings.LeastChangeBytes))
-            ? hour.To
-            // Deleted rows must not stay in the destination for much longer than Keep.
-            : upTo.Position > newest.To && await IsOlderAsync(newest, settings.Keep / 2, upTo, token) ? upTo.Position : null;
-        if (position is { } due && IsOpen(LogFileKind.Full, due, due) && log.Index.FindWay(due) is { } chain)
-        {
-            await MergeAsync(chain, (due, due), files =>
-                log.AddVerifiedAsync(LogFileKind.Full, due, Merged(files[^1].Head), files[^1].ReadAsync(token), Pace(token), token), token);
-        }
+        if (await FindDueFullAsync(newest, upTo, token) is { } due) await WriteFullAsync(due, token);
+
+        // The newest full backup that is older than Keep is the base of the oldest moment that must stay.
         foreach (LogFile first in full.Reverse())
         {
             if (!await IsOlderAsync(first, settings.Keep, upTo, token)) continue;
-            await RemoveAsync([.. log.Index.All().Where(file => file.File.Name != first.File.Name && file.To <= first.To && file.To < upTo.Position)], first, upTo, token);
+            await RemoveAsync([.. log.Index.All().Where(IsReplaced)], replacement: first, upTo, token);
             await RemoveEarlierBackupsAsync(first, upTo, token);
             return;
+
+            bool IsReplaced(LogFile file) =>
+                file.File.Name != first.File.Name && file.To <= first.To && file.To < upTo.Position;
         }
+    }
+
+    /// <summary>The position at which the log needs a new full backup; null if it needs none.</summary>
+    private async Task<long?> FindDueFullAsync(LogFile newest, LogStamp upTo, CancellationToken token)
+    {
+        if (log.Index.All(LogFileKind.Hour) is [.., var hour] && log.Index.FindWay(hour.To, newest.To) is { } changes)
+        {
+            long changedBytes = changes.Sum(file => file.File.Length);
+            bool outweighFull = changedBytes > Math.Max(newest.File.Length, settings.LeastChangeBytes);
+            if (changes.Count > MaxHours || outweighFull) return hour.To;
+        }
+
+        // Deleted rows must not stay in the destination for much longer than Keep.
+        bool hasChanges = upTo.Position > newest.To;
+        bool isOutdated = hasChanges && await IsOlderAsync(newest, settings.Keep / 2, upTo, token);
+        return isOutdated ? upTo.Position : null;
+    }
+
+    private async Task WriteFullAsync(long position, CancellationToken token)
+    {
+        if (!IsOpen(LogFileKind.Full, position, position) || log.Index.FindWay(position) is not { } chain) return;
+        await MergeAsync(chain, (position, position), Write, token);
+
+        Task Write(List<BackupFile> files) => log.AddVerifiedAsync(
+            LogFileKind.Full, position, Merged(files[^1].Head), files[^1].ReadAsync(token), Pace(token), token);
     }
 
     private Func<long, ValueTask> Pace(CancellationToken token)
@@ -76,16 +102,25 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         for (int i = 0; i < full.Length; i++)
         {
             long end = i + 1 < full.Length ? full[i + 1] : long.MaxValue;
-            for (long from = full[i], to; from < end && (to = Math.Min(((from / length) + 1) * length, end)) <= upTo; from = to)
+            long from = full[i];
+            while (from < end)
+            {
+                long nextMultiple = ((from / length) + 1) * length;
+                long to = Math.Min(nextMultiple, end);
+                if (to > upTo) break;
                 yield return (from, to);
+                from = to;
+            }
         }
     }
 
     /// <summary>Whether a file still has to be merged.</summary>
     private bool IsOpen(LogFileKind kind, long from, long to)
     {
-        if (log.Index.FilesAt(to).Any(file => file.Kind == kind && file.From == from && (file.File.IsArchived || log.Index.IsUsable(file))))
-            return false;
+        bool isMerged = log.Index.FilesAt(to)
+            .Where(file => file.Kind == kind && file.From == from)
+            .Any(file => file.File.IsArchived || log.Index.IsUsable(file));
+        if (isMerged) return false;
         lock (_lock) return !_unreadable.Contains((from, to));
     }
 
@@ -109,16 +144,23 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         }
         catch (Exception failure) when (failure is BackupException or UnauthorizedAccessException)
         {
-            // A refused upload is tried again.
-            if (failure is BackupException || log.Index.FilesAt(span.To).Any(file => file.From == span.From && !log.Index.IsUsable(file)))
+            // A span is given up if one of its files cannot be read. If only the upload was refused, it is tried again.
+            bool isUnreadable = failure is BackupException
+                || log.Index.FilesAt(span.To).Any(file => file.From == span.From && !log.Index.IsUsable(file));
+            if (isUnreadable)
+            {
                 lock (_lock) _unreadable.Add(span);
+            }
             // A restore would fail too. The checker finds out which file is damaged.
             if (failure is BackupException { Code: not "BadKey" }) way.ForEach(log.Index.Suspect);
             throw;
         }
     }
 
-    /// <summary>A file that cannot be read, as with an earlier key, is not known to be old. It goes with a later full backup.</summary>
+    /// <summary>
+    /// A file that cannot be read, as with an earlier key, does not count as old. It is removed once a later full
+    /// backup replaces it.
+    /// </summary>
     private async Task<bool> IsOlderAsync(LogFile file, TimeSpan age, LogStamp now, CancellationToken token)
     {
         long written;
@@ -153,14 +195,17 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         }
     }
 
-    /// <summary>Nothing goes unless its replacement is sound. Its writer may have died before it read that back.</summary>
+    /// <summary>
+    /// Checks a replacement before the files that it replaces are removed. The silo that wrote it may have died before
+    /// it verified the file.
+    /// </summary>
     /// <returns>False if the checker has excluded the file. Damage that this call finds is thrown.</returns>
     private async Task<bool> IsSoundAsync(LogFile replacement, LogStamp now, CancellationToken token)
     {
         if (!log.Index.IsUsable(replacement)) return false;
         string name = replacement.File.Name;
-        bool isVerified = !log.Index.Suspects().Any(file => file.File.Name == name);
-        lock (_lock) isVerified &= _verifiedAt.TryGetValue(name, out long at) && now.AgeMilliseconds - at < VerifiedFor.TotalMilliseconds;
+        bool isSuspect = log.Index.Suspects().Any(file => file.File.Name == name);
+        bool isVerified = !isSuspect && WasVerifiedLately(name, now);
         try
         {
             if (isVerified)
@@ -181,13 +226,27 @@ internal sealed class LogMerger(SegmentLog log, LogSettings settings, TimeProvid
         return log.Index.IsUsable(replacement);
     }
 
+    private bool WasVerifiedLately(string name, LogStamp now)
+    {
+        lock (_lock)
+        {
+            return _verifiedAt.TryGetValue(name, out long verifiedAt)
+                && now.AgeMilliseconds - verifiedAt < VerifiedFor.TotalMilliseconds;
+        }
+    }
+
     /// <summary>Removes the scheduled backups that the store took before its backups were continuous.</summary>
     private async Task RemoveEarlierBackupsAsync(LogFile first, LogStamp now, CancellationToken token)
     {
         var catalog = new BackupCatalog(log.Others);
-        if (catalog.All is not [.., var last] || last.Moment >= (await log.OpenAsync(first, token)).Head.Moment
-            || !await IsSoundAsync(first, now, token)) return;
-        foreach (StoredBackup backup in catalog.Pointers.Concat(catalog.All.Reverse())) await log.Place.DeleteAsync(backup.File.Name, token);
+        if (catalog.All is not [.., var last]) return;
+        BackupFile replacement = await log.OpenAsync(first, token);
+        bool areAllEarlier = last.Moment < replacement.Head.Moment;
+        if (!areAllEarlier || !await IsSoundAsync(first, now, token)) return;
+
+        // A backup may build on earlier ones, so the newest goes first.
+        foreach (StoredBackup backup in catalog.Pointers.Concat(catalog.All.Reverse()))
+            await log.Place.DeleteAsync(backup.File.Name, token);
         await log.ListAsync(token);
     }
 }

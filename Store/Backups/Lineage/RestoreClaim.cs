@@ -54,26 +54,66 @@ internal sealed class RestoreClaim(
     {
         Guid own = (await BackupRecords.Schedule.ChangeAsync(
             client, record => record ?? new(BackupRecords.NewId(client)), token)).Store;
-        StoreFamily.Member[] heirs = family.Current.Contains(from) ? [from]
-            : Array.FindAll(family.Current, member => member.Line.Contains(from.Store));
-        // If two timelines continue the named backup, this store replaces neither.
-        StoreFamily.Member? last = heirs is [var one] ? one : null;
-        string? promoted = last?.Record.Origin?.Seeds;
-        if (!source.IsNamed && last?.Store != own)
+        StoreFamily.Member? last = FindLastOfTimeline(family, from);
+        // An earlier run has made the claim, and has crashed afterwards.
+        bool isClaimed = last?.Store == own;
+        if (!source.IsNamed && !isClaimed) await RequireMayContinueAsync(from, last, backup, token);
+        if (last is not null && !isClaimed)
         {
-            if (promoted == StoreOrigin.Shared(seeds))
-                throw Refuse(from, "a standby was promoted, and both clusters have the same seeds, so this may be the replaced one");
-            if ((last is null || (promoted ?? seeds) != seeds || (last == from && backup.Head.Log?.Successor is not null))
-                && !faults.Has(FaultPoint.ReplacedClusterRestores))
-                throw Refuse(from, "a standby was promoted, and this is not that cluster");
-            if ((await BackupRecords.Lineage.ReadAsync(client, token)).Record is { WasRefused: true })
-                throw Refuse(from, "another cluster ran this store when this one first started; give this one another Backup:To");
+            bool hasReplaced = await TryReplaceAsync(last, own, backup, token);
+            if (!hasReplaced) return null;
         }
-        if (last is not null && last.Store != own && !await TryReplaceAsync(last, own, backup, token)) return null;
-        StoreOrigin origin = (last?.Store == own ? last.Record.Origin! : StoreOrigin.After((last ?? from).Store, (last ?? from).Record.Origin))
-            with { Backup = backup.Head.Id, Seeds = promoted is null && !from.IsReplacedByStandby ? null : StoreOrigin.Renew(promoted, seeds) };
+
+        StoreFamily.Member parent = last ?? from;
+        StoreOrigin origin = isClaimed ? parent.Record.Origin! : StoreOrigin.After(parent.Store, parent.Record.Origin);
+        string? promotedSeeds = last?.Record.Origin?.Seeds;
+        bool followsPromotion = promotedSeeds is not null || from.IsReplacedByStandby;
+        origin = origin with
+        {
+            Backup = backup.Head.Id,
+            Seeds = followsPromotion ? StoreOrigin.Renew(promotedSeeds, seeds) : null,
+        };
         await new LineageFiles(place!, own).ChangeAsync(record => record with { Origin = origin }, token);
         return origin;
+    }
+
+    /// <summary>The store that continues a backup's timeline today.</summary>
+    /// <returns>Null unless there is exactly one. If two timelines continue it, a restore replaces neither.</returns>
+    private static StoreFamily.Member? FindLastOfTimeline(StoreFamily family, StoreFamily.Member from)
+    {
+        if (family.Current.Contains(from)) return from;
+        StoreFamily.Member[] heirs = Array.FindAll(family.Current, member => member.Line.Contains(from.Store));
+        return heirs is [var only] ? only : null;
+    }
+
+    /// <summary>
+    /// Keeps a cluster that a standby has replaced from taking the timeline back. An operator who means that names the
+    /// store in <c>RestoreFrom</c>, which skips this check.
+    /// </summary>
+    private async Task RequireMayContinueAsync(
+        StoreFamily.Member from, StoreFamily.Member? last, BackupFile backup, CancellationToken token)
+    {
+        string? promotedSeeds = last?.Record.Origin?.Seeds;
+        if (promotedSeeds == StoreOrigin.Shared(seeds))
+        {
+            throw Refuse(from,
+                "a standby was promoted, and both clusters have the same seeds, so this may be the replaced one");
+        }
+
+        bool isAmbiguous = last is null;
+        bool isOtherClusterPromoted = promotedSeeds is not null && promotedSeeds != seeds;
+        // The archive ends with a promotion that the standby has not recorded in its lineage yet.
+        bool endsWithPromotion = last == from && backup.Head.Log?.Successor is not null;
+        bool isReplaced = isAmbiguous || isOtherClusterPromoted || endsWithPromotion;
+        if (isReplaced && !faults.Has(FaultPoint.ReplacedClusterRestores))
+            throw Refuse(from, "a standby was promoted, and this is not that cluster");
+
+        LineageStatus? lineage = (await BackupRecords.Lineage.ReadAsync(client, token)).Record;
+        if (lineage is { WasRefused: true })
+        {
+            throw Refuse(from,
+                "another cluster ran this store when this one first started; give this one another Backup:To");
+        }
     }
 
     /// <summary>The answer and the claim compete for the record's next version, so no clocks are compared.</summary>
@@ -87,17 +127,28 @@ internal sealed class RestoreClaim(
             await Task.Delay(LineageWatch.AnswerPeriod, client.Time, token);
             await files.PollAsync(token);
         }
-        // Silos of 0.4.0 do not answer, but their new files show that they run.
-        if (files.Record.Answers != last.Record.Answers || (await files.FindEndAsync(end, token)).IsAfter(end))
+
+        // A cluster that cannot answer, as one of 0.4.0, still shows by its new files that it runs.
+        bool hasAnswered = files.Record.Answers != last.Record.Answers;
+        bool isRunning = hasAnswered || (await files.FindEndAsync(end, token)).IsAfter(end);
+        if (isRunning)
         {
             await BackupRecords.Lineage.WriteAsync(client, new() { WasRefused = true }, token);
             throw Refuse(last, "another cluster still runs this store; give this one another Backup:To");
         }
-        if ((await source.OpenLatestAsync(latest, client.Time.GetUtcNow(), token))?.Head.Id != backup.Head.Id) return false;
-        var successor = new Succession(own, IsPromotion: false, faults.Has(FaultPoint.SuccessionNotRecorded) ? new(-1, 0) : end);
-        return (await files.ChangeAsync(record => IsOpen(record) ? record.With(successor) : record, token)).Successor == successor;
 
-        bool IsOpen(LineageRecord record) => record.Answers == last.Record.Answers && record.Successor == last.Record.Successor;
+        BackupFile? newest = await source.OpenLatestAsync(latest, client.Time.GetUtcNow(), token);
+        if (newest?.Head.Id != backup.Head.Id) return false;
+
+        FolderEnd recordedEnd = faults.Has(FaultPoint.SuccessionNotRecorded) ? new(-1, 0) : end;
+        var successor = new Succession(own, IsPromotion: false, recordedEnd);
+        LineageRecord claimed =
+            await files.ChangeAsync(record => IsOpen(record) ? record.With(successor) : record, token);
+        return claimed.Successor == successor;
+
+        // Whether the store has neither answered nor got another successor since the family was read.
+        bool IsOpen(LineageRecord record) =>
+            record.Answers == last.Record.Answers && record.Successor == last.Record.Successor;
     }
 
     private BackupException Refuse(StoreFamily.Member store, string why) => new("Refused",

@@ -17,7 +17,7 @@ internal sealed class LogFollower(
         + "wait until it has taken a full backup and `status` says complete, or promote again to lose those writes";
 
     /// <summary>A first cluster that is busy takes a position every second.</summary>
-    private const int MostClaims = 30;
+    private const int MaxClaims = 30;
 
     private static readonly TimeSpan CaughtUpPeriod = TimeSpan.FromSeconds(1);
 
@@ -55,22 +55,16 @@ internal sealed class LogFollower(
         {
             if (wish != record.Served) await PromoteAsync(asked, token);
             else if (record.Moment is null) await LoadFirstAsync(token);
-            else
-            {
-                await RequireOneHistoryAsync(isFinal: false, token);
-                bool hasApplied = await TryApplyNextAsync(token);
-                if (!hasApplied) await NoteCaughtUpAsync(token);
-                if (_record.CaughtUp != record.CaughtUp && _record.Problem is null) await Followed.ReportAsync(token);
-                return hasApplied;
-            }
+            else return await FollowAsync(token);
             return true;
         }
         catch (Exception failure) when (failure is BackupException or IOException or UnauthorizedAccessException
             or UpgradeNeededException or StoreFullException or ArgumentException or AdministrationRefusedException)
         {
             HasFailed = true;
-            // After any other failure, the log may end with the promotion already. So the wish stays open.
-            StandbyRecord failed = wish != record.Served && failure is BackupException { Code: "Refused" or "Unsupported" }
+            // Only a refusal answers a wish. After any other failure the log may already end with the promotion.
+            bool refusesWish = wish != record.Served && failure is BackupException { Code: "Refused" or "Unsupported" };
+            StandbyRecord failed = refusesWish
                 ? _record with { Served = wish, Refusal = failure.Message }
                 : _record with { Problem = failure.Message };
             if (failed != _record) await SaveAsync(failed, token);
@@ -98,6 +92,19 @@ internal sealed class LogFollower(
         if (!(await (add?.Invoke(write) ?? write).CommitAsync(token)).Committed)
             throw new UnavailableException("Another silo has continued the standby's work.");
         (_record, _stored, _savedAt) = (record, BackupRecords.Standby.Encode(record), Time.GetTimestamp());
+    }
+
+    /// <returns>Whether a file was applied.</returns>
+    private async Task<bool> FollowAsync(CancellationToken token)
+    {
+        DateTimeOffset? caughtUpBefore = _record.CaughtUp;
+        await RequireOneHistoryAsync(isFinal: false, token);
+        bool hasApplied = await TryApplyNextAsync(token);
+        if (!hasApplied) await NoteCaughtUpAsync(token);
+
+        bool isCurrent = _record.CaughtUp != caughtUpBefore && _record.Problem is null;
+        if (isCurrent) await Followed.ReportAsync(token);
+        return hasApplied;
     }
 
     private async Task RequireOneHistoryAsync(bool isFinal, CancellationToken token)
@@ -187,11 +194,18 @@ internal sealed class LogFollower(
     /// <returns>False if the standby holds the last cut.</returns>
     private async Task<bool> TryApplyNextAsync(CancellationToken token)
     {
-        if (await Cursor.FindNextAsync(_record.Cut!.Value, _record.Moment!.Value, token) is not { } file)
-            return _record.Target is null ? false : throw Cursor.Hole(Position);
+        BackupFile? file = await Cursor.FindNextAsync(_record.Cut!.Value, _record.Moment!.Value, token);
+        if (file is null)
+        {
+            bool isHalfApplied = _record.Target is not null;
+            return isHalfApplied ? throw Cursor.Hole(Position) : false;
+        }
+
+        // This standby's own promotion counts only as the very next file. A merged file must be applied first.
         LogStamp stamp = file.Head.Log!;
-        if (stamp.Successor is { } successor && (successor != _record.Store || stamp.Position == Position + 1))
-            await EndAsync(file.Head, token);
+        bool isOtherPromotion = stamp.Successor is not null && stamp.Successor != _record.Store;
+        bool isOwnPromotion = stamp.Successor == _record.Store && stamp.Position == Position + 1;
+        if (isOtherPromotion || isOwnPromotion) await EndAsync(file.Head, token);
         else await ApplyAsync(file, token);
         return true;
     }
@@ -252,28 +266,50 @@ internal sealed class LogFollower(
         await Cursor.Log.RequireConditionalWritesAsync(inParts: false, token);
         for (int claims = 0; ; claims++)
         {
-            Cursor.AllowListing();
-            await Cursor.Log.ListFromAsync(Position, token);
-            try
-            {
-                while (!_record.IsPromoted && await TryApplyNextAsync(token)) continue;
-            }
-            catch (BackupException hole) when (hole.Code == LogCursor.HoleCode && _record.Target is null)
-            {
-                // What follows a hole is of no use. The standby serves the cut that it has.
-            }
+            await ApplyAllAsync(token);
             if (_record.IsPromoted) return;
+
             BackupHead last = await Cursor.ReadLastAsync(token);
             if (last.Log!.Successor is not null) await EndAsync(last, token);
             if (_record.IsPromoted) return;
-            if (claims == MostClaims)
-                throw new BackupException("Refused", "the first cluster keeps extending the archive; demote it or stop it, and try again");
-            if (last.Log.IsSealed && !_record.IsComplete && _record.Refusal != LacksLastWrites)
-                throw new BackupException("Refused", LacksLastWrites);
-            BackupHead claim = SegmentShipper.NextHead(client, last, last.Log.Position + 1, last.Moment, TimeSpan.Zero);
-            await Cursor.Log.TryAddAsync(LogFileKind.Second, last.Log.Position, claim with { Log = claim.Log! with { Successor = _record.Store } },
-                AsyncEnumerable.Empty<BackupRow>(), onWritten: null, token);
+
+            if (claims == MaxClaims)
+            {
+                throw new BackupException("Refused",
+                    "the first cluster keeps extending the archive; demote it or stop it, and try again");
+            }
+            // The first promotion is refused. If the operator asks again, that accepts the loss.
+            bool lacksLastWrites = last.Log.IsSealed && !_record.IsComplete;
+            bool wasWarned = _record.Refusal == LacksLastWrites;
+            if (lacksLastWrites && !wasWarned) throw new BackupException("Refused", LacksLastWrites);
+
+            // The next round finds either this claim, or the segment that has taken its position.
+            await TryClaimAfterAsync(last, token);
         }
+    }
+
+    /// <summary>Applies the files up to the log's end, or up to its first hole.</summary>
+    private async Task ApplyAllAsync(CancellationToken token)
+    {
+        Cursor.AllowListing();
+        await Cursor.Log.ListFromAsync(Position, token);
+        try
+        {
+            while (!_record.IsPromoted && await TryApplyNextAsync(token)) continue;
+        }
+        catch (BackupException hole) when (hole.Code == LogCursor.HoleCode && _record.Target is null)
+        {
+            // The files after a hole are of no use. The standby serves the cut that it has.
+        }
+    }
+
+    private async Task TryClaimAfterAsync(BackupHead last, CancellationToken token)
+    {
+        long position = last.Log!.Position;
+        BackupHead next = SegmentShipper.NextHead(client, last, position + 1, last.Moment, TimeSpan.Zero);
+        BackupHead claim = next with { Log = next.Log! with { Successor = _record.Store } };
+        await Cursor.Log.TryAddAsync(
+            LogFileKind.Second, position, claim, AsyncEnumerable.Empty<BackupRow>(), onWritten: null, token);
     }
 
     /// <summary>Makes the standby serve, because the log ends with its promotion.</summary>

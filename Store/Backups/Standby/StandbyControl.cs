@@ -23,24 +23,26 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
     {
         while (true)
         {
-            if ((await BackupRecords.Standby.ReadAsync(client, token)).Record is { } known)
-            {
-                if (known.IsPromoted || (await BackupRecords.Restore.ReadAsync(client, token)).Record is { Follows: true }) return known;
-                // Either the promotion came between these reads, or a recovery has ended the restore in another group.
-                return (await BackupRecords.Standby.ReadAsync(client, token)).Record is { IsPromoted: true } promoted ? promoted
-                    : throw new BackupException("Refused", "a recovery has ended this standby; begin with empty data directories, or leave out Follow");
-            }
-            bool isWritten = !await agreement.MayFillAsync("Follow", () => new StartRestore(client, client.Time).HasBeenWrittenAsync(token));
-            // The write that was seen may be that of another silo's record.
-            if (isWritten && (await BackupRecords.Standby.ReadAsync(client, token)).Record is null)
+            if (await ReadStandbyAsync(client, token) is { } known)
+                return await RequireNotEndedAsync(client, known, token);
+
+            var restore = new StartRestore(client, client.Time);
+            bool isEmpty = await agreement.MayFillAsync("Follow", () => restore.HasBeenWrittenAsync(token));
+            // The only write may have been another silo's record of this standby, so that record is read again.
+            bool hasOtherData = !isEmpty && await ReadStandbyAsync(client, token) is null;
+            if (hasOtherData)
             {
                 throw new BackupException("Refused",
                     "the store has been written to, if only by a start with RestoreFrom, so it cannot become a standby; "
                     + "begin with empty data directories, or leave out Follow");
             }
-            StoreTransaction write = BackupRecords.Restore.Require(BackupRecords.Standby.Require(new StoreTransaction(client), null), null);
+
+            // If another silo has written the records first, the next round reads them.
+            StoreTransaction write = BackupRecords.Standby.Require(new StoreTransaction(client), null);
+            write = BackupRecords.Restore.Require(write, null);
             write = BackupRecords.Standby.Put(write, new StandbyRecord(BackupRecords.NewId(client)));
-            await BackupRecords.Restore.Put(write, new RestoreRecord(null, 0, HasEnded: false) { Follows = true }).CommitAsync(token);
+            write = BackupRecords.Restore.Put(write, new RestoreRecord(null, 0, HasEnded: false) { Follows = true });
+            await write.CommitAsync(token);
         }
     }
 
@@ -107,6 +109,23 @@ internal sealed class StandbyControl(IKeyValueStore store, TimeProvider time, Fa
             "The cluster is demoted, but its last writes are not shipped yet. See `backups`, and run this again.", token);
         return $"The cluster serves no more, and {shipped.Place} has all its writes. Promote the standby now.{warning}"
             + (warning == "" ? "" : " If none follows that folder, start one with Follow set to it, and promote that.");
+    }
+
+    private static async Task<StandbyRecord?> ReadStandbyAsync(KvClient client, CancellationToken token) =>
+        (await BackupRecords.Standby.ReadAsync(client, token)).Record;
+
+    /// <exception cref="BackupException">A recovery has ended the standby without a promotion.</exception>
+    private static async Task<StandbyRecord> RequireNotEndedAsync(
+        KvClient client, StandbyRecord known, CancellationToken token)
+    {
+        if (known.IsPromoted) return known;
+        RestoreRecord? restore = (await BackupRecords.Restore.ReadAsync(client, token)).Record;
+        if (restore is { Follows: true }) return known;
+
+        // Either the promotion came between these reads, or a recovery has ended the restore in another group.
+        if (await ReadStandbyAsync(client, token) is { IsPromoted: true } promoted) return promoted;
+        throw new BackupException("Refused",
+            "a recovery has ended this standby; begin with empty data directories, or leave out Follow");
     }
 
     private static string WarningOf(LineageStatus? lineage) =>

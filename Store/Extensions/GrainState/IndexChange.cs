@@ -80,7 +80,7 @@ internal sealed class IndexChange(
         {
             Stage = IndexStage.Failed,
             ProblemCount = problems.Length,
-            Problems = [.. problems.Take(IndexKeeper.MostProblems)],
+            Problems = [.. problems.Take(IndexKeeper.MaxProblems)],
         });
 
     private IndexKeeper KeeperOf(StoredIndex index) => new(rows, index, valuesOf);

@@ -8,13 +8,14 @@ namespace Orleans.Raft.Extensions;
 /// version, so any number of silos may do this at once, while grains write.
 /// </summary>
 /// <param name="valuesOf">Finds the values of a stored state.</param>
-internal sealed class IndexKeeper(
+internal sealed partial class IndexKeeper(
     StateRows rows, StoredIndex index, Func<StateAddress, ReadOnlyMemory<byte>, byte[][]> valuesOf)
 {
-    public const int MostProblems = 20;
+    public const int MaxProblems = 20;
 
     private const int PageStates = 500;
     private const int AtOnce = 128;
+    private const int MaxProblemLength = 1000;
 
     private IKeyValueStore Store => rows.Store;
 
@@ -22,23 +23,25 @@ internal sealed class IndexKeeper(
     /// <remarks>The index's guards must be written.</remarks>
     public async Task<StoredIndex?> BuildPageAsync(CancellationToken token)
     {
-        StateAddress[] page = await NextStatesAsync(index.After == "" ? null : ProviderKeys.Encode(index.After), token);
+        byte[]? after = index.After == "" ? null : ProviderKeys.Encode(index.After);
+        StateAddress[] page = await NextStatesAsync(after, token);
         bool isDisputed = await IsDisputedAsync(token);
         string[] problems = await UpdateAsync(page, token);
-        long count = index.ProblemCount + problems.Length;
+
+        long problemCount = index.ProblemCount + problems.Length;
+        bool isLastPage = page.Length < PageStates;
+        IndexStage endStage = problemCount == 0 ? IndexStage.Ready : IndexStage.Failed;
         StoredIndex next = index with
         {
-            Stage = page.Length == PageStates ? IndexStage.Building : count == 0 ? IndexStage.Ready : IndexStage.Failed,
+            Stage = isLastPage ? endStage : IndexStage.Building,
             After = page is [.., var last] ? last.Path : index.After,
             Visited = index.Visited + page.Length,
-            ProblemCount = count,
-            Problems = [.. index.Problems.Concat(problems).Take(MostProblems)],
+            ProblemCount = problemCount,
+            Problems = [.. index.Problems.Concat(problems).Take(MaxProblems)],
         };
-        return (await rows.Catalog.ChangeAsync(catalog =>
-            catalog.Find(index.Id) is { Stage: IndexStage.Building } now && now.After == index.After
-            && now.Kinds.SequenceEqual(index.Kinds)
-                ? catalog.Update(next, keepsOlder: isDisputed)
-                : catalog, token)).Find(index.Id);
+        IndexCatalog changed = await rows.Catalog.ChangeAsync(
+            catalog => IsAtSamePage(catalog) ? catalog.Update(next, keepsOlder: isDisputed) : catalog, token);
+        return changed.Find(index.Id);
     }
 
     /// <summary>Indexes the states that were written without this index.</summary>
@@ -46,23 +49,27 @@ internal sealed class IndexKeeper(
     public async Task ResolveMarksAsync(CancellationToken token)
     {
         if (index.Shape.IsUnique && !await IsDisputedAsync(token)) return;
+        string[] problems = await UpdateMarkedAsync(token);
         // A duplicate that another build has admitted is reported when that build has ended.
-        if (await UpdateMarkedAsync(token) is [var problem, ..] && !index.Shape.IsUnique)
-            throw new InvalidDataException($"The index '{index.Shape.Name}' cannot answer. {problem}");
+        if (problems.Length > 0 && !index.Shape.IsUnique)
+            throw new InvalidDataException($"The index '{index.Shape.Name}' cannot answer. {problems[0]}");
     }
 
     /// <returns>Why some of the marked states cannot be indexed. They keep their marks.</returns>
     public async Task<string[]> UpdateMarkedAsync(CancellationToken token)
     {
-        (string marks, List<string> problems) = (index.Marks(rows.Service), []);
-        await foreach (KeyValueEntry[] page in
-            Store.ScanAsync(KeyRange.Prefix(marks), default, token).Chunk(PageStates))
-        {
-            problems.AddRange(await UpdateAsync(Array.ConvertAll(page, mark => StateAddress.Parse(
-                [.. ProviderKeys.Encode(StateKind.Root), .. mark.Key.Span[marks.Length..]])
-                ?? throw RowFormat.Unreadable(mark.Key)), token));
-        }
+        string prefix = index.Marks(rows.Service);
+        List<string> problems = [];
+        IAsyncEnumerable<KeyValueEntry> marks = Store.ScanAsync(KeyRange.Prefix(prefix), default, token);
+        await foreach (KeyValueEntry[] page in marks.Chunk(PageStates))
+            problems.AddRange(await UpdateAsync(Array.ConvertAll(page, StateOf), token));
         return [.. problems];
+
+        StateAddress StateOf(KeyValueEntry mark)
+        {
+            byte[] rowKey = [.. ProviderKeys.Encode(StateKind.Root), .. mark.Key.Span[prefix.Length..]];
+            return StateAddress.Parse(rowKey) ?? throw RowFormat.Unreadable(mark.Key);
+        }
     }
 
     /// <returns>Why some of the states cannot be indexed.</returns>
@@ -78,13 +85,19 @@ internal sealed class IndexKeeper(
     /// </summary>
     public async Task UpdateIfMarkedAsync(StateAddress state, CancellationToken token)
     {
-        if (await Store.GetAsync(index.MarkKey(state), default, token) is null
-            || await UpdateAsync([state], token) is []) return;
+        bool isMarked = await Store.GetAsync(index.MarkKey(state), default, token) is not null;
+        if (!isMarked) return;
+        string[] problems = await UpdateAsync([state], token);
+        if (problems is []) return;
+
+        // A release can lose against a write of the state, so it is repeated until nothing is left to release.
         var known = new IndexKeeper(rows, index, KnownValuesOf);
         while (await known.TryReleaseAsync(state, token)) continue;
     }
 
-    /// <summary>None if the function fails for the stored state, which the next update of the index reports.</summary>
+    /// <summary>
+    /// The values of a state. It has none if the index's function throws; the next update reports that failure.
+    /// </summary>
     public byte[][] KnownValuesOf(StateAddress state, ReadOnlyMemory<byte> stored)
     {
         try
@@ -109,21 +122,11 @@ internal sealed class IndexKeeper(
             states.Length == limit ? states[^1].RowKey : null);
     }
 
-    /// <summary>Compares a part: first the states with their entries, and then the entries with their states.</summary>
-    public async Task<IndexCheck> CheckAsync(byte[]? after, CancellationToken token)
-    {
-        byte[] start = index.Entries(rows.Service);
-        if (!after.AsSpan().StartsWith(start))
-        {
-            StateAddress[] states = await NextStatesAsync(after, token);
-            return new IndexCheck(states.Length, await ForEachAsync(states, state => CheckAsync(state, token), token),
-                states.Length == PageStates ? states[^1].RowKey : start);
-        }
-        KeyValueEntry[] entries = await Store.ScanAsync(KeyRange.Prefix(start) with { Start = KeyRange.NextKey(after) },
-            new ScanOptions(Limit: PageStates), token).ToArrayAsync(token);
-        return new IndexCheck(entries.Length, await ForEachAsync(entries, entry => CheckAsync(entry, token), token),
-            entries.Length == PageStates ? entries[^1].Key.ToArray() : null);
-    }
+    /// <summary>Whether no other silo has advanced, restarted or dropped the build since this page began.</summary>
+    private bool IsAtSamePage(IndexCatalog catalog) =>
+        catalog.Find(index.Id) is { Stage: IndexStage.Building } stored
+        && stored.After == index.After
+        && stored.Kinds.SequenceEqual(index.Kinds);
 
     private static bool IsOfState(Exception failure) =>
         failure is not (KeyValueException or OperationCanceledException);
@@ -135,8 +138,9 @@ internal sealed class IndexKeeper(
         foreach (T[] some in items.Chunk(AtOnce))
         {
             token.ThrowIfCancellationRequested();
-            problems.AddRange((await Together.AllAsync(some.Select(visit))).OfType<string>()
-                .Select(problem => problem.Length > 1000 ? problem[..1000] : problem));
+            string?[] found = await Together.AllAsync(some.Select(visit));
+            foreach (string problem in found.OfType<string>())
+                problems.Add(problem.Length > MaxProblemLength ? problem[..MaxProblemLength] : problem);
         }
         return [.. problems.Order(StringComparer.Ordinal)];
     }
@@ -150,20 +154,31 @@ internal sealed class IndexKeeper(
     private async ValueTask<bool> IsDisputedAsync(CancellationToken token) =>
         await rows.Roles.RoleOfAsync(rows.Catalog.Known, index, token) != IndexRole.Undisputed;
 
-    /// <summary>False also for a state that is marked, cannot be read, or is written meanwhile.</summary>
-    private async Task<bool> DiffersAsync(StateAddress state, CancellationToken token) =>
-        await PlanAsync(state, token) is (long version, { ChangesEntries: true } ties, null)
-        && (await Store.Transaction().RequireVersion(state.RowKey, version).RequireAbsent(index.MarkKey(state))
-            .RequireVersion(state.TiesKey, ties.Version ?? 0).CommitAsync(token)).Committed;
+    /// <summary>Whether this function gives a state other entries than it has.</summary>
+    /// <returns>False also for a state that is marked, cannot be read, or is written meanwhile.</returns>
+    private async Task<bool> DiffersAsync(StateAddress state, CancellationToken token)
+    {
+        (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
+        if (problem is not null || !ties.ChangesEntries) return false;
+
+        // The state and its entries were read one after the other. They count only if both are still unchanged.
+        TransactionResult unchanged = await Store.Transaction()
+            .RequireVersion(state.RowKey, version)
+            .RequireAbsent(index.MarkKey(state))
+            .RequireVersion(state.TiesKey, ties.Version ?? 0)
+            .CommitAsync(token);
+        return unchanged.Committed;
+    }
 
     /// <summary>Frees the values that a state has given up under another build, which has only marked it.</summary>
     /// <returns>False if the state's entries are all its own.</returns>
     private async Task<bool> TryReleaseAsync(StateAddress state, CancellationToken token)
     {
-        if (await PlanAsync(state, token, onlyRemoves: true) is not (long version, { ChangesEntries: true } ties, null))
-            return false;
-        await ties.AddTo(new WritePlan().RequireVersion(state.RowKey, version, Reason.Record))
-            .CommitAsync(Store, token);
+        (long version, TiesChange ties, string? problem) = await PlanAsync(state, token, onlyRemoves: true);
+        if (problem is not null || !ties.ChangesEntries) return false;
+
+        WritePlan release = new WritePlan().RequireVersion(state.RowKey, version, Reason.Record);
+        await ties.AddTo(release).CommitAsync(Store, token);
         return true;
     }
 
@@ -175,11 +190,11 @@ internal sealed class IndexKeeper(
         try
         {
             StoredRecord? record = await rows.ReadAsync(state, token);
-            IEnumerable<byte[]> entries =
-                (record?.Value is { } value ? valuesOf(state, value) : []).Select(one => index.EntryOf(one, state));
-            ties.SetEntries(index, onlyRemoves
-                ? entries.IntersectBy(ties.EntriesIn(index).Select(Convert.ToHexString), Convert.ToHexString)
-                : entries);
+            byte[][] values = record?.Value is { } value ? valuesOf(state, value) : [];
+            IEnumerable<byte[]> entries = values.Select(one => index.EntryOf(one, state));
+            if (onlyRemoves)
+                entries = entries.IntersectBy(ties.EntriesIn(index).Select(Convert.ToHexString), Convert.ToHexString);
+            ties.SetEntries(index, entries);
             return (record?.Version.Number ?? 0, ties, null);
         }
         catch (Exception failure) when (IsOfState(failure))
@@ -191,75 +206,72 @@ internal sealed class IndexKeeper(
     /// <returns>Why the state cannot be indexed; null if it is.</returns>
     private async Task<string?> UpdateAsync(StateAddress state, bool isDisputed, CancellationToken token)
     {
-        for (IndexCatalog catalog = rows.Catalog.Known; catalog.Find(index.Id) is not null;)
+        IndexCatalog catalog = rows.Catalog.Known;
+        while (catalog.Find(index.Id) is not null)
         {
             (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
             if (problem is not null) return problem;
-            // The guard keeps entries from appearing after the index has been dropped.
-            WritePlan update = new WritePlan()
-                .RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!, Reason.Guard);
-            if (!rows.Runtime.Faults.Has(FaultPoint.BuildIgnoresVersion))
-                update.RequireVersion(state.RowKey, version, Reason.Record);
-            if (!index.Shape.IsUnique || isDisputed) update.Delete(index.MarkKey(state), Reason.IndexEntry);
-            if (await ties.AddTo(update).CommitAsync(Store, token) is not { } conflict) break;
-            if (conflict.Reason == Reason.Guard)
-            {
-                IndexCatalog newer = await rows.Catalog.KeepUpAsync(token);
-                if (ReferenceEquals(newer, catalog) && !catalog.NeedsUpkeep) throw RowFormat.Unreadable(state.GuardKey);
-                catalog = newer;
-            }
-            else if (conflict.Reason == Reason.UniqueValue
-                && await Store.GetAsync(conflict.Key, default, token) is { } owner)
-            {
-                StateAddress? other = StateAddress.Parse(owner.Span);
-                // The owner may have given the value up, or another silo may have indexed either state meanwhile.
-                if (isDisputed && other is not null && (other.Path == state.Path || await TryReleaseAsync(other, token)
-                    || !(await Store.Transaction().RequireValue(conflict.Key, owner).CommitAsync(token)).Committed))
-                    continue;
-                // A state that cannot get its new value must not keep its old one from others.
-                if (isDisputed && await TryReleaseAsync(state, token)) continue;
-                return $"The state {state} has the same value as {other}.";
-            }
+
+            WritePlan update = BeginUpdate(state, version, catalog, isDisputed);
+            if (await ties.AddTo(update).CommitAsync(Store, token) is not { } conflict) return null;
+
+            if (conflict.Reason == Reason.Guard) catalog = await RefreshAsync(catalog, state, token);
+            if (conflict.Reason != Reason.UniqueValue) continue;
+
+            string? duplicate = await FindDuplicateAsync(state, conflict.Key, isDisputed, token);
+            if (duplicate is not null) return duplicate;
         }
         return null;
     }
 
-    private async Task<string?> CheckAsync(StateAddress state, CancellationToken token)
+    private WritePlan BeginUpdate(StateAddress state, long version, IndexCatalog catalog, bool isDisputed)
     {
-        byte[] start = index.Entries(rows.Service);
-        while (true)
-        {
-            (long version, TiesChange ties, string? problem) = await PlanAsync(state, token);
-            if (problem is not null) return problem;
-            StoreTransaction same =
-                Store.Transaction().RequireVersion(state.RowKey, version).RequireAbsent(index.MarkKey(state));
-            VersionedValue? tied = await same.ReadAsync(state.TiesKey, cancellationToken: token);
-            bool isRight = (tied is null ? StateTies.None : StateTies.Decode(state.TiesKey, tied.Value)).Entries
-                .Count(entry => entry.Index == index.Id) == ties.Ties.Entries.Count(entry => entry.Index == index.Id);
-            foreach ((_, byte[] entry) in ties.Ties.Entries.Where(entry => entry.Index == index.Id))
-            {
-                isRight &= await same.ReadAsync((byte[])[.. start, .. entry], cancellationToken: token) is { } row
-                    && row.Value.Span.SequenceEqual(state.RowKey);
-            }
-            if (isRight) return null;
-            // A difference counts only if all rows were as they are read at one moment.
-            if ((await same.CommitAsync(token)).Conflict is not { } conflict)
-                return $"The entries of the state {state} differ from its values.";
-            if (conflict.Key.Span.SequenceEqual(index.MarkKey(state))) return null;
-        }
+        // The guard keeps entries from appearing after the index has been dropped.
+        var update = new WritePlan();
+        update.RequireValue(state.GuardKey, IndexCatalogRow.GuardOf(catalog, state.Kind)!, Reason.Guard);
+        if (!rows.Runtime.Faults.Has(FaultPoint.BuildIgnoresVersion))
+            update.RequireVersion(state.RowKey, version, Reason.Record);
+
+        // The states of a unique index are marked only while two builds have different functions for it.
+        bool mayBeMarked = !index.Shape.IsUnique || isDisputed;
+        if (mayBeMarked) update.Delete(index.MarkKey(state), Reason.IndexEntry);
+        return update;
     }
 
-    private async Task<string?> CheckAsync(KeyValueEntry entry, CancellationToken token)
+    /// <summary>Reads the catalog again, after a state's guard has shown that it has changed.</summary>
+    private async Task<IndexCatalog> RefreshAsync(IndexCatalog known, StateAddress state, CancellationToken token)
     {
-        if (StateAddress.Parse(entry.Value.Span) is not { } state) return "An entry names no state.";
-        byte[] key = entry.Key[index.Entries(rows.Service).Length..].ToArray();
-        StoreTransaction same = Store.Transaction().RequireValue(entry.Key, entry.Value);
-        bool isListed = await same.ReadAsync(state.RowKey, cancellationToken: token) is not null
-            && await same.ReadAsync(state.TiesKey, cancellationToken: token) is { } row
-            && StateTies.Decode(state.TiesKey, row.Value).Entries
-                .Any(listed => listed.Index == index.Id && listed.Key.SequenceEqual(key));
-        return isListed || !(await same.CommitAsync(token)).Committed
-            ? null
-            : $"An entry names the state {state}, which does not have it.";
+        IndexCatalog newer = await rows.Catalog.KeepUpAsync(token);
+        bool explainsGuard = !ReferenceEquals(newer, known) || known.NeedsUpkeep;
+        return explainsGuard ? newer : throw RowFormat.Unreadable(state.GuardKey);
+    }
+
+    /// <summary>Looks at the entry of a unique value that a state could not take.</summary>
+    /// <returns>The problem if another state really has that value; null if the update should be repeated.</returns>
+    private async Task<string?> FindDuplicateAsync(
+        StateAddress state, ReadOnlyMemory<byte> entryKey, bool isDisputed, CancellationToken token)
+    {
+        if (await Store.GetAsync(entryKey, default, token) is not { } entry) return null;
+        StateAddress? owner = StateAddress.Parse(entry.Span);
+        string problem = $"The state {state} has the same value as {owner}.";
+        if (!isDisputed) return problem;
+
+        // Another build only marks the states that it writes, so the entry may be out of date.
+        if (owner is not null)
+        {
+            // Another silo has just indexed this very state.
+            if (owner.Path == state.Path) return null;
+
+            bool hasOwnerReleased = await TryReleaseAsync(owner, token);
+            if (hasOwnerReleased) return null;
+
+            // Another silo may have indexed the owner since its entry was read.
+            TransactionResult unchanged = await Store.Transaction().RequireValue(entryKey, entry).CommitAsync(token);
+            if (!unchanged.Committed) return null;
+        }
+
+        // A state that cannot get its new value must not keep its old one from others.
+        bool hasReleased = await TryReleaseAsync(state, token);
+        return hasReleased ? null : problem;
     }
 }

@@ -50,9 +50,19 @@ internal sealed class Lateness
             _hasHeldUpBundle |= wasLate && isBundle;
             // The bundle and the round both report a batch, and the first to find it late has begun the pause.
             if (_batchesLeft > 0) return;
-            if (wasLate) _batchesLeft = _pauseBatches = Math.Clamp(2 * _pauseBatches, 1, MaxPauseBatches);
-            // To be in time in a bundle says nothing about a silo that is late as a whole.
-            else if (!isBundle || _hasHeldUpBundle) (_pauseBatches, _hasHeldUpBundle, TravelsAlone) = (0, false, false);
+            if (wasLate)
+            {
+                _pauseBatches = Math.Clamp(2 * _pauseBatches, 1, MaxPauseBatches);
+                _batchesLeft = _pauseBatches;
+                return;
+            }
+
+            // If a whole silo is slow, its batches still arrive together. So a batch that is in time within its bundle
+            // proves nothing, unless this lane was late by holding up a bundle.
+            if (isBundle && !_hasHeldUpBundle) return;
+            _pauseBatches = 0;
+            _hasHeldUpBundle = false;
+            TravelsAlone = false;
         }
     }
 }

@@ -67,12 +67,13 @@ internal static class ViewJson
             else if (absent.Remove(member) && member.CustomConverter is null)
                 Check(given.Value, member.PropertyType, contract.Options);
         }
-        // A value in which nothing is known has none of its data in the object.
+        // If the class knows none of the stored members, the object would be empty. So it is probably the wrong class.
         bool isAllUnknown = unknown.Count == value.GetPropertyCount();
         foreach (string name in unknown.Where(name => !name.StartsWith('$')))
         {
-            if ((absent.Find(member => Resembles(name, member.Name)) ?? (isAllUnknown ? absent.FirstOrDefault() : null))
-                is { } meant)
+            JsonPropertyInfo? meant = absent.Find(member => Resembles(name, member.Name));
+            if (isAllUnknown) meant ??= absent.FirstOrDefault();
+            if (meant is not null)
                 throw new JsonException($"{JsonShape.NameOf(contract.Type)} has no member {ViewSource.Quote(name)}, "
                     + $"and the value lacks \"{meant.Name}\". Correct the name, or give both members.");
         }
