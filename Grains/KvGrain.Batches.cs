@@ -1,7 +1,6 @@
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Grains;
 

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Metadata;
 using Orleans.Raft.Core;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Grains;

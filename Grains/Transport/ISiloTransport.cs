@@ -1,6 +1,5 @@
 using Orleans.Concurrency;
 using Orleans.Raft.Grains.Interfaces;
-using Orleans.Raft.Node;
 using Orleans.Services;
 
 namespace Orleans.Raft.Grains;

@@ -1,9 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 using Orleans.Serialization;
 

@@ -1,6 +1,4 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;

@@ -1,7 +1,5 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Reminders;
 

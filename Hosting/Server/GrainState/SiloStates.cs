@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Node;
 using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 

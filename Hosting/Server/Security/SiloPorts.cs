@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;

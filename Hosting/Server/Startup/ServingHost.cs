@@ -7,7 +7,6 @@ using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Server;
 

@@ -1,5 +1,5 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Metadata;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;

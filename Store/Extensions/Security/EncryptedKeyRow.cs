@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 

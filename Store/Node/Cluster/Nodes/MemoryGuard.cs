@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
 

@@ -1,5 +1,3 @@
-using Orleans.Raft.KeyValue;
-
 namespace Orleans.Raft.Node;
 
 /// <summary>Takes work from the busiest nodes: leaders first, because that copies nothing, and then replicas.</summary>

@@ -1,5 +1,3 @@
-using Orleans.Raft.KeyValue;
-
 namespace Orleans.Raft.Node;
 
 /// <summary>Judges the nodes' loads in one pass. Its margins keep noise from causing moves.</summary>

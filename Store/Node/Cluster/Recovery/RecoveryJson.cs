@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
 

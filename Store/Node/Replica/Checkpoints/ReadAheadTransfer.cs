@@ -1,5 +1,4 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
 

@@ -1,5 +1,3 @@
-using Orleans.Raft.KeyValue;
-
 namespace Orleans.Raft.Node;
 
 /// <summary>A group's load, in small writes per second.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Node;

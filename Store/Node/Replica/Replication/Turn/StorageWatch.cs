@@ -1,5 +1,4 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Node;
