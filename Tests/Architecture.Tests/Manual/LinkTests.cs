@@ -88,6 +88,7 @@ public sealed partial class LinkTests
     }
 
     // The lookbehind skips the addresses of other projects' manuals.
-    [GeneratedRegex(@"(?<!\w/)\b(?:docs/[\w/-]+|ARCHITECTURE|FORMATS|PROTOCOLS|TESTING|Bench/README)\.md(?:#[\w-]+)?")]
+    [GeneratedRegex(
+        @"(?<!\w/)\b(?:docs/[\w/-]+|ARCHITECTURE|FORMATS|MAINTAINING|PROTOCOLS|TESTING|Bench/README)\.md(?:#[\w-]+)?")]
     private static partial Regex PagePath();
 }
