@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Migration;
 using Orleans.Storage;

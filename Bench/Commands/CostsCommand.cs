@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Bench;
 

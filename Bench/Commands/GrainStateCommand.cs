@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json;
-using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Bench;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using Orleans.Raft.Common;
 
 namespace Orleans.Raft.Bench;
 

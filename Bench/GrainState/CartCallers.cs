@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Runtime;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;

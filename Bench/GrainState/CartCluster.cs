@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net.NetworkInformation;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Orleans.Raft.Common;
 using Orleans.Raft.PostgreSql;
 using Orleans.Raft.Processes;
 

@@ -1,5 +1,3 @@
-using Orleans.Raft.Common;
-
 namespace Orleans.Raft.Bench;
 
 /// <param name="Callers">With 0, a silo only reports its counts.</param>

@@ -6,7 +6,6 @@ using Newtonsoft.Json.Serialization;
 using Orleans.Configuration;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Storage;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 using Orleans.Raft.Shell;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;

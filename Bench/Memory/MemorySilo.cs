@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Grains;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 using Orleans.Raft.Processes;
 

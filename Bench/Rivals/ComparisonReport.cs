@@ -1,5 +1,3 @@
-using Orleans.Raft.Common;
-
 namespace Orleans.Raft.Bench;
 
 /// <summary>One load on one store in one round.</summary>

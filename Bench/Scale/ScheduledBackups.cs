@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Bench;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orleans.Raft.Node;
 using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Silo;

@@ -1,5 +1,4 @@
 using System.Net;
-using Orleans.Raft.Common;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Silo;

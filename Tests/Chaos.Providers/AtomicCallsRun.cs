@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Raft.Common;
 using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Chaos.Providers;

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 

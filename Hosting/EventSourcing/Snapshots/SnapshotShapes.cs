@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
-using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
 

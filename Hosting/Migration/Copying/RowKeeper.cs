@@ -3,7 +3,6 @@ using System.IO.Hashing;
 using System.Reflection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Storage;
 

@@ -3,7 +3,6 @@ using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Migration;

@@ -3,7 +3,6 @@ using Orleans.Providers;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 using Orleans.Storage;
 

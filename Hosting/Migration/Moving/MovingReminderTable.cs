@@ -1,10 +1,7 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Migration;
@@ -136,7 +133,8 @@ internal sealed class MovingReminderTable(MoveStages stages, IReminderTable othe
     }
 
     private Task ImportAsync(IEnumerable<ReminderEntry> entries, CancellationToken token) =>
-        runtime.ForEachAsync(entries, atOnce: 64, entry => ImportAsync(entry.GrainId, entry.ReminderName, entry, token), token);
+        runtime.ForEachAsync(
+            entries, atOnce: 64, entry => ImportAsync(entry.GrainId, entry.ReminderName, entry, token), token);
 
     private async Task ImportAsync(GrainId grain, string name, ReminderEntry? entry, CancellationToken token)
     {

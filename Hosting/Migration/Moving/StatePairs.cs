@@ -1,6 +1,5 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Storage;

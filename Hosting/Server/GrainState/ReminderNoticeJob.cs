@@ -30,9 +30,10 @@ internal sealed class ReminderNoticeJob(ReminderNotices notices, Late<IKeyValueS
         await new JobTurns(Store, "orleans-raft:reminders").TryAloneAsync(cluster.Value.ServiceId, async holding =>
         {
             // One silo that does not answer must not hold up the reminders of the others.
-            Walk walk = await Walk.OverAsync(
-                Store.ScanAsync(notices.Keys.All, new ScanOptions { WithVersions = true }, holding), notice => TellAsync(notice, holding), holding);
-            if (walk.Failure is { } failure) throw new UnavailableException($"A silo has not taken a staged reminder. {failure.Message}");
+            var rows = Store.ScanAsync(notices.Keys.All, new ScanOptions { WithVersions = true }, holding);
+            Walk walk = await Walk.OverAsync(rows, notice => TellAsync(notice, holding), holding);
+            if (walk.Failure is { } failure)
+                throw new UnavailableException($"A silo has not taken a staged reminder. {failure.Message}");
         }, token);
     }
 

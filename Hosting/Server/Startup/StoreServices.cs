@@ -94,8 +94,11 @@ internal static class StoreServices
         Func<OrleansRaftHealth, string>? summary = null) : IHealthCheck
     {
         public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context,
-            CancellationToken cancellationToken = default) => await problem(health).WaitAsync(cancellationToken) is { } why
-            ? new HealthCheckResult(context.Registration.FailureStatus, why)
-            : HealthCheckResult.Healthy(summary?.Invoke(health));
+            CancellationToken cancellationToken = default)
+        {
+            string? why = await problem(health).WaitAsync(cancellationToken);
+            if (why is not null) return new HealthCheckResult(context.Registration.FailureStatus, why);
+            return HealthCheckResult.Healthy(summary?.Invoke(health));
+        }
     }
 }

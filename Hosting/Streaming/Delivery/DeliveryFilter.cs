@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Streaming;

@@ -2,7 +2,6 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Embedded;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Chaos;
 

@@ -1,4 +1,3 @@
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Fuzz;

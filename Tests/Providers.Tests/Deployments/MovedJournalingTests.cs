@@ -26,7 +26,8 @@ public sealed class MovedJournalingTests
     [Fact]
     public void A_provider_of_journals_is_not_overlooked()
     {
-        IServiceCollection registered = new ServiceCollection().AddSingleton(Define($"{Moved}.IJournalStorageProvider"));
+        Type provider = Define($"{Moved}.IJournalStorageProvider");
+        IServiceCollection registered = new ServiceCollection().AddSingleton(provider);
         using ServiceProvider services = registered.BuildServiceProvider();
         var providers = new UnmovableProviders(registered, services, new OtherProviders(registered, services));
         Assert.Contains(Moved, Assert.Throws<OrleansConfigurationException>(() => providers.MayHaveAny).Message);

@@ -61,8 +61,8 @@ public sealed class RecordedFormatTests
         ReminderEntry read = GrainRows.DecodeReminder(key, Convert.FromBase64String("AQF0AWsDcGF5AICqjd1y30gAwGkqyQAAAAFl"));
         Assert.Equal((GrainId.Create("t", "k"), "pay", Time.UtcDateTime, TimeSpan.FromDays(1), "e"),
             (read.GrainId, read.ReminderName, read.StartAt, read.Period, read.ETag));
-        var notices = new ReminderNotices(
-            services.GetRequiredService<Microsoft.Extensions.Options.IOptions<ClusterOptions>>(), null!, null!, null!, null!);
+        var cluster = services.GetRequiredService<Microsoft.Extensions.Options.IOptions<ClusterOptions>>();
+        var notices = new ReminderNotices(cluster, null!, null!, null!, null!);
         Assert.Equal(key, notices.Keys.Of(read.GrainId, "pay"));
     }
 }

@@ -1,4 +1,3 @@
-using Orleans.Raft.Common;
 using Orleans.Raft.Histories;
 using Orleans.Raft.Linearizability;
 using Orleans.Raft.Testing;

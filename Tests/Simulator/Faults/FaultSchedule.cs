@@ -1,6 +1,5 @@
 using System.Collections.Frozen;
 using System.Text;
-using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.Simulator;

@@ -1,5 +1,4 @@
 using Orleans.Raft.Core;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Simulator;

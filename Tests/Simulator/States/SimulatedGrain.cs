@@ -1,6 +1,5 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.Node;
 
 namespace Orleans.Raft.Simulator;
 
