@@ -14,6 +14,7 @@ public sealed partial class ConnectionTieTests
             "Grains/Security/OwnAccountConnections.cs",
             "Hosting/Common/Connections/ClientConnections.cs",
             "Hosting/Common/Connections/MiddlewarePipeline.cs",
+            "Hosting/Common/Security/AccountCheck.cs",
             "Hosting/Server/Security/GatewayListener.cs",
             "Hosting/Server/Security/GatewaySocket.cs",
             "Hosting/Server/Security/SiloConnections.cs",
