@@ -5,18 +5,18 @@ namespace Orleans.Raft.Grains.Interfaces;
 internal interface IAccessGrain : IGrainWithIntegerKey
 {
     /// <param name="token">In ASCII. A text could appear where Orleans or a filter logs a call's arguments.</param>
-    [Alias("AddToken")]
+    [Alias("AddToken"), StoreCall(CallKind.Administration)]
     Task AddToken(byte[] token, string name, byte role);
 
-    [Alias("ListTokens")]
+    [Alias("ListTokens"), StoreCall(CallKind.Administration)]
     Task<(string Id, string Name, byte Access, DateTimeOffset Made)[]> ListTokens();
 
-    [Alias("RevokeToken")]
+    [Alias("RevokeToken"), StoreCall(CallKind.Administration)]
     Task<string[]> RevokeToken(string id);
 
-    [Alias("Describe")]
+    [Alias("Describe"), StoreCall(CallKind.Administration)]
     Task<(bool IsClosed, string[] Secrets, string[] Obstacles)> Describe();
 
-    [Alias("Close")]
+    [Alias("Close"), StoreCall(CallKind.Administration)]
     Task Close();
 }

@@ -12,6 +12,6 @@ internal interface IAuditGrain : IGrainWithIntegerKey
     /// </summary>
     const string UserKey = "Orleans.Raft.User";
 
-    [Alias("Report"), ResponseTimeout("00:00:02")]
+    [Alias("Report"), StoreCall(CallKind.Write), ResponseTimeout("00:00:02")]
     Task Report(string action, byte[] target, string outcome);
 }

@@ -14,7 +14,7 @@ public interface IBundleGrain : IGrainWithIntegerKey
     /// Runs each batch in its group, as <see cref="IKvGrain.Execute"/> does. If a group is much slower than the first
     /// group to answer, the call returns without that group's answers. A bundle may hold up to 4,096 batches.
     /// </summary>
-    [Alias("ExecuteMany"), ResponseTimeout("00:00:02")]
+    [Alias("ExecuteMany"), StoreCall(CallKind.Batches), ResponseTimeout("00:00:02")]
     Task<BundleReplyMessage> ExecuteMany(byte kind, [Immutable] uint[] groups, [Immutable] byte[][] batches);
 
     /// <summary>
@@ -22,7 +22,7 @@ public interface IBundleGrain : IGrainWithIntegerKey
     /// asks which silo this grain's key leads to.
     /// </summary>
     /// <param name="place">The batch's index in its bundle.</param>
-    [Alias("Collect"), ResponseTimeout("00:00:02")]
+    [Alias("Collect"), StoreCall(CallKind.Read), ResponseTimeout("00:00:02")]
     Task<GroupReplyMessage> Collect(Guid ticket, int place);
 }
 

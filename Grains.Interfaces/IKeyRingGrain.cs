@@ -9,10 +9,10 @@ namespace Orleans.Raft.Grains.Interfaces;
 internal interface IKeyRingGrain : IGrainWithIntegerKey
 {
     /// <summary>Returns the row to store, which is the given one while the cluster does not encrypt.</summary>
-    [Alias("Encrypt"), ResponseTimeout("00:00:15")]
+    [Alias("Encrypt"), StoreCall(CallKind.Write), ResponseTimeout("00:00:15")]
     Task<byte[]> Encrypt(string key, byte[] row);
 
     /// <summary>Returns null if the silo lacks the row's secret.</summary>
-    [Alias("Decrypt"), ResponseTimeout("00:00:05")]
+    [Alias("Decrypt"), StoreCall(CallKind.Write), ResponseTimeout("00:00:05")]
     Task<byte[]?> Decrypt(string key, byte[] row);
 }

@@ -18,53 +18,53 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// <summary>Sets a key's value.</summary>
     /// <param name="key">1 byte to 4 KiB.</param>
     /// <param name="value">0 to 1 MiB. Null is refused.</param>
-    [Alias("Put"), NullRefused]
+    [Alias("Put"), StoreCall(CallKind.Write), NullRefused]
     Task Put(byte[] key, byte[] value, KvFamily family = KvFamily.Default);
 
     /// <summary>The value of a key, or null.</summary>
-    [Alias("Get")]
+    [Alias("Get"), StoreCall(CallKind.Read)]
     Task<byte[]?> Get(byte[] key, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>Removes a key. A missing key is not an error.</summary>
-    [Alias("Delete")]
+    [Alias("Delete"), StoreCall(CallKind.Write)]
     Task Delete(byte[] key, KvFamily family = KvFamily.Default);
 
     /// <summary>Adds bytes to the end of a key's value. A missing key counts as an empty value.</summary>
-    [Alias("Append"), NullRefused]
+    [Alias("Append"), StoreCall(CallKind.Write), NullRefused]
     Task Append(byte[] key, byte[] suffix, KvFamily family = KvFamily.Default);
 
     /// <summary>Replaces the value of a key if it equals <paramref name="expected"/>.</summary>
     /// <param name="expected">Null if the key must be missing.</param>
     /// <param name="replacement">Null to remove the key.</param>
-    [Alias("CompareAndSet")]
+    [Alias("CompareAndSet"), StoreCall(CallKind.Write)]
     Task<KvCompareAndSetResult> CompareAndSet(byte[] key, byte[]? expected,
         byte[]? replacement, KvFamily family = KvFamily.Default);
 
     /// <summary>Applies all writes or none, whatever groups own the keys.</summary>
-    [Alias("Batch"), NullRefused]
+    [Alias("Batch"), StoreCall(CallKind.Write), NullRefused]
     Task Batch(KvWrite[] writes);
 
     /// <summary>Reads a page of a range. Pass its <see cref="KvPage.Next"/> to read the next page.</summary>
-    [Alias("Scan")]
+    [Alias("Scan"), StoreCall(CallKind.Read)]
     Task<KvPage> Scan(KvScan scan);
 
     /// <summary>
     /// Removes the keys of a range, and returns their number. Each key is removed at one moment during the call, but
     /// not all at the same. Keys that begin with <c>~orleans/</c> stay, and a range of only such keys is refused.
     /// </summary>
-    [Alias("DeleteRange"), CheckedCall, ResponseTimeout("00:05:00")]
+    [Alias("DeleteRange"), StoreCall(CallKind.Write), CheckedCall, ResponseTimeout("00:05:00")]
     Task<long> DeleteRange(KvRange range, KvFamily family = KvFamily.Default);
 
     /// <summary>Counts the keys that a scan of the range would return. Like a scan, it is not a snapshot.</summary>
-    [Alias("Count"), CheckedCall, ResponseTimeout("00:05:00")]
+    [Alias("Count"), StoreCall(CallKind.Read), CheckedCall, ResponseTimeout("00:05:00")]
     Task<long> Count(KvRange range, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
     /// <summary>
     /// The value of a key with its version and its remaining time to live; null if the key is missing.
     /// </summary>
-    [Alias("Read"), CheckedCall]
+    [Alias("Read"), StoreCall(CallKind.Read), CheckedCall]
     Task<KvVersionedValue?> Read(byte[] key, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
@@ -74,7 +74,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// </summary>
     /// <param name="keys">At most 10,000 keys. Their values must not exceed 16 MiB in total.</param>
     /// <returns>One item for each key, in the same order; null for a missing key.</returns>
-    [Alias("ReadMany"), CheckedCall]
+    [Alias("ReadMany"), StoreCall(CallKind.Read), CheckedCall]
     Task<KvVersionedValue?[]> ReadMany(byte[][] keys, KvFamily family = KvFamily.Default,
         KvConsistency consistency = KvConsistency.Linearizable);
 
@@ -83,7 +83,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// effect at one moment between call and answer.
     /// </summary>
     /// <param name="transaction">At least one condition or write, and at most 4 MiB.</param>
-    [Alias("Commit"), CheckedCall]
+    [Alias("Commit"), StoreCall(CallKind.Write), CheckedCall]
     Task<KvTransactionResult> Commit(KvTransaction transaction);
 
     /// <summary>
@@ -91,7 +91,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// following changes. A failed call can safely be retried. <see cref="KvGrainExtensions.Watch"/> handles the paging
     /// and the retries for you.
     /// </summary>
-    [Alias("GetChanges"), CheckedCall, ResponseTimeout("00:00:08")]
+    [Alias("GetChanges"), StoreCall(CallKind.Read), CheckedCall, ResponseTimeout("00:00:08")]
     Task<KvChangePage> GetChanges(KvWatch watch);
 
     // This method cannot move to a separate interface: Orleans identifies a method by its interface and name, and
@@ -104,6 +104,7 @@ public interface IKvGrain : IGrainWithIntegerKey
     /// <param name="group">The group's number.</param>
     /// <param name="kind">The store's <c>RequestKind</c>.</param>
     /// <param name="batch">Commands or reads in the store's own format.</param>
-    [Alias("Execute"), ResponseTimeout("00:00:02"), EditorBrowsable(EditorBrowsableState.Never)]
+    [Alias("Execute"), StoreCall(CallKind.Batches), ResponseTimeout("00:00:02")]
+    [EditorBrowsable(EditorBrowsableState.Never)]
     Task<GroupReplyMessage> Execute(uint group, byte kind, [Immutable] byte[] batch);
 }

@@ -14,7 +14,7 @@ public interface IRouterGrain : IGrainWithIntegerKey
     /// Which group owns which keys, as far as the answering silo knows. The reply's <c>Limits</c> are null until the
     /// cluster has formed.
     /// </summary>
-    [Alias("GetRoutes"), ResponseTimeout("00:00:02")]
+    [Alias("GetRoutes"), StoreCall(CallKind.Read), ResponseTimeout("00:00:02")]
     Task<RoutesMessage> GetRoutes();
 
     /// <summary>
@@ -22,11 +22,11 @@ public interface IRouterGrain : IGrainWithIntegerKey
     /// new routes; null if they do not change within three seconds. A client that calls this in a loop learns of every
     /// change.
     /// </summary>
-    [Alias("WaitForRoutes"), ResponseTimeout("00:00:05")]
+    [Alias("WaitForRoutes"), StoreCall(CallKind.Read), ResponseTimeout("00:00:05")]
     Task<RoutesMessage?> WaitForRoutes(Guid seen);
 
     /// <summary>The status of every node. A node that does not answer within half a second is reported without a
     /// status.</summary>
-    [Alias("GetStatus"), ResponseTimeout("00:00:05")]
+    [Alias("GetStatus"), StoreCall(CallKind.Read), ResponseTimeout("00:00:05")]
     Task<ClusterViewMessage> GetStatus();
 }

@@ -16,7 +16,7 @@ public interface IWitnessGrain : IGrainWithIntegerKey
     /// <param name="askedAbout">
     /// The groups for which this silo should say which leader it follows. It ignores all after the first 4,096.
     /// </param>
-    [Alias("ReadAndTestify"), ResponseTimeout("00:00:02")]
+    [Alias("ReadAndTestify"), StoreCall(CallKind.Batches), ResponseTimeout("00:00:02")]
     Task<WitnessReplyMessage> ReadAndTestify(
         [Immutable] uint[] groups, [Immutable] byte[][] batches, [Immutable] uint[] askedAbout);
 }

@@ -37,7 +37,7 @@ internal sealed class GatewayFailover(
                     return await sent;
                 }
                 sent.Ignore();
-                if (!IsRead(call.GetMethodName()))
+                if (StoreCallAttribute.KindOf(call.GetMethod()) != CallKind.Read)
                     throw new KvGrainException("OutcomeUnknown", "The call's gateway was lost before it answered; the write "
                         + "may or may not be applied. Read before writing again.");
             }
@@ -48,7 +48,4 @@ internal sealed class GatewayFailover(
             prober.EndCall();
         }
     }
-
-    private static bool IsRead(string method) => method is nameof(IKvGrain.Get) or nameof(IKvGrain.Read)
-        or nameof(IKvGrain.ReadMany) or nameof(IKvGrain.Scan) or nameof(IKvGrain.Count) or nameof(IKvGrain.GetChanges);
 }

@@ -22,50 +22,50 @@ internal interface IStateCalls
 [Alias("Orleans.Raft.IStatesGrain")]
 internal interface IStatesGrain : IGrainWithStringKey
 {
-    [Alias("List")]
+    [Alias("List"), StoreCall(CallKind.Read)]
     Task<StatePage<T>?> List<T>(
         GrainType type, string name, string provider, string? after, CancellationToken cancellationToken);
 
-    [Alias("Query")]
+    [Alias("Query"), StoreCall(CallKind.Read)]
     Task<StatePage<T>?> Query<T>(IndexQuery query, CancellationToken cancellationToken);
 
-    [Alias("TryDeleteTransactional")]
+    [Alias("TryDeleteTransactional"), StoreCall(CallKind.Write)]
     Task<bool?> TryDeleteTransactional<T>(
         GrainId grain, string name, string provider, CancellationToken cancellationToken)
         where T : class, new();
 
     /// <param name="wholeId">The grain's stored id, if the row's key shortens it.</param>
     /// <returns>Whether the state had the ETag and was written, and its version now.</returns>
-    [Alias("Put")]
+    [Alias("Put"), StoreCall(CallKind.Write)]
     Task<(bool Applied, long Version)?> Put(
         byte[] rowKey, byte[]? wholeId, [Immutable] byte[]? value, string? etag, CancellationToken cancellationToken);
 
-    [Alias("Check")]
+    [Alias("Check"), StoreCall(CallKind.Read)]
     Task<(int Rows, string[] Problems, byte[]? Next)?> Check(
         string service, long index, byte[]? after, CancellationToken cancellationToken);
 
     /// <summary>Like <see cref="Query"/>, for a caller without the class. Each state is replaced by its row's key.
     /// </summary>
-    [Alias("FindStep")]
+    [Alias("FindStep"), StoreCall(CallKind.Read)]
     Task<StatePage<byte[]>?> FindStep(
         string service, string stateClass, IndexQuery query, CancellationToken cancellationToken);
 
     /// <returns>The number of a <c>GrainKeyKind</c>.</returns>
-    [Alias("FindKeyKind")]
+    [Alias("FindKeyKind"), StoreCall(CallKind.Read)]
     Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken);
 
     /// <summary>Collects the slowest recent requests of all silos.</summary>
-    [Alias("ListSlow")]
+    [Alias("ListSlow"), StoreCall(CallKind.Read)]
     Task<SlowList[]> ListSlow(CancellationToken cancellationToken);
 
-    [Alias("History")]
+    [Alias("History"), StoreCall(CallKind.Read)]
     Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken);
 
-    [Alias("EraseHistory")]
+    [Alias("EraseHistory"), StoreCall(CallKind.Write)]
     Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
 
     /// <returns>The event of a feed as an object, serialized, so that a silo without its class can pass it on.</returns>
-    [Alias("DecodeChange")]
+    [Alias("DecodeChange"), StoreCall(CallKind.Read)]
     Task<byte[]?> DecodeChange([Immutable] byte[] stored, CancellationToken cancellationToken);
 }
 

@@ -215,7 +215,7 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         if (!_rules.TryGetValue(type, out CallRule? rule))
         {
             if (CallOf(type) is not { } call) return new Need("a message that is not a call", Access.Administration);
-            _rules[type] = rule = CallRules.Of(call.GetInterfaceType(), call.GetMethodName());
+            _rules[type] = rule = CallRules.Of(call);
         }
         Need need = rule.Need;
         if (rule.OfArguments is { } check)

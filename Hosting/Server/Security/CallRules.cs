@@ -17,8 +17,8 @@ internal readonly record struct Need(string What, Access Access);
 internal sealed record CallRule(Need Need, Func<IInvokable, Need>? OfArguments);
 
 /// <summary>
-/// Lists the calls that a client may make if it may read, or use data. All other calls to the store or to Orleans
-/// require administrator access, including any new kind of call until it is listed here.
+/// Finds the access that a client's call needs. A method of the store declares it with <see cref="StoreCallAttribute"/>.
+/// All other calls to the store or to Orleans need an administrator, unless they are listed here.
 /// </summary>
 internal static class CallRules
 {
@@ -27,10 +27,22 @@ internal static class CallRules
     private static readonly StoreLimits s_widestLimits =
         new() { MaxKeyBytes = 1 << 16, MaxValueBytes = 64 << 20, MaxBatchBytes = 1 << 30 };
 
-    public static CallRule Of(Type contract, string method) => new(
-        new Need(Describe(contract, method),
-            IsRead(contract, method) ? Access.Read : IsData(contract, method) ? Access.Data : Access.Administration),
-        FindBatchCheck(contract, method));
+    /// <param name="call">Its arguments are not read, so it may be an empty instance of its class.</param>
+    public static CallRule Of(IInvokable call)
+    {
+        Type contract = call.GetInterfaceType();
+        string name = Describe(contract, call.GetMethodName());
+        if (IsOfApplication(contract) || !IsOfProduct(contract.Assembly))
+            return new CallRule(new Need(name, AccessOutsideStore(contract)), OfArguments: null);
+        MethodInfo method = call.GetMethod();
+        return StoreCallAttribute.KindOf(method) switch
+        {
+            CallKind.Read => new CallRule(new Need(name, Access.Read), OfArguments: null),
+            CallKind.Write => new CallRule(new Need(name, Access.Data), OfArguments: null),
+            CallKind.Batches => new CallRule(Privileged(name), BatchCheckOf(method)),
+            _ => new CallRule(Privileged(name), OfArguments: null),
+        };
+    }
 
     /// <summary>Names a call for a user, who knows none of the store's interfaces but <see cref="IKvGrain"/>.</summary>
     private static string Describe(Type contract, string method) =>
@@ -46,43 +58,20 @@ internal static class CallRules
         .Any(contract =>
             contract == typeof(IKvGrain) || contract == typeof(IRouterGrain) || contract == typeof(IStatesGrain));
 
-    private static bool IsRead(Type contract, string method)
+    private static Access AccessOutsideStore(Type contract)
     {
-        if (contract == typeof(IKvGrain))
-            return method is nameof(IKvGrain.Get) or nameof(IKvGrain.Scan) or nameof(IKvGrain.Read)
-                or nameof(IKvGrain.ReadMany) or nameof(IKvGrain.GetChanges) or nameof(IKvGrain.Count);
-        if (contract == typeof(IRouterGrain))
-            return method is nameof(IRouterGrain.GetRoutes) or nameof(IRouterGrain.WaitForRoutes)
-                or nameof(IRouterGrain.GetStatus);
-        if (contract == typeof(IBundleGrain)) return method is nameof(IBundleGrain.Collect);
-        if (contract == typeof(IStatesGrain))
-            return method is nameof(IStatesGrain.List) or nameof(IStatesGrain.Query) or nameof(IStatesGrain.Check)
-                or nameof(IStatesGrain.FindStep) or nameof(IStatesGrain.FindKeyKind)
-                or nameof(IStatesGrain.ListSlow) or nameof(IStatesGrain.History) or nameof(IStatesGrain.DecodeChange);
         // Every client reads the manifest, which lists the cluster's grain types, and cancels its own calls.
-        return contract.FullName
-            is "Orleans.Runtime.IClusterManifestSystemTarget" or "Orleans.Runtime.IGrainCallCancellationExtension";
-    }
-
-    private static bool IsData(Type contract, string method)
-    {
-        if (contract == typeof(IKvGrain))
-            return method is nameof(IKvGrain.Put) or nameof(IKvGrain.Delete) or nameof(IKvGrain.Append)
-                or nameof(IKvGrain.CompareAndSet) or nameof(IKvGrain.Batch) or nameof(IKvGrain.Commit)
-                or nameof(IKvGrain.DeleteRange);
-        if (contract == typeof(IStatesGrain))
-            return method is nameof(IStatesGrain.Put) or nameof(IStatesGrain.TryDeleteTransactional)
-                or nameof(IStatesGrain.EraseHistory);
-        if (contract == typeof(IAuditGrain)) return method is nameof(IAuditGrain.Report);
-        if (contract == typeof(IKeyRingGrain))
-            return method is nameof(IKeyRingGrain.Encrypt) or nameof(IKeyRingGrain.Decrypt);
-        return !contract.IsAssignableTo(typeof(ISystemTarget)) && IsOfApplication(contract);
+        if (contract.FullName
+            is "Orleans.Runtime.IClusterManifestSystemTarget" or "Orleans.Runtime.IGrainCallCancellationExtension")
+            return Access.Read;
+        bool isSystemTarget = contract.IsAssignableTo(typeof(ISystemTarget));
+        return IsOfApplication(contract) && !isSystemTarget ? Access.Data : Access.Administration;
     }
 
     /// <summary>Whether an interface belongs to the application's grains, or to the parts of Orleans that they use.</summary>
     public static bool IsOfApplication(Type contract) => contract.Assembly.GetName().Name switch
     {
-        // An envelope runs only an atomic method, and the store has none.
+        // An envelope runs only an atomic method, which the store does not have. An inquiry runs nothing.
         _ when contract == typeof(AtomicCall) => true,
         _ when IsOfProduct(contract.Assembly) => false,
         "Orleans.Streaming" or "Orleans.BroadcastChannel" or "Orleans.Transactions" => true,
@@ -95,16 +84,15 @@ internal static class CallRules
     private static bool IsOfProduct(Assembly assembly) =>
         assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Any(mark => mark.Key == "Orleans.Raft.Product");
 
-    /// <summary>Returns the check for a method that takes batches; null for other methods.</summary>
-    private static Func<IInvokable, Need>? FindBatchCheck(Type contract, string method) => method switch
+    private static Func<IInvokable, Need> BatchCheckOf(MethodInfo method) => method.Name switch
     {
-        nameof(IKvGrain.Execute) when contract == typeof(IKvGrain) => call => OfBatch(
+        nameof(IKvGrain.Execute) => call => OfBatch(
             new GroupId((uint)call.GetArgument(0)!), (RequestKind)call.GetArgument(1)!, (byte[]?)call.GetArgument(2)),
-        nameof(IBundleGrain.ExecuteMany) when contract == typeof(IBundleGrain) => call => OfBundle(
+        nameof(IBundleGrain.ExecuteMany) => call => OfBundle(
             (RequestKind)call.GetArgument(0)!, (uint[]?)call.GetArgument(1), (byte[][]?)call.GetArgument(2)),
-        nameof(IWitnessGrain.ReadAndTestify) when contract == typeof(IWitnessGrain) => call => OfBundle(
+        nameof(IWitnessGrain.ReadAndTestify) => call => OfBundle(
             RequestKind.LinearizableRead, (uint[]?)call.GetArgument(0), (byte[][]?)call.GetArgument(1)),
-        _ => null,
+        _ => throw new NotSupportedException($"The access rules cannot find the batches of {method.Name}."),
     };
 
     public static Need OfBatch(GroupId group, RequestKind kind, ReadOnlyMemory<byte> batch)

@@ -20,18 +20,20 @@ public sealed class CallRulesTests
             .SelectMany(type => type.GetMethods());
 
     [Fact]
-    public void A_data_token_may_call_only_the_client_interfaces_of_the_store()
-    {
-        Assert.Equal([nameof(IAuditGrain), nameof(IBundleGrain), nameof(IKeyRingGrain), nameof(IKvGrain),
-                nameof(IRouterGrain), "IStatesGrain"],
-            StoreMethods.Where(IsData).Select(method => method.DeclaringType!.Name).Distinct().Order());
-        Assert.Equal([nameof(IKvGrain.Execute)],
-            typeof(IKvGrain).GetMethods().Where(method => !IsData(method)).Select(method => method.Name));
-        Assert.DoesNotContain(StoreMethods, method => method.DeclaringType!.Name == "IStatesGrain" && !IsData(method));
+    public void Every_method_that_clients_know_declares_its_kind() => Assert.Empty(
+        from method in StoreMethods
+        where method.Module == typeof(IKvGrain).Module && method.DeclaringType != typeof(IRaftPeerGrain)
+        where !method.IsDefined(typeof(StoreCallAttribute))
+        select $"{method.DeclaringType!.Name}.{method.Name}");
 
-        static bool IsData(MethodInfo method) =>
-            CallRules.Of(method.DeclaringType!, method.Name).Need.Access <= Access.Data;
-    }
+    [Fact]
+    public void A_data_token_may_call_only_the_client_interfaces_of_the_store() => Assert.Equal(
+        [
+            nameof(IAuditGrain), nameof(IBundleGrain), nameof(IKeyRingGrain), nameof(IKvGrain), nameof(IRouterGrain),
+            nameof(IStatesGrain), nameof(IWitnessGrain),
+        ],
+        StoreMethods.Where(method => StoreCallAttribute.KindOf(method) != CallKind.Administration)
+            .Select(method => method.DeclaringType!.Name).Distinct().Order());
 
     [Fact]
     public void No_assembly_of_the_product_counts_as_the_application()
