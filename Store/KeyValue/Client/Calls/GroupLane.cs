@@ -21,6 +21,9 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     // The range map against which failed calls were last checked for rerouting.
     private RangeMap? _seen;
 
+    // Below its maximum only while the lane searches for a malformed call.
+    private int _maxSent = int.MaxValue;
+
     internal enum Retry
     {
         AtOnce,
@@ -123,6 +126,27 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
         Calls.Remove(call);
         SendAgain(call, refuser);
     }
+
+    /// <summary>Holds calls back for the next attempt, while the lane searches for a malformed one.</summary>
+    protected PendingOperation[] LimitSent(PendingOperation[] calls)
+    {
+        if (calls.Length <= _maxSent) return calls;
+        foreach (PendingOperation call in calls.AsSpan(_maxSent)) call.IsSent = false;
+        return calls[.._maxSent];
+    }
+
+    /// <summary>
+    /// A group refuses a whole batch for one malformed call, and does not say which one it is. So the lane sends half
+    /// as many calls each time, until that call is alone. Only then does it fail.
+    /// </summary>
+    protected void IsolateMalformed(PendingOperation[] sent, Func<PendingOperation, Exception> failureOf)
+    {
+        _maxSent = sent.Length == 1 ? int.MaxValue : sent.Length / 2;
+        if (sent is [var malformed]) malformed.Fail(failureOf(malformed));
+    }
+
+    /// <summary>Lets batches grow again. The malformed call may have been cancelled, and would then never be found.</summary>
+    protected void RecordWellFormed() => _maxSent = int.CreateSaturating(2L * _maxSent);
 
     /// <summary>Records why the group has not answered a request.</summary>
     protected Retry NoteFailure(in GroupReply reply)

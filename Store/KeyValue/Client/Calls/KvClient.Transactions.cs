@@ -92,7 +92,11 @@ public sealed partial class KvClient
         // Encode before the next await, because the caller may change its keys and values once it has the task.
         byte[] encoded = Operation.Transaction(conditions, writes);
         // Whether a transaction is too large must not depend on what its sender happens to remember.
-        if (builtBytes > 0 && encoded.Length + builtBytes > routes.Limits.MaxBatchBytes) throw new PatchRefusedException();
+        bool hasPatch = builtBytes > 0;
+        if (hasPatch && encoded.Length + builtBytes > routes.Limits.MaxBatchBytes) throw new PatchRefusedException();
+        // The log's format has no transaction with both a patch and a write that depends on its row.
+        if (hasPatch && writes.Any(static write => write.Derivation != Derivation.None))
+            throw new PatchRefusedException();
         if (encoded.Length > routes.Limits.MaxBatchBytes)
             throw new KeyValueArgumentException("BatchTooLarge",
                 $"The transaction has {encoded.Length} bytes; at most {routes.Limits.MaxBatchBytes} are allowed.");

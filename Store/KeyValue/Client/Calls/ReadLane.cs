@@ -14,7 +14,7 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
 
     protected override GroupRequest Encode(IReadOnlyList<PendingOperation> batch)
     {
-        _sent = [.. batch];
+        _sent = LimitSent([.. batch]);
         // Among reads, only a scan cannot move.
         _hasScan = Array.Exists(_sent, static operation => !operation.CanMove);
         // A writer that the lane kept would hold the memory of its largest batch, for every group.
@@ -26,14 +26,18 @@ internal sealed class ReadLane(KvClient client, GroupId group, RequestKind kind)
     protected override Retry? Distribute(in GroupReply reply)
     {
         (PendingOperation[] sent, _sent, _lastReplyBytes) = (_sent, [], reply.Answers.Length);
-        if (reply.Status == GroupReplyStatus.Answered) return Distribute(sent, reply);
-        if (reply.Status != GroupReplyStatus.Malformed) return NoteFailure(reply);
-        foreach (PendingOperation operation in sent)
+        switch (reply.Status)
         {
-            operation.Fail(new KeyValueArgumentException(
-                "BadArgument", "The group refused the read as malformed or beyond its limits."));
+            case GroupReplyStatus.Answered:
+                RecordWellFormed();
+                return Distribute(sent, reply);
+            case GroupReplyStatus.Malformed:
+                IsolateMalformed(sent, static _ => new KeyValueArgumentException(
+                    "BadArgument", "The group refused the read as malformed or beyond its limits."));
+                return null;
+            default:
+                return NoteFailure(reply);
         }
-        return null;
     }
 
     private Retry? Distribute(PendingOperation[] sent, in GroupReply reply)

@@ -67,7 +67,7 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         _sent = _session is { } session ? Number(batch, session) : Numbered(batch);
         if (_sent.Length == 0) return OpenSession(batch);
         bool usesReserve = Array.Exists(_sent, static operation => operation.Refusal is not null);
-        if (usesReserve) _sent = KeepRefused(_sent);
+        _sent = LimitSent(usesReserve ? KeepRefused(_sent) : _sent);
 
         var writer = new CommandBatchWriter(_sent.Sum(static operation => CommandBatchWriter.LengthOf(
             operation.Session, operation.Sequence, operation.FirstUnacknowledged, operation.Encoded.Length)));
@@ -98,14 +98,10 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         switch (reply.Status)
         {
             case GroupReplyStatus.Answered:
+                RecordWellFormed();
                 return Distribute(sent, reply);
             case GroupReplyStatus.Malformed:
-                foreach (PendingOperation operation in sent)
-                    operation.Fail(operation.MayBeApplied
-                        ? new OutcomeUnknownException("The group rejected a retry of the write; it may or may "
-                        + "not be applied.")
-                        : new KeyValueArgumentException("BadArgument",
-                            "The group refused the write as malformed or beyond its limits; nothing was changed."));
+                IsolateMalformed(sent, FailureOfMalformed);
                 return null;
             case GroupReplyStatus.Unknown:
                 foreach (PendingOperation operation in sent) operation.MayBeApplied = true;
@@ -114,6 +110,11 @@ internal sealed class WriteLane(KvClient client, GroupId group) : GroupLane(clie
         Retry retry = NoteFailure(reply);
         return waitsForRoom ? Retry.WhenRoom : retry;
     }
+
+    private static Exception FailureOfMalformed(PendingOperation write) => write.MayBeApplied
+        ? new OutcomeUnknownException("The group rejected a retry of the write; it may or may not be applied.")
+        : new KeyValueArgumentException(
+            "BadArgument", "The group refused the write as malformed or beyond its limits; nothing was changed.");
 
     /// <summary>Forgets a session that has probably expired. In such a session, one slow attempt would make a write's outcome unknown.</summary>
     private void DropIdleSession()
