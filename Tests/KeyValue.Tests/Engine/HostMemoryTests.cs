@@ -157,8 +157,11 @@ public sealed class HostMemoryTests
             $"{_cluster.Run(() => _client.ReadAsync($"row-{row}"))!.Version}")];
     }
 
-    [Fact]
-    public void The_application_gets_its_memory_back_and_writes_continue_during_the_large_checkpoint()
+    /// <summary>Writes wait, and do not fail, even if the application seems to leave no memory at all.</summary>
+    [Theory]
+    [InlineData(3)]
+    [InlineData(-100)]
+    public void The_application_gets_its_memory_back_and_writes_continue_during_the_large_checkpoint(long freeMiB)
     {
         const int Rows = 180;
         Start(limitBytes: 24 * MiB);
@@ -168,7 +171,7 @@ public sealed class HostMemoryTests
 
         var slowEngine = new TaskCompletionSource();
         _cluster.EngineOf(s_node).Latency = () => slowEngine.Task;
-        _heap.LastFullCollection = (1, (18 * GiB) - (3 * MiB));
+        _heap.LastFullCollection = (1, (18 * GiB) - (freeMiB * MiB));
         _cluster.RunUntil(() => Replica.Snapshots.Taking.IsUnderWay, Seconds(2), "the checkpoint has begun");
         for (int i = 0; i < Rows; i++) Patch(i);
         _cluster.RunFor(Seconds(1));

@@ -42,13 +42,8 @@ internal sealed class MemoryBudget(MemoryUse[] nodes, ReplicaOptions options, lo
     /// <summary>The most data and log with which the nodes can start at all.</summary>
     public long FittingBytes => Within(FittingShare, takenBytes: 0);
 
-    /// <summary>
-    /// The limit that is in force. For rows on disk the default lies far below the free memory. It rises for a loan,
-    /// and for data that would not fit, so that only a lack of memory or a setting makes writes fail.
-    /// </summary>
-    public long LimitBytes => Array.TrueForAll(nodes, node => node.IsOnDisk)
-        ? Math.Min(FreeBytes, Math.Max(2 * NeededBytes, nodes.Sum(node => OnDisk.BoundBytes + node.LoanBytes)))
-        : FreeBytes;
+    /// <summary>The limit that is in force.</summary>
+    public long LimitBytes => Array.TrueForAll(nodes, node => node.IsOnDisk) ? LimitOnDiskBytes : FreeBytes;
 
     /// <summary>The memory that further data may take; negative if writes must be refused.</summary>
     public long RoomBytes => LimitBytes - NeededBytes;
@@ -72,6 +67,25 @@ internal sealed class MemoryBudget(MemoryUse[] nodes, ReplicaOptions options, lo
 
     /// <summary>What the store could use if the application used nothing.</summary>
     private long AloneBytes => Within(UsableShare, takenBytes: 0);
+
+    /// <summary>
+    /// For rows on disk the default lies far below the free memory. It rises for a loan, and for data that would not
+    /// fit, so that only a lack of memory or a setting makes writes fail.
+    /// </summary>
+    /// <remarks>
+    /// The nodes keep their smallest shares even if the application seems to leave nothing. A full collection also
+    /// counts the writes that are under way as the application's, and a refusal would free nothing that a checkpoint
+    /// does not free too. So writes then wait for the checkpoints.
+    /// </remarks>
+    private long LimitOnDiskBytes
+    {
+        get
+        {
+            long sharedBytes = Nodes * OnDisk.BoundBytes;
+            long wantedBytes = Math.Max(2 * NeededBytes, sharedBytes + nodes.Sum(node => node.LoanBytes));
+            return Math.Min(wantedBytes, Math.Max(FreeBytes, sharedBytes));
+        }
+    }
 
     private long NeededBytes => DataBytes + nodes.Max(node => node.LargestBytes)
         + nodes.Sum(node => node.IsOnDisk ? OnDisk.PoolBytes : LogBytesInMemory);
