@@ -7,8 +7,9 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// </summary>
 /// <remarks>
 /// Calls to other grains, the grain's own fields and effects outside are not undone, and a repeat can cause them twice.
+/// On a grain class, the attribute allows <c>RunAtomicAsync</c> in a grain that has no atomic method.
 /// </remarks>
-[AttributeUsage(AttributeTargets.Method)]
+[AttributeUsage(AttributeTargets.Method | AttributeTargets.Class)]
 [InvokableBaseType(typeof(GrainReference), typeof(Task), typeof(AtomicTaskRequest))]
 [InvokableBaseType(typeof(GrainReference), typeof(Task<>), typeof(AtomicTaskRequest<>))]
 [InvokableBaseType(typeof(GrainReference), typeof(ValueTask), typeof(AtomicValueTaskRequest))]

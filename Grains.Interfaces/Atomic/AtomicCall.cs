@@ -5,9 +5,6 @@ public static class AtomicCall
 {
     private const int MaxNameLength = 1024;
 
-    [ThreadStatic]
-    private static string? s_nextName;
-
     /// <summary>
     /// Inside an atomic method, an id that is the same each time that this call runs; otherwise null. Use it to name
     /// the calls that the method makes, or as the idempotency key of another service.
@@ -18,37 +15,23 @@ public static class AtomicCall
 
     /// <summary>
     /// Makes an atomic call under a name. For 24 hours, any call of the same grain with this name gets the first one's
-    /// reply or exception, and does not run. If its method or its arguments differ, it throws
-    /// <see cref="ArgumentException"/>.
+    /// reply or exception, and does not run. A cancellation or an outage leaves the name open for a repeat.
     /// </summary>
     /// <param name="name">1 to 1,024 characters, such as a request's <c>Idempotency-Key</c>.</param>
     /// <param name="call">Makes the call at once, as <c>() =&gt; account.Withdraw(5)</c> does.</param>
-    /// <returns>The task of the call.</returns>
-    /// <exception cref="InvalidOperationException">The function has not called an atomic method.</exception>
+    /// <returns>
+    /// The task of the call. It fails with <see cref="CallNameReusedException"/> if the name stands for a call of
+    /// another method, or with other arguments.
+    /// </returns>
+    /// <exception cref="InvalidOperationException">
+    /// The function has not called an atomic method before its first <c>await</c>. Any that it calls later is not sent.
+    /// </exception>
     public static TTask Named<TTask>(string name, Func<TTask> call)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxNameLength, nameof(name));
         ArgumentNullException.ThrowIfNull(call);
-        s_nextName = name;
-        try
-        {
-            TTask task = call();
-            return s_nextName is null ? task : throw new InvalidOperationException("The function that was passed to "
-                + "AtomicCall.Named has not called a method with [Atomic] before its first await. Any call that it "
-                + "makes has no name, so repeating that call is not safe.");
-        }
-        finally
-        {
-            s_nextName = null;
-        }
-    }
-
-    /// <summary>A grain reference creates its request on the caller's thread, before any filter runs.</summary>
-    internal static string? TakeName()
-    {
-        (string? name, s_nextName) = (s_nextName, null);
-        return name;
+        return CallName.OfferTo(call, name);
     }
 
     /// <summary>The atomic call to which an asynchronous flow belongs.</summary>

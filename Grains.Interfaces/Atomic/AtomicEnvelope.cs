@@ -3,26 +3,6 @@ using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>What an exception tells the caller of an atomic method. It travels in the exception's data.</summary>
-internal enum AtomicVerdict
-{
-    /// <summary>The exception is the call's outcome.</summary>
-    Final = 1,
-
-    /// <summary>The attempt or its reply was lost.</summary>
-    Repeat,
-
-    /// <summary>The method is not atomic in the silo's build, and has not run.</summary>
-    NotAtomic,
-}
-
-/// <summary>
-/// The reply of an attempt that has not settled its call. It is no exception, because a call filter could replace that
-/// with one that looks final.
-/// </summary>
-[GenerateSerializer, Alias("Orleans.Raft.UnsettledAttempt")]
-internal sealed record UnsettledAttempt([property: Id(0)] string Reason);
-
 /// <summary>One attempt of an atomic call. To Orleans and to call filters, it looks like the call itself.</summary>
 /// <remarks>
 /// A build without the attribute would ignore an id in the request context, and run a repeat again. It cannot ignore
@@ -36,6 +16,7 @@ internal sealed class AtomicEnvelope : RequestBase
     [Id(0)]
     public required IInvokable Call { get; init; }
 
+    /// <summary>The call's name, or else its <see cref="InvocationId"/>.</summary>
     [Id(1)]
     public required string Id { get; init; }
 
@@ -50,7 +31,14 @@ internal sealed class AtomicEnvelope : RequestBase
     [Id(4)]
     public TimeSpan Timeout { get; init; }
 
-    /// <summary>How much of that time is left. Only the caller knows it.</summary>
+    /// <summary>
+    /// Is the same in all attempts that one caller makes for one invocation, and in no others. Null from a caller of
+    /// 0.8.0.
+    /// </summary>
+    [Id(5)]
+    public string? InvocationId { get; init; }
+
+    /// <summary>How much of <see cref="Timeout"/> is left. Only the caller knows it.</summary>
     [field: NonSerialized]
     public TimeSpan? TimeLeft { get; init; }
 
@@ -70,6 +58,16 @@ internal sealed class AtomicEnvelope : RequestBase
             return failure is null ? null : TakeVerdict(failure.InnerException);
         failure.Data.Remove(VerdictKey);
         return (AtomicVerdict)verdict;
+    }
+
+    /// <summary>Makes the response that tells the caller an attempt's outcome.</summary>
+    public Response Answer(Response outcome, bool isStored)
+    {
+        // A caller of 0.8.0 knows neither way to say that an outcome is stored.
+        bool saysStored = isStored && InvocationId is not null;
+        if (outcome.Exception is not { } failure) return saysStored ? new StoredReply(outcome) : outcome;
+        Mark(failure, saysStored ? AtomicVerdict.Stored : AtomicVerdict.Final);
+        return outcome;
     }
 
     /// <summary>Refuses any other call before a filter sees it, since the access rules do not look inside.</summary>

@@ -15,7 +15,7 @@ public abstract class AtomicRequest : RequestBase, IOutgoingGrainCallFilter
     private readonly IServiceProvider _services;
 
     [NonSerialized]
-    private readonly string? _name = AtomicCall.TakeName();
+    private readonly CallName? _name = CallName.Take();
 
     [GeneratedActivatorConstructor]
     protected AtomicRequest(IServiceProvider services) => _services = services;
@@ -24,11 +24,11 @@ public abstract class AtomicRequest : RequestBase, IOutgoingGrainCallFilter
     public sealed override ValueTask<Response> Invoke() => ServeAsync(envelope: null);
 
     Task IOutgoingGrainCallFilter.Invoke(IOutgoingGrainCallContext context) =>
-        AtomicSender.Of(_services).SendAsync(context, _name);
+        AtomicSender.Of(_services).SendAsync(context, _name?.Text);
 
     internal ValueTask<Response> ServeAsync(AtomicEnvelope? envelope) =>
         _services.GetService<IGrainContextAccessor>()?.GrainContext?.GetComponent<IAtomicGrain>() is { } grain
-            ? new(grain.ServeAsync(this, envelope))
+            ? new(grain.ServeAsync(RunAsync, envelope))
             : new(Response.FromException(new InvalidOperationException($"{GetInterfaceName()}.{GetMethodName()} is "
                 + "atomic, so it needs a grain in a silo with a grain storage of Orleans.Raft. It has not run.")));
 
@@ -84,5 +84,5 @@ public abstract class AtomicValueTaskRequest<TResult>(IServiceProvider services)
 internal interface IAtomicGrain
 {
     /// <param name="envelope">Null if the caller will not repeat the call.</param>
-    Task<Response> ServeAsync(AtomicRequest request, AtomicEnvelope? envelope);
+    Task<Response> ServeAsync(Func<ValueTask<Response>> method, AtomicEnvelope? envelope);
 }

@@ -71,7 +71,7 @@ internal sealed class SiloVersions(
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class KnowsVersionsAttribute : Attribute, IGrainPropertiesProviderAttribute
 {
-    public const string Property = SiloReleases.LevelProperty;
+    public const string Property = "orleans-raft-level";
 
     /// <summary>The highest feature level that this program knows.</summary>
     public const int Level = FeatureLevel.Release090;

@@ -11,16 +11,18 @@ namespace Orleans.Raft.Simulation.Tests;
 
 /// <summary>
 /// Callers repeat atomic calls to two activations of one grain, while processes stall and die, nodes crash, and
-/// answers are lost. Each call adds its number to a list, unless it throws or changes nothing.
+/// answers are lost. Each call adds its number to a list, unless it throws, meets an outage or changes nothing.
 /// </summary>
 internal sealed class AtomicRun
 {
     private const int Callers = 3, CallsEach = 12;
 
-    /// <summary>The outcomes that are not a place in the list.</summary>
-    private const int Threw = -1, Unchanged = -2;
+    /// <summary>The outcomes that are not a place in the list. A call that changes nothing subtracts the length that it saw.</summary>
+    private const int Threw = -1, Outage = -2, Unchanged = -3;
 
     private static readonly StateAddress s_state = new(new("app", "Default", "account", "s"), "1");
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
 
     private readonly int _seed;
     private readonly StoreCluster _cluster;
@@ -29,6 +31,9 @@ internal sealed class AtomicRun
     private readonly ClientProcess[] _processes;
     private readonly Activation?[] _activations = new Activation?[2];
     private readonly Dictionary<int, int> _outcomes = [];
+
+    /// <summary>How long the list was known to be when each call began.</summary>
+    private readonly Dictionary<int, int> _lengthsBefore = [];
 
     /// <summary>A caller uses its slot again until it has repeated a call.</summary>
     private readonly string[] _slots = [.. Enumerable.Range(0, Callers).Select(caller => $"first-{caller}")];
@@ -50,7 +55,7 @@ internal sealed class AtomicRun
 
     public static void Check(FaultPoints faults)
     {
-        for (int seed = 1; seed <= 6; seed++) Run(seed, faults);
+        for (int seed = 1; seed <= 12; seed++) Run(seed, faults);
     }
 
     /// <returns>How many repeats were sent.</returns>
@@ -78,6 +83,8 @@ internal sealed class AtomicRun
         return run._repeats;
     }
 
+    private static bool IsNamed(int call) => call % 2 == 0;
+
     private static int[] ListIn(StoredRecord? record) =>
         record?.Value is { } value ? [.. Encoding.ASCII.GetString(value.Span).Split(' ').Select(int.Parse)] : [];
 
@@ -98,26 +105,50 @@ internal sealed class AtomicRun
 
     private async Task<int> CallAsync(int call)
     {
+        _lengthsBefore[call] = _outcomes.Values.Append(Threw).Max() + 1;
+        int outcome = await InvokeAsync(call, invocation: $"{call}");
+        // After an outage, the application may repeat a named call, or give it up.
+        for (int invocation = 1; outcome == Outage && IsNamed(call) && _random.Next(3) == 0; invocation++)
+            outcome = await InvokeAsync(call, $"{call}.{invocation}");
+        return outcome;
+    }
+
+    private async Task<int> InvokeAsync(int call, string invocation)
+    {
         string slot = _slots[call % Callers];
+        List<Task<AttemptResult<int>?>> attempts = [];
         for (bool isRepeat = false; ; isRepeat = true, _repeats++)
         {
-            int silo = _random.Next(2);
-            if (_activations[silo] is not { IsRetired: false } activation)
-                activation = _activations[silo] = new(new StateRows(_processes[silo].Client, "app", () => Task.FromResult(true),
-                    new(_processes[silo].Client, _runtime)));
-            if (isRepeat) _slots[call % Callers] = $"{call}";
-            CallIdentity identity = call % 5 == 0
-                ? CallIdentity.Named(s_state.Path, $"{call}", fingerprint: [], isRepeat, TimeSpan.FromMinutes(10))
-                : CallIdentity.Generated(s_state.Path, $"{call}", slot, isRepeat, TimeSpan.FromMinutes(10));
-            Task<int?> attempt = activation.Queue = ServeAsync(activation, activation.Queue, call, identity);
-            await Task.WhenAny(attempt, Task.Delay(TimeSpan.FromMilliseconds(_random.Next(50, 1500)), _cluster.Time));
-            bool isReplyLost = _random.Next(5) == 0;
-            if (attempt.IsCompleted && await attempt is { } outcome && !isReplyLost) return outcome;
+            if (isRepeat) _slots[call % Callers] = $"slot-{call}";
+            CallIdentity identity = IsNamed(call)
+                ? CallIdentity.Named(s_state.Path, $"{call}", invocation, new(1, []), isRepeat, s_timeout)
+                : CallIdentity.Generated(s_state.Path, invocation, slot, isRepeat, s_timeout);
+            attempts.Add(DeliverAsync(call, identity));
+            await Task.WhenAny(attempts[^1], Task.Delay(TimeSpan.FromMilliseconds(_random.Next(50, 1500)), _cluster.Time));
+            foreach (Task<AttemptResult<int>?> answered in attempts.FindAll(attempt => attempt.IsCompleted))
+            {
+                attempts.Remove(answered);
+                bool isReplyLost = _random.Next(5) == 0;
+                if (await answered is { } answer && !isReplyLost && (answer.IsStored || !isRepeat)) return answer.Outcome;
+            }
         }
     }
 
+    private async Task<AttemptResult<int>?> DeliverAsync(int call, CallIdentity identity)
+    {
+        if (_random.Next(5) == 0) await Task.Delay(TimeSpan.FromMilliseconds(_random.Next(5000)), _cluster.Time);
+        Activation activation = FindActivation(_random.Next(2));
+        return await (activation.Queue = ServeAsync(activation, activation.Queue, call, identity));
+    }
+
+    private Activation FindActivation(int silo) => _activations[silo] is { IsRetired: false } active
+        ? active
+        : _activations[silo] = new(new StateRows(
+            _processes[silo].Client, "app", () => Task.FromResult(true), new(_processes[silo].Client, _runtime)));
+
     /// <returns>Null if the attempt has not settled the call.</returns>
-    private async Task<int?> ServeAsync(Activation activation, Task earlier, int call, CallIdentity identity)
+    private async Task<AttemptResult<int>?> ServeAsync(
+        Activation activation, Task earlier, int call, CallIdentity identity)
     {
         await earlier;
         if (activation.IsRetired) return null;
@@ -128,7 +159,7 @@ internal sealed class AtomicRun
                 StoredRecord? record = await activation.Rows.ReadAsync(s_state, default);
                 (activation.List, activation.Version) = (ListIn(record), record?.Version ?? default);
             }
-            return await new Attempt(activation, call, _random.Next(4)).ExecuteAsync(identity);
+            return await new Attempt(activation, identity, call, _random.Next(7)).ExecuteAsync();
         }
         catch (Exception failure) when (failure is KeyValueException or TimeoutException or ObjectDisposedException
             or OperationCanceledException)
@@ -145,6 +176,8 @@ internal sealed class AtomicRun
         Assert.True(list.Distinct().Count() == list.Length, $"seed {_seed}: a call has taken effect twice");
         foreach (int call in list)
             Assert.True(_outcomes[call] >= 0, $"seed {_seed}: call {call} has taken effect although its caller was told otherwise");
+        foreach ((int call, int outcome) in _outcomes.Where(outcome => outcome.Value <= Unchanged))
+            Assert.True(Unchanged - outcome >= _lengthsBefore[call], $"seed {_seed}: call {call} has seen a state that was out of date");
         Assert.NotEmpty(list);
     }
 
@@ -152,9 +185,7 @@ internal sealed class AtomicRun
     {
         public StateRows Rows => rows;
 
-        public RecentReceipts Receipts { get; } = new(new());
-
-        public Task<int?> Queue { get; set; } = Task.FromResult<int?>(null);
+        public Task<AttemptResult<int>?> Queue { get; set; } = Task.FromResult<AttemptResult<int>?>(null);
 
         public int[]? List { get; set; }
 
@@ -164,8 +195,8 @@ internal sealed class AtomicRun
     }
 
     /// <param name="luck">Each run of a method may end differently.</param>
-    private sealed class Attempt(Activation activation, int call, int luck)
-        : AtomicAttempt<int>(activation.Rows.Records, activation.Receipts)
+    private sealed class Attempt(Activation activation, CallIdentity identity, int call, int luck)
+        : AtomicAttempt<int>(activation.Rows.Records, identity)
     {
         private readonly int[] _before = activation.List!;
 
@@ -175,23 +206,27 @@ internal sealed class AtomicRun
 
         protected override Task<int> RunAsync()
         {
-            if (luck == 0) return Task.FromResult(Unchanged);
+            if (luck is 0 or 3) return Task.FromResult(Unchanged - _before.Length);
             activation.List = [.. _before, call];
-            return luck == 1 ? throw new InvalidOperationException() : Task.FromResult(_before.Length);
+            return luck switch
+            {
+                1 => throw new InvalidOperationException(),
+                2 => throw new IOException(),
+                _ => Task.FromResult(_before.Length),
+            };
         }
 
         protected override async Task CommitAsync(WritePlan? receipt)
         {
             if (!HasChanges)
             {
-                if (await receipt!.CommitAsync(activation.Rows.Store, default) is not null) throw Conflict();
+                receipt!.RequireVersion(s_state.RowKey, activation.Version.Number, Reason.UnchangedState);
+                if (await receipt.CommitAsync(activation.Rows.Store, default) is not null) throw NewConflict();
                 return;
             }
             var change = new StateChange(Encoding.ASCII.GetBytes(string.Join(' ', activation.List!)), StateFacts.None) { Also = receipt };
             RecordWrite write = await activation.Rows.ChangeAsync(s_state, activation.Version, change, default);
-            activation.Version = write.Applied ? write.Version : throw Conflict();
-
-            static ConflictException Conflict() => new("Another attempt or activation has written.");
+            activation.Version = write.Applied ? write.Version : throw NewConflict();
         }
 
         protected override Task UndoAsync()
@@ -205,7 +240,13 @@ internal sealed class AtomicRun
 
         protected override void Retire() => activation.IsRetired = true;
 
-        protected override int OutcomeOf(Exception failure) => Threw;
+        protected override Exception NewConflict() => new ConflictException("Another attempt or activation has written.");
+
+        protected override int OutcomeOf(Exception failure) => IsOutage(failure) ? Outage : Threw;
+
+        protected override int OutcomeOfReusedName() => throw new InvalidProgramException("No name is used twice.");
+
+        protected override bool IsOutage(Exception failure) => failure is IOException;
 
         protected override byte[] Encode(int outcome) => BitConverter.GetBytes(outcome);
 
@@ -213,6 +254,6 @@ internal sealed class AtomicRun
 
         /// <summary>A process that has died answers nobody, whatever its calls throw.</summary>
         protected override bool IsUnsettled(Exception failure) =>
-            failure is ConflictException or ObjectDisposedException or OperationCanceledException || base.IsUnsettled(failure);
+            failure is ConflictException or ObjectDisposedException or OperationCanceledException || IsStoreSilent(failure);
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
 
     public bool HasStaged => _staged is { HasWaiting: true };
 
-    /// <summary>Null unless the grain has atomic methods.</summary>
+    /// <summary>Null unless the grain has atomic methods, or <c>[Atomic]</c> on its class.</summary>
     public AtomicGrain? Atomic { get; private set; }
 
     public CarriedStates Carried => CarriedStates.Of(grain);
@@ -149,7 +149,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
             // Stateless workers do not migrate, and their shared context has no lifecycle.
             (configurator = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy) == "StatelessWorkerPlacement"
                 ? null
-                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type && AtomicClasses.HasAtomicMethod(type))) is not null;
+                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type && AtomicClasses.IsAtomic(type))) is not null;
     }
 
     private sealed class Configurator(bool isAtomic) : IConfigureGrainContext

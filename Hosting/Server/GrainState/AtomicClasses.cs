@@ -19,9 +19,20 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
     private static readonly Type[] s_refusedOnMethod =
         [typeof(OneWayAttribute), typeof(ReadOnlyAttribute), typeof(TransactionAttribute)];
 
+    private static readonly string[] s_partsWithoutData =
+    [
+        "Orleans.Core", "Orleans.Core.Abstractions", "Orleans.Runtime", "Orleans.Serialization", "Orleans.Reminders",
+        "Orleans.Streaming", "Orleans.BroadcastChannel", "Orleans.DurableJobs",
+    ];
+
+    private static readonly string s_orleansProduct =
+        typeof(Grain).Assembly.GetCustomAttribute<AssemblyProductAttribute>()!.Product;
+
     public static void AddTo(IServiceCollection services)
     {
         services.AddSingleton<IConfigurationValidator>(provider => new AtomicClasses(services, provider));
+        services.AddSingleton<IAtomicQueues, ActivationQueues>();
+        services.AddSingleton(OrleansTie.CheckOf(ActivationQueues.Ties));
         if (services.LastOrDefault(service => service.ServiceType == typeof(ITimerRegistry))
             is { ImplementationType: { } orleans })
         {
@@ -30,7 +41,9 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
         }
     }
 
-    public static bool HasAtomicMethod(Type grain) => MethodsOf(grain).Any(IsAtomic);
+    /// <summary>Whether the grain class runs atomic calls.</summary>
+    public static bool IsAtomic(Type grain) =>
+        grain.IsDefined(typeof(AtomicAttribute), inherit: true) || MethodsOf(grain).Any(IsAtomic);
 
     public void ValidateConfiguration()
     {
@@ -44,25 +57,49 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
     /// <returns>Null if the class has no atomic method, or may have them.</returns>
     public string? FindProblem(Type grain)
     {
-        if (MemberIds.Levels(grain).SelectMany(level => level.GetMethods(StateContracts.Declared))
-            .FirstOrDefault(IsAtomic) is { } own)
-            return $"[Atomic] is on its method {own.Name}. Move the attribute to the grain interface";
-        if (!HasAtomicMethod(grain)) return null;
+        IEnumerable<MethodInfo> ownMethods =
+            MemberIds.Levels(grain).SelectMany(level => level.GetMethods(StateContracts.Declared));
+        if (ownMethods.FirstOrDefault(IsAtomic) is { } own)
+        {
+            return $"[Atomic] is on its method {own.Name}. Move the attribute to the grain interface. In a timer, a "
+                + "reminder or a stream handler, call this.RunAtomicAsync instead";
+        }
+        if (!IsAtomic(grain)) return null;
         if (Array.Find(s_refusedOnClass, attribute => grain.IsDefined(attribute, inherit: true)) is { } refused)
             return $"it has {Named(refused)}, so its calls run beside each other";
-        if (MemberIds.Levels(grain).Any(level => level.Namespace is "Orleans.EventSourcing" or "Orleans.Journaling")
-            || grain.GetConstructors().SelectMany(one => one.GetParameters())
-                .Any(parameter =>
-                    parameter.ParameterType.Namespace is "Orleans.Journaling" or "Orleans.Transactions.Abstractions"))
-            return "it has a journal or a transactional state, which cannot join the commit";
+        if (FindOtherStorage(grain) is { } other)
+            return $"its {other.Name} may keep a journal or a transactional state, which cannot join the commit";
         return MethodsOf(grain).Select(FindProblem)
             .Concat(DeclaredState.StatesOf(grain).Select(state => FindProblem(state.Name, state.Provider)))
-            .FirstOrDefault(problem => problem is not null);
+            .FirstOrDefault(problem => problem is not null)
+            ?? FindDirectCall(grain);
     }
 
-    private static IEnumerable<MethodInfo> MethodsOf(Type grain) =>
-        grain.GetInterfaces().Where(contract => contract.IsAssignableTo(typeof(IAddressable)))
-            .SelectMany(contract => contract.GetMethods());
+    /// <summary>Orleans also calls the methods that a grain interface inherits from plain interfaces.</summary>
+    private static IEnumerable<MethodInfo> MethodsOf(Type grain) => grain.GetInterfaces()
+        .Where(contract => contract.IsAssignableTo(typeof(IAddressable)))
+        .SelectMany(contract => contract.GetInterfaces().Append(contract)).Distinct()
+        .SelectMany(contract => contract.GetMethods());
+
+    /// <summary>Finds a base class or an injected part by which Orleans may store data past the grain storage.</summary>
+    private static Type? FindOtherStorage(Type grain) => MemberIds.Levels(grain)
+        .Concat(grain.GetConstructors().SelectMany(one => one.GetParameters()).Select(one => one.ParameterType))
+        .FirstOrDefault(MayStoreData);
+
+    /// <summary>Orleans renames namespaces, so a part of it that is not known to be harmless is refused.</summary>
+    private static bool MayStoreData(Type type)
+    {
+        if (type.Assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product != s_orleansProduct) return false;
+        if (type == typeof(ITransactionClient)) return false;
+        return !s_partsWithoutData.Contains(type.Assembly.GetName().Name)
+            || type.Namespace?.Split('.') is [_, "Journaling" or "Durable", ..];
+    }
+
+    private static string? FindDirectCall(Type grain) =>
+        DirectCalls.Find(grain, MethodsOf(grain).Where(IsAtomic)) is var (caller, called)
+            ? $"{caller.Name} calls {called.Name} directly, so nothing would store or undo its changes. Write "
+                + $"this.RunAtomicAsync(() => {called.Name}(...)) there"
+            : null;
 
     private static bool IsAtomic(MethodInfo method) => method.IsDefined(typeof(AtomicAttribute));
 
@@ -72,6 +109,11 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
     {
         if (method.IsDefined(typeof(AlwaysInterleaveAttribute)))
             return $"{method.Name} has [AlwaysInterleave], so it would see changes that are not stored yet";
+        if (MemberIds.DefinitionOf(method.ReturnType) == typeof(IAsyncEnumerable<>))
+        {
+            return $"{method.Name} returns an IAsyncEnumerable. Its code continues between the grain's calls, and would "
+                + "see changes that are not stored yet. Return pages, or publish the values to a stream";
+        }
         if (!IsAtomic(method)) return null;
         if (Array.Find(s_refusedOnMethod, attribute => method.IsDefined(attribute)) is { } refused)
             return $"{method.Name} has both [Atomic] and {Named(refused)}";

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
@@ -8,66 +9,66 @@ using Orleans.Storage;
 namespace Orleans.Raft.Server;
 
 /// <summary>Serves the atomic calls of one activation. Used only within the grain's turns.</summary>
+/// <remarks>Invariant: at most one call is open, from its arrival until its commit has ended.</remarks>
 internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) : IAtomicGrain
 {
-    private readonly List<AtomicState> _states = [];
-
     /// <summary>The key beside which the grain's receipts lie; null until a call has needed it.</summary>
     private string? _place;
 
-    private Attempt? _open;
+    /// <summary>Null while no call is open.</summary>
+    private TaskCompletionSource? _callEnded;
 
-    /// <summary>
-    /// Whether the states came along from a build without atomic methods, so that none is known here.
-    /// </summary>
+    /// <summary>The attempt of the open call; null until that call is identified.</summary>
+    private GrainAttempt? _attempt;
+
+    /// <summary>Whether the states came along from a build without atomic methods, so that none is known here.</summary>
     public bool LacksStates { get; set; }
 
     /// <summary>Whether a call is under way, whose commit takes whatever is staged.</summary>
-    public bool IsOpen => _open is not null;
+    public bool IsOpen => _callEnded is not null;
 
-    public bool IsRunning => _open is { IsRunning: true };
+    /// <summary>Whether the method of the open call has begun, and has not returned.</summary>
+    public bool IsRunning => _attempt is { IsRunning: true };
 
-    public Task CallEnded => _open?.Ended.Task ?? Task.CompletedTask;
+    public Task CallEnded => _callEnded?.Task ?? Task.CompletedTask;
 
-    private IGrainContext Context => grain;
+    /// <summary>The states that the grain has read.</summary>
+    public List<AtomicState> States { get; } = [];
 
-    private ActivationWrites Writes => writes;
+    public IGrainContext Context => grain;
 
-    private SiloStates Silo => field ??= grain.ActivationServices.GetRequiredService<SiloStates>();
+    public ActivationWrites Writes => writes;
 
-    private RecentReceipts Receipts => field ??= new(Silo.Receipts);
+    public SiloStates Silo => field ??= grain.ActivationServices.GetRequiredService<SiloStates>();
 
-    private Serializer<Response> Replies =>
+    public Serializer<Response> Replies =>
         field ??= grain.ActivationServices.GetRequiredService<Serializer<Response>>();
 
-    public async Task<Response> ServeAsync(AtomicRequest request, AtomicEnvelope? envelope)
+    private bool IsCalledByRunningMethod => IsRunning && AtomicCall.Current.Value == _attempt;
+
+    public async Task<Response> ServeAsync(Func<ValueTask<Response>> method, AtomicEnvelope? envelope)
     {
         // In a call chain that may re-enter, a repeat can meet its own first attempt.
-        if (_open is not null)
-            return Fail(Interleaves("Another atomic call has not run"), mayRepeat: envelope?.IsRepeat == true);
-        var attempt = _open = new Attempt(this, request, envelope?.Id);
+        if (IsOpen) return Fail(Interleaves("Another atomic call has not run"), mayRepeat: envelope?.IsRepeat == true);
+        TaskCompletionSource ended = _callEnded = new();
         try
         {
-            if (LacksStates)
-            {
-                Deactivate("it has migrated from a build without atomic methods");
-                throw new InconsistentStateException(
-                    $"{grain.GrainId} must read its states again. The call has not run.");
-            }
-            Response outcome = await attempt.ExecuteAsync(envelope is null ? null : await IdentifyAsync(envelope));
-            if (envelope is not null && outcome.Exception is { } thrown)
-                AtomicEnvelope.Mark(thrown, AtomicVerdict.Final);
-            return outcome;
+            RequireStates();
+            CallIdentity? call = envelope is null ? null : await IdentifyAsync(envelope);
+            _attempt = new GrainAttempt(this, method, envelope, call);
+            AttemptResult<Response> result = await _attempt.ExecuteAsync();
+            return envelope is null ? result.Outcome : envelope.Answer(result.Outcome, result.IsStored);
         }
         catch (Exception failure)
         {
-            return Fail(failure, attempt.MayRepeatAfter(failure));
+            // Whatever has failed after the method ran, an earlier attempt of its call could still commit.
+            return Fail(failure, mayRepeat: _attempt is { HasRun: true } || GrainAttempt.MayPassLater(failure));
         }
         finally
         {
-            _open = null;
-            foreach (AtomicState state in _states) state.End();
-            attempt.Ended.SetResult();
+            (_attempt, _callEnded) = (null, null);
+            foreach (AtomicState state in States) state.End();
+            ended.SetResult();
         }
 
         Response Fail(Exception failure, bool mayRepeat) => envelope is not null && mayRepeat
@@ -75,10 +76,33 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
             : Response.FromException(failure);
     }
 
+    /// <summary>Runs the grain's own code as an atomic call, which nobody repeats.</summary>
+    public async Task RunAsync(Func<Task> work)
+    {
+        if (IsCalledByRunningMethod)
+        {
+            await work();
+            return;
+        }
+        Response outcome = await ServeAsync(RunWorkAsync, envelope: null);
+        if (outcome.Exception is { } failure) ExceptionDispatchInfo.Throw(failure);
+
+        async ValueTask<Response> RunWorkAsync()
+        {
+            await work();
+            return Response.Completed;
+        }
+    }
+
     /// <summary>Learns of a state that was read from the store.</summary>
     public void Add<T>(RaftGrainStorage storage, StateRecord record, IGrainState<T> holder)
     {
-        if (Find(holder) is not { } state) _states.Add(state = new AtomicState<T>(storage, record, holder));
+        AtomicState? state = Find(holder);
+        if (state is null)
+        {
+            state = new AtomicState<T>(storage, record, holder);
+            States.Add(state);
+        }
         state.NoteStored(bytes: null);
         if (IsRunning) state.Begin();
     }
@@ -91,145 +115,64 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     public bool Defer(object holder, bool clears)
     {
         // Orleans passes a clear on only in a later turn, by which time its method may have thrown.
-        if (clears && AtomicCall.Current.Value is Attempt { IsUndone: true } undone && undone.Grain == this)
+        bool isOfFailedMethod = AtomicCall.Current.Value is GrainAttempt { IsUndone: true } undone && undone.Grain == this;
+        if (clears && isOfFailedMethod)
             throw new InvalidOperationException("The atomic method has failed, so its clear was not stored.");
-        if (_open is not { IsRunning: true } call) return false;
-        if (AtomicCall.Current.Value != call) throw Interleaves("Another call's write was not stored");
-        (Find(holder) ?? throw new InvalidOperationException("An atomic method can write only a state that its grain "
-            + "has read. Nothing was written.")).Defer(clears);
+        if (!IsRunning) return false;
+        if (!IsCalledByRunningMethod) throw Interleaves("Another call's write was not stored");
+        AtomicState state = Find(holder) ?? throw new InvalidOperationException(
+            "An atomic method can write only a state that its grain has read. Nothing was written.");
+        state.Defer(clears);
         return true;
     }
 
     /// <summary>A read drops what is staged, and would part it from a deferred write of another state.</summary>
     public void RequireReadable(object holder)
     {
-        if (_open is not { IsRunning: true } call) return;
-        if (AtomicCall.Current.Value != call) throw Interleaves("Another call has not read the state");
-        if (Find(holder)?.IsWritten == true || writes.HasStaged || _states.Exists(state => state.HasEvents))
+        if (!IsRunning) return;
+        if (!IsCalledByRunningMethod) throw Interleaves("Another call has not read the state");
+        if (Find(holder)?.IsWritten == true || HasStaged())
         {
             throw new InvalidOperationException("An atomic method cannot read a state after it has written that state, "
                 + "or has staged anything, because all this is stored only when the method returns.");
         }
     }
 
-    private AtomicState? Find(object holder) => _states.Find(state => state.Holder == holder);
+    /// <summary>Whether events, reminders or keys are staged.</summary>
+    public bool HasStaged() => writes.HasStaged || States.Exists(state => state.ClaimEvents());
+
+    public void Deactivate(string reason) => grain.Deactivate(
+        new DeactivationReason(DeactivationReasonCode.ApplicationError, $"After an atomic call, {reason}."));
+
+    private AtomicState? Find(object holder) => States.Find(state => state.Holder == holder);
 
     private InvalidOperationException Interleaves(string outcome) => new($"{outcome}, because an atomic method of "
         + $"{grain.GrainId} is under way. Call chains must not re-enter such a method's grain to change it.");
 
-    private void Deactivate(string reason) =>
-        grain.Deactivate(
-            new DeactivationReason(DeactivationReasonCode.ApplicationError, $"After an atomic call, {reason}."));
+    private void RequireStates()
+    {
+        if (!LacksStates) return;
+        Deactivate("it has migrated from a build without atomic methods");
+        throw new InconsistentStateException($"{grain.GrainId} must read its states again. The call has not run.");
+    }
 
     private async ValueTask<CallIdentity> IdentifyAsync(AtomicEnvelope envelope)
     {
-        if (_place is null)
-        {
-            // A grain without states gets a place where no provider has any.
-            StateAddress first = _states.Count > 0 ? _states[0].Address : Silo.AddressOf("", new(grain.GrainId, ""));
-            _place = new StateAddress(await Silo.ReceiptPlaces.FindAsync(first.Kind), first.Key).Path;
-        }
+        _place ??= await FindPlaceAsync();
         TimeSpan timeout = envelope.Timeout < AtomicSender.MaxTimeout ? envelope.Timeout : AtomicSender.MaxTimeout;
-        return envelope.Slot is { } slot
-            ? CallIdentity.Generated(_place, envelope.Id, slot, envelope.IsRepeat, timeout)
-            : CallIdentity.Named(_place, envelope.Id, CallFingerprint.Of(envelope.Call, grain.ActivationServices),
-                envelope.IsRepeat, timeout);
+        if (envelope.Slot is { } slot) return CallIdentity.Generated(_place, envelope.Id, slot, envelope.IsRepeat, timeout);
+        IServiceProvider services = grain.ActivationServices;
+        var arguments = new NamedArguments(
+            new CallFingerprint(services.GetRequiredService<Serializer>()).Of(envelope.Call),
+            FormerFingerprint.Of(envelope.Call, services));
+        return CallIdentity.Named(_place, envelope.Id, envelope.InvocationId, arguments, envelope.IsRepeat, timeout);
     }
 
-    private sealed class Attempt(AtomicGrain own, AtomicRequest request, string? id)
-        : AtomicAttempt<Response>(own.Silo.Rows.Records, own.Receipts), AtomicCall.IRunningCall
+    private async Task<string> FindPlaceAsync()
     {
-        private List<AtomicState> _changed = [];
-
-        /// <summary>Whether an earlier call has left something staged, together with its unsaved changes.</summary>
-        private bool _hasLeftovers;
-
-        private bool _hasRun;
-
-        public string CallId =>
-            field ??= ProviderKeys.Part($"{own.Context.GrainId}/{id ?? own.Silo.Runtime.NewId().ToString("N")}");
-
-        public AtomicGrain Grain => own;
-
-        public bool IsUndone { get; private set; }
-
-        public bool IsRunning { get; private set; }
-
-        public TaskCompletionSource Ended { get; } = new();
-
-        protected override TimeSpan RepeatTime => AtomicSender.FirstSilence;
-
-        protected override bool HasChanges => _changed.Count > 0 || own.Writes.HasStaged;
-
-        public bool MayRepeatAfter(Exception failure) => _hasRun || IsUnsettled(failure);
-
-        protected override async Task<Response> RunAsync()
-        {
-            _hasLeftovers = own.Writes.HasStaged || own._states.Exists(state => state.HasEvents);
-            foreach (AtomicState state in own._states) state.Begin();
-            (AtomicCall.Current.Value, _hasRun, IsRunning) = (this, true, true);
-            try
-            {
-                Response response = await request.RunAsync();
-                _changed = own._states.FindAll(state => state.Finish());
-                // An event that names no state goes with the first state that asks for it, so the changed ones ask
-                // first.
-                foreach (AtomicState state in _changed) _ = state.HasEvents;
-                foreach (AtomicState state in own._states)
-                    if (!_changed.Contains(state) && state.HasEvents) _changed.Add(state);
-                return response;
-            }
-            finally
-            {
-                IsRunning = false;
-            }
-        }
-
-        protected override Task CommitAsync(WritePlan? receipt)
-        {
-            var commit = new JointCommit(own.Writes) { Also = receipt };
-            if (_changed.Count == 0) return commit.CommitWithoutStatesAsync(own.Silo);
-            foreach (AtomicState state in _changed) commit.Add(state.Holder, () => Task.CompletedTask);
-            return _changed is [var only]
-                ? only.CommitAsync(commit)
-                : Together.AllAsync(_changed.Select(state => state.CommitAsync(commit)));
-        }
-
-        protected override async Task UndoAsync()
-        {
-            (_changed, IsUndone) = ([], true);
-            own.Writes.DropStaged();
-            if (_hasLeftovers) own.Deactivate("an earlier call's unsaved changes have lost what it had staged");
-            if (!_hasRun) return;
-            try
-            {
-                foreach (AtomicState state in own._states)
-                {
-                    if (await state.UndoAsync() && StateReferences.MayBeKeptBy(own.Context.GrainInstance!))
-                        own.Deactivate("a field of the grain may refer to a state that was put back");
-                }
-            }
-            catch (Exception)
-            {
-                own.Deactivate("a state could not be put back");
-                throw;
-            }
-        }
-
-        protected override async Task<bool> IsCurrentAsync() =>
-            !(await Together.AllAsync(own._states.Select(state => state.IsCurrentAsync()))).Contains(false);
-
-        protected override void Retire() => own.Deactivate("its states may be out of date");
-
-        protected override Response OutcomeOf(Exception failure) => Response.FromException(failure);
-
-        protected override byte[] Encode(Response outcome) =>
-            outcome == Response.Completed ? [] : own.Replies.SerializeToArray(outcome);
-
-        protected override Response Decode(byte[] outcome) =>
-            outcome is [] ? Response.Completed : own.Replies.Deserialize(outcome)!;
-
-        protected override bool IsUnsettled(Exception failure) =>
-            failure is InconsistentStateException || base.IsUnsettled(failure);
+        // A grain without states gets a place where no provider has any.
+        StateAddress first = States.Count > 0 ? States[0].Address : Silo.AddressOf("", new(grain.GrainId, ""));
+        StateKind kind = await Silo.ReceiptPlaces.FindAsync(first.Kind);
+        return new StateAddress(kind, first.Key).Path;
     }
 }

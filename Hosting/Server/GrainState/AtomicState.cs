@@ -13,11 +13,12 @@ internal abstract class AtomicState
 
     public abstract StateAddress Address { get; }
 
-    /// <summary>Also gives this state the staged events that belong to none yet.</summary>
-    public abstract bool HasEvents { get; }
-
     /// <summary>Whether the running method has written or cleared the state.</summary>
     public bool IsWritten { get; protected set; }
+
+    /// <summary>Gives this state the staged events that belong to no state yet.</summary>
+    /// <returns>Whether the state has staged events.</returns>
+    public abstract bool ClaimEvents();
 
     /// <summary>Remembers what the store has, after a read, a write or a clear.</summary>
     /// <param name="bytes">Null if the store has the state as it is now.</param>
@@ -38,7 +39,11 @@ internal abstract class AtomicState
     /// <returns>Whether the state had changed, and is now another object.</returns>
     public abstract Task<bool> UndoAsync();
 
+    /// <summary>Whether the store has the state as the activation has last read or written it.</summary>
     public abstract Task<bool> IsCurrentAsync();
+
+    /// <summary>Makes a commit that does not write the state require the same.</summary>
+    public abstract ValueTask RequireVersionAsync(WritePlan plan);
 
     /// <summary>Frees what was remembered for the call.</summary>
     public abstract void End();
@@ -59,9 +64,11 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
 
     public override StateAddress Address => States.AddressOf(record);
 
-    public override bool HasEvents => storage.TakeEvents(record, holder) is not null;
-
     private StateStore States => storage.States;
+
+    private RecordVersion Version => RecordVersion.Parse(holder.ETag);
+
+    public override bool ClaimEvents() => storage.TakeEvents(record, holder) is not null;
 
     public override void NoteStored(ReadOnlyMemory<byte>? bytes) =>
         _storedHash = XxHash128.HashToUInt128((bytes ?? Serialize()).Span);
@@ -102,10 +109,19 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
         return hasChanged;
     }
 
-    public override async Task<bool> IsCurrentAsync() =>
-        await States.ReadAsync(record, default) is { Value: not null } stored
-            ? stored.Version.Number == RecordVersion.Parse(holder.ETag).Number
-            : !holder.RecordExists;
+    public override async Task<bool> IsCurrentAsync()
+    {
+        // The empty row of a state that does not exist can come and go.
+        if (!holder.RecordExists) return await States.ReadAsync(record, default) is not { Value: not null };
+        return (await States.ReadVersionAsync(record, default)).Number == Version.Number;
+    }
+
+    public override async ValueTask RequireVersionAsync(WritePlan plan)
+    {
+        // A job deletes the empty row of a cleared state after a while, also while its grain is active.
+        bool isRowGone = Version.IsFleeting && (await States.ReadVersionAsync(record, default)).Number == 0;
+        plan.RequireVersion(Address.RowKey, isRowGone ? 0 : Version.Number, Reason.UnchangedState);
+    }
 
     private bool HasChanged()
     {

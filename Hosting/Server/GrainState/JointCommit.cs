@@ -24,8 +24,11 @@ internal sealed class JointCommit(ActivationWrites activation)
 
     public CommitContent Content { get; private set; } = CommitContent.Unknown;
 
-    /// <summary>The receipt of an atomic call; null for any other commit.</summary>
+    /// <summary>An atomic call's receipt, and the versions of its other states; null for any other commit.</summary>
     public WritePlan? Also { get; init; }
+
+    public static InconsistentStateException NewOutdated() => new(
+        "A state of the grain has changed in the store since this activation read it. Nothing was written.");
 
     /// <summary>Adds a state, unless the commit has it.</summary>
     /// <param name="write">Makes Orleans write the state.</param>
@@ -110,6 +113,7 @@ internal sealed class JointCommit(ActivationWrites activation)
     {
         if (refusal?.Reason == Reason.Receipt)
             throw new InconsistentStateException("Another attempt of this atomic call has stored its outcome. Nothing was written.");
+        if (refusal?.Reason == Reason.UnchangedState) throw NewOutdated();
         if (refusal?.Reason != Reason.Key) return;
         string key = System.Text.Encoding.UTF8.GetString(refusal.Key.Span);
         throw new StagedConditionException(key, $"A staged condition or bound on the key '{key}' does not hold. Nothing was written.");

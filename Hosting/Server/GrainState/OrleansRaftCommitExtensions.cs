@@ -61,6 +61,45 @@ public static class OrleansRaftCommitExtensions
         ActivationWrites.Of(grain.GrainContext).Staged.Add(keys);
     }
 
+    /// <summary>
+    /// Runs the grain's own code as an atomic method runs: when it returns, its changes and all that it has staged are
+    /// stored in one commit, and if it throws, the states are put back. Use it in timers, reminders and stream handlers,
+    /// and to call an atomic method directly. Inside an atomic call, the work joins that call.
+    /// </summary>
+    /// <remarks>
+    /// Nobody repeats the work. If its commit fails with a conflict or an unknown outcome, this throws, and the grain is
+    /// deactivated.
+    /// </remarks>
+    /// <exception cref="InvalidOperationException">
+    /// The grain has neither an atomic method nor <c>[Atomic]</c> on its class, or the caller runs outside its turns.
+    /// </exception>
+    public static Task RunAtomicAsync(this IGrainBase grain, Func<Task> work)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        ArgumentNullException.ThrowIfNull(work);
+        IGrainContext context = grain.GrainContext;
+        if (context.ActivationServices.GetRequiredService<IGrainContextAccessor>().GrainContext != context)
+        {
+            throw new InvalidOperationException($"RunAtomicAsync was called outside the turns of {context.GrainId}, as "
+                + "in Task.Run or after ConfigureAwait(false). The work has not run.");
+        }
+        AtomicGrain atomic = ActivationWrites.Of(context).Atomic ?? throw new InvalidOperationException(
+            $"{grain.GetType()} has no atomic method, so put [Atomic] on the class. The work has not run.");
+        return atomic.RunAsync(work);
+    }
+
+    /// <inheritdoc cref="RunAtomicAsync(IGrainBase, Func{Task})"/>
+    /// <returns>The result of the work, once its commit is stored.</returns>
+    public static async Task<TResult> RunAtomicAsync<TResult>(this IGrainBase grain, Func<Task<TResult>> work)
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        TResult result = default!;
+        await grain.RunAtomicAsync(KeepResultAsync);
+        return result;
+
+        async Task KeepResultAsync() => result = await work();
+    }
+
     private static void Stage(IGrainBase grain, string reminderName, (TimeSpan, TimeSpan)? times)
     {
         ArgumentException.ThrowIfNullOrEmpty(reminderName);

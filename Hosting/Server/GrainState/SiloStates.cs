@@ -54,8 +54,6 @@ internal sealed class SiloStates(
 
     public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
 
-    public ReceiptCache Receipts => field ??= services.GetRequiredService<ReceiptCache>();
-
     public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);
 
     public string[] Storages =>

@@ -23,6 +23,10 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
     public Task<StoredRecord?> ReadAsync(StateRecord state, CancellationToken token) =>
         ReadAsync(states.AddressOf(provider, state), token);
 
+    /// <summary>Reads no chunks. The state must have been read before.</summary>
+    public Task<RecordVersion> ReadVersionAsync(StateRecord state, CancellationToken token) =>
+        states.Rows.Records.VersionOfAsync(AddressOf(state).RowKey, token);
+
     /// <summary>Gives a state that has no row the one that a move has kept for it, byte for byte.</summary>
     /// <returns>False if none is kept. Otherwise read the state again.</returns>
     public async ValueTask<bool> AdoptAsync<T>(StateRecord state, CancellationToken token)

@@ -50,12 +50,6 @@ internal static class ProviderServices
             if (services.GetService<SiloNodes>() is { } nodes) nodes.Memory.LendTo(written, nodes.Options.Replica);
             return written;
         });
-        builder.Services.TryAddSingleton(services =>
-        {
-            var receipts = new ReceiptCache();
-            services.GetService<SiloNodes>()?.Memory.CountReceipts(() => receipts.Bytes);
-            return receipts;
-        });
         builder.Services.TryAddSingleton<SiloStates>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>

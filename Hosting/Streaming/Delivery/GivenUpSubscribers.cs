@@ -1,3 +1,4 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Streams;
 

@@ -1,3 +1,4 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Streams;
@@ -62,8 +63,8 @@ internal sealed class IncomingFilter(
         {
             bool isKnown = Outages.IsKnown(failure);
             string text = $"{failure.GetType().Name}: {failure.Message}";
-            if (Outages.AskApplication(publisher, failure) ?? isKnown) throw new TimeoutException(text);
-            if (isKnown || Outages.HasStatus(failure)) throw new InvalidOperationException(text);
+            if (SubscriberFailures.AskApplication(publisher, failure) ?? isKnown) throw new TimeoutException(text);
+            if (isKnown || SubscriberFailures.HasStatus(failure)) throw new InvalidOperationException(text);
             throw;
         }
         // Orleans answers as if the events were taken when the subscriber has no observer.

@@ -1,3 +1,4 @@
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -146,7 +147,7 @@ internal sealed class SubscriberCalls(QueueCache cache, SubscriberCursor cursor)
             StreamMetrics.CountDroppedSubscriber(cache.Queue);
         }
         // The exception of a failed activation has not been judged on the subscriber's host.
-        if (Outages.IsKnown(failure) || Outages.AskApplication(cache.Queue.Publisher, failure) == true)
+        if (Outages.IsKnown(failure) || SubscriberFailures.AskApplication(cache.Queue.Publisher, failure) == true)
         {
             _waitedThrough = 0;
             return false;

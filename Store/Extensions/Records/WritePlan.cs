@@ -49,6 +49,9 @@ internal enum Reason : byte
     /// <summary>The outcome of an atomic call, which no other attempt has stored.</summary>
     Receipt,
 
+    /// <summary>A state that an atomic method may have read, and has not changed.</summary>
+    UnchangedState,
+
     /// <summary>Only in a refusal: the plans must be made again without patches.</summary>
     Patch,
 }

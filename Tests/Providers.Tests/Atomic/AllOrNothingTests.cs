@@ -39,6 +39,54 @@ public sealed class AllOrNothingTests(AtomicCluster cluster)
     }
 
     [Fact]
+    public async Task Every_outcome_rests_on_the_stored_states()
+    {
+        IWalletGrain wallet = cluster.NewWallet();
+        await wallet.Add(1);
+        await cluster.WriteFromOutsideAsync(wallet, cash: 2);
+        await wallet.DoAsync(own => own.Cash.State.Balance = 1);
+        Assert.Equal((1, 0), await cluster.ReadStoredAsync(wallet));
+
+        await cluster.WriteFromOutsideAsync(wallet, cash: 10);
+        Assert.Equal(5, await wallet.Add(-5));
+
+        await cluster.WriteFromOutsideAsync(wallet, cash: 7);
+        await wallet.DoAsync(own => own.Savings.State.Balance = own.Cash.State.Balance);
+        Assert.Equal((7, 7), await cluster.ReadStoredAsync(wallet));
+    }
+
+    [Fact]
+    public async Task The_grains_own_atomic_work_is_stored_or_undone_as_a_whole()
+    {
+        IWalletGrain wallet = cluster.NewWallet();
+        await wallet.DoPlainAsync(async own =>
+        {
+            Assert.Equal(70, await own.RunAtomicAsync(() => own.Add(70)));
+            await Assert.ThrowsAsync<InvalidOperationException>(() => own.RunAtomicAsync(() => own.Add(-500)));
+            var outside = await Assert.ThrowsAsync<InvalidOperationException>(
+                () => Task.Run(() => own.RunAtomicAsync(() => own.Add(1))));
+            Assert.Contains("outside the turns", outside.Message);
+        });
+        Assert.Equal((70, 0), await cluster.ReadStoredAsync(wallet));
+        Assert.Equal(71, await wallet.Add(1));
+
+        await Assert.ThrowsAsync<FormatException>(() => wallet.DoAsync(async own =>
+        {
+            await own.RunAtomicAsync(() => own.Add(1));
+            throw new FormatException();
+        }));
+        Assert.Equal((71, 0), await cluster.ReadStoredAsync(wallet));
+    }
+
+    [Fact]
+    public async Task A_grain_without_atomic_methods_can_have_the_attribute_on_its_class()
+    {
+        string key = ProviderCluster.NewName();
+        await cluster.Client.GetGrain<ICountingGrain>(key).Count();
+        Assert.Equal("1", await cluster.Store.GetTextAsync(key));
+    }
+
+    [Fact]
     public async Task States_keys_reminders_and_events_are_stored_together_or_not_at_all()
     {
         (IWalletGrain wallet, string key) = (cluster.NewWallet(), ProviderCluster.NewName());

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -27,6 +25,19 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
         Task Peek();
     }
 
+    public interface IPlain
+    {
+        [AlwaysInterleave]
+        Task Peek();
+    }
+
+    public interface IInheriting : IGrainWithStringKey, IPlain;
+
+    public interface IFollowing : IGrainWithStringKey
+    {
+        IAsyncEnumerable<int> Follow();
+    }
+
     public interface IForgetting : IGrainWithStringKey
     {
         [Atomic, OneWay]
@@ -39,6 +50,10 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     [InlineData(typeof(Reentrant), "it has [Reentrant]")]
     [InlineData(typeof(Worker), "it has [StatelessWorker]")]
     [InlineData(typeof(Peeking), "Peek has [AlwaysInterleave]")]
+    [InlineData(typeof(PeekingByInheritance), "Peek has [AlwaysInterleave]")]
+    [InlineData(typeof(Following), "Follow returns an IAsyncEnumerable")]
+    [InlineData(typeof(MarkedReentrant), "it has [Reentrant]")]
+    [InlineData(typeof(Durable), "a journal")]
     [InlineData(typeof(Forgetting), "Forget has both [Atomic] and [OneWay]")]
     [InlineData(typeof(Misplaced), "Move the attribute to the grain interface")]
     [InlineData(typeof(Foreign), "its state 'a' is in the grain storage 'foreign'")]
@@ -92,21 +107,6 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     }
 
     [Fact]
-    public void No_envelope_is_sent_while_a_silo_of_the_previous_release_runs_or_stops()
-    {
-        (var manifests, var time) = (new Manifests(), new Testing.VirtualTime(new()));
-        time.Advance(TimeSpan.FromSeconds(1));
-        var releases = new SiloReleases(manifests, time);
-        Assert.Equal([true, false, false], new[] { "7", "6", "7" }.Select(level =>
-        {
-            manifests.Level = level;
-            return releases.AllReadEnvelopes();
-        }));
-        time.Advance(TimeSpan.FromSeconds(31));
-        Assert.True(releases.AllReadEnvelopes());
-    }
-
-    [Fact]
     public async Task A_build_with_other_states_finds_the_receipts_in_the_same_place()
     {
         var first = new StateKind("s", "p", ProviderCluster.NewName(), "first");
@@ -115,7 +115,7 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     }
 
     [Fact]
-    public void Arguments_keep_their_hash_when_a_class_gains_a_member()
+    public void Arguments_keep_the_hash_that_the_previous_release_compares()
     {
         byte[] hash = HashOf(new Before.Order("a", 1));
         Assert.Equal(hash, HashOf(new After.Order(Coupon: null, 1, "a")));
@@ -125,7 +125,7 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
         // Stored receipts have this hash.
         Assert.Equal("6FF06C6EB7EA56CA39C423082FF6AA15", Convert.ToHexString(hash));
 
-        byte[] HashOf(object argument) => CallFingerprint.Of("Buy", [argument, CancellationToken.None], cluster.Silo);
+        byte[] HashOf(object argument) => FormerFingerprint.Of("Buy", [argument, CancellationToken.None], cluster.Silo);
     }
 
     [Fact]
@@ -133,8 +133,10 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     {
         var receipt = CallReceipt.Decode(default, Convert.FromBase64String("AQEHAggJ"));
         Assert.Equal([[7], [8, 9]], [receipt.Fingerprint, receipt.Outcome]);
+        var named = CallReceipt.Decode(default, Convert.FromHexString($"010107180809{"05".PadRight(32, '0')}016E616D6531"));
+        Assert.Equal((new NameUse(5, IsOpen: true), "0809"), (named.Name, Convert.ToHexString(named.Outcome)));
         Assert.Equal("~orleans/grains/s/p/t/n/4f7/k/named/a%2fb",
-            ProviderKeys.Describe(CallIdentity.Named(RecordedFormatTests.State.Path, "a/b", [], isRepeat: false, default).OwnKey));
+            ProviderKeys.Describe(CallIdentity.Named(RecordedFormatTests.State.Path, "a/b", null, default, false, default).OwnKey));
         Assert.Equal(RecordedFormatTests.State.Kind, ReceiptPlaces.Decode(default, "\u0001\u0018~orleans/grains/s/p/t/n/"u8.ToArray()));
     }
 
@@ -153,6 +155,22 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     {
         public abstract Task Peek();
     }
+
+    public abstract class PeekingByInheritance : Good, IInheriting
+    {
+        public abstract Task Peek();
+    }
+
+    public abstract class Following : Good, IFollowing
+    {
+        public abstract IAsyncEnumerable<int> Follow();
+    }
+
+    [Atomic, Reentrant]
+    public abstract class MarkedReentrant : Grain;
+
+    [Atomic]
+    public abstract class Durable : global::Orleans.Journaling.DurableGrain;
 
     public abstract class Forgetting : Grain, IForgetting
     {
@@ -176,20 +194,6 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
         public Transactional([TransactionalState("a")] ITransactionalState<Wallet> state) => _ = state;
     }
 #pragma warning restore CA1012
-
-    private sealed class Manifests : IClusterManifestProvider
-    {
-        public string Level { get; set; } = "";
-
-        public ClusterManifest Current => new(default, ImmutableDictionary<SiloAddress, GrainManifest>.Empty.Add(SiloAddress.Zero, LocalGrainManifest));
-
-        public IAsyncEnumerable<ClusterManifest> Updates => throw new NotSupportedException();
-
-        public GrainManifest LocalGrainManifest => new(
-            ImmutableDictionary<GrainType, GrainProperties>.Empty.Add(GrainType.Create("kv"),
-                new(ImmutableDictionary.Create<string, string>(StringComparer.Ordinal, StringComparer.Ordinal).Add(SiloReleases.LevelProperty, Level))),
-            ImmutableDictionary<GrainInterfaceType, GrainInterfaceProperties>.Empty);
-    }
 
     private static class Before
     {

@@ -12,7 +12,7 @@ using Orleans.TestingHost;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Two silos that can lose replies, and the answers to commits.</summary>
-public sealed class AtomicCluster : IAsyncLifetime
+public sealed class AtomicCluster : IAsyncLifetime, IAtomicQueues
 {
     public const string Storage = "wallets", Streams = "wallet-events";
 
@@ -22,6 +22,7 @@ public sealed class AtomicCluster : IAsyncLifetime
     {
         silo.AddOrleansRaftGrainStorage(Storage).AddMemoryGrainStorage("foreign").AddOrleansRaftStreams(Streams, SharedCluster.Quick)
             .AddIncomingGrainCallFilter(FilterAsync);
+        silo.Services.AddSingleton<IAtomicQueues>(this);
         silo.Services.AddSingleton(silo.Services).AddSingleton(services => new RecordStore(new InterceptedStore(services.GetStore())
         {
             MaxValueBytes = new StoreLimits().MaxValueBytes,
@@ -35,6 +36,12 @@ public sealed class AtomicCluster : IAsyncLifetime
 
     /// <summary>Takes the place of the next call of a grain.</summary>
     public ConcurrentDictionary<GrainId, Func<IIncomingGrainCallContext, Task>> NextCall { get; } = [];
+
+    /// <summary>How often callers have asked each grain whether it has their calls.</summary>
+    public ConcurrentDictionary<GrainId, int> Inquiries { get; } = [];
+
+    /// <summary>These grains deny that they have any call, so their callers repeat it.</summary>
+    public ConcurrentBag<GrainId> Forgetful { get; } = [];
 
     public IClusterClient Client => _cluster.Client;
 
@@ -68,11 +75,14 @@ public sealed class AtomicCluster : IAsyncLifetime
         await Silo.GetRequiredKeyedService<IGrainStorage>(Storage).WriteStateAsync("cash", grain.GetGrainId(), state);
     }
 
+    /// <summary>The key below which a wallet's receipts lie.</summary>
+    public string PathOf(IAddressable grain) =>
+        Silo.GetRequiredService<SiloStates>().AddressOf(Storage, new StateRecord(grain.GetGrainId(), "cash")).Path;
+
     public async Task<VersionedValue[]> ReadReceiptsAsync(IAddressable grain)
     {
-        string path = Silo.GetRequiredService<SiloStates>().AddressOf(Storage, new StateRecord(grain.GetGrainId(), "cash")).Path;
         IKeyValueStore store = Store.ForProviders();
-        return await store.ScanAsync(KeyRange.Prefix(path + "/"), new ScanOptions { Family = CallReceipt.Family })
+        return await store.ScanAsync(KeyRange.Prefix(PathOf(grain) + "/"), new ScanOptions { Family = CallReceipt.Family })
             .Select(async (row, token) => (await store.ReadAsync(row.Key, new ReadOptions(CallReceipt.Family), token))!).ToArrayAsync();
     }
 
@@ -85,8 +95,14 @@ public sealed class AtomicCluster : IAsyncLifetime
         await wallet.View();
         long start = Stopwatch.GetTimestamp();
         await calls();
-        if (Stopwatch.GetElapsedTime(start) < AtomicSender.FirstSilence / 2)
+        if (Stopwatch.GetElapsedTime(start) < AtomicInvocation.FirstSilence)
             Assert.Empty(await ReadReceiptsAsync(wallet));
+    }
+
+    IEnumerable<AtomicEnvelope> IAtomicQueues.ListAttempts(IGrainContext grain)
+    {
+        Inquiries.AddOrUpdate(grain.GrainId, 1, (_, count) => count + 1);
+        return Forgetful.Contains(grain.GrainId) ? [] : new ActivationQueues().ListAttempts(grain);
     }
 
     private async Task<GrainState<Wallet>> ReadAsync(IAddressable grain, string name)
@@ -114,7 +130,7 @@ internal static class WalletScripts
 
     public static Task DoPlainAsync(this IWalletGrain grain, Func<WalletGrain, Task> script) => grain.RunPlain(Add(script));
 
-    private static Guid Add(Func<WalletGrain, Task> script)
+    public static Guid Add(Func<WalletGrain, Task> script)
     {
         var id = Guid.NewGuid();
         WalletGrain.Scripts[id] = script;

@@ -19,45 +19,6 @@ public sealed class ExactlyOnceTests(AtomicCluster cluster)
     }
 
     [Fact]
-    public void An_activation_remembers_receipts_only_while_calls_are_repeated()
-    {
-        var recent = new Extensions.RecentReceipts(new());
-        Serve(1, isRepeat: false);
-        Assert.False(Serve(1, isRepeat: true));
-        Serve(2, isRepeat: false);
-        Assert.True(Serve(1, isRepeat: true) && Serve(2, isRepeat: true));
-        for (int call = 3; call < 2000; call++) Serve(call, isRepeat: false);
-        Assert.False(Serve(1999, isRepeat: true));
-
-        bool Serve(int number, bool isRepeat)
-        {
-            var call = Extensions.CallIdentity.Generated("place", $"{number}", "slot", isRepeat, TimeSpan.Zero);
-            bool isKnown = recent.Find(call) is not null;
-            recent.Add(call, new([], []));
-            return isKnown;
-        }
-    }
-
-    [Fact]
-    public void The_activations_of_a_silo_share_one_limit_for_their_receipts()
-    {
-        var cache = new Extensions.ReceiptCache();
-        var call = Extensions.CallIdentity.Generated("place", "1", "slot", isRepeat: true, TimeSpan.Zero);
-        Extensions.RecentReceipts[] activations =
-            [.. Enumerable.Range(0, 40_000).Select(_ => new Extensions.RecentReceipts(cache))];
-        foreach (Extensions.RecentReceipts recent in activations)
-        {
-            Assert.Null(recent.Find(call));
-            recent.Add(call, new([], new byte[1024]));
-        }
-
-        Assert.NotNull(activations[^1].Find(call));
-        int kept = activations.Sum(recent => recent.Find(call)?.Outcome.Length ?? 0);
-        Assert.InRange(kept, Extensions.ReceiptCache.MaxBytes / 4, cache.Bytes);
-        Assert.InRange(cache.Bytes, kept, Extensions.ReceiptCache.MaxBytes);
-    }
-
-    [Fact]
     public async Task The_calls_of_one_caller_never_get_each_others_replies()
     {
         IWalletGrain wallet = cluster.NewWallet();
@@ -152,54 +113,6 @@ public sealed class ExactlyOnceTests(AtomicCluster cluster)
         await cluster.WriteFromOutsideAsync(wallet, cash: 10);
         Assert.Equal(1, await AtomicCall.Named("a", () => wallet.Add(1)));
         Assert.Equal(10, (await wallet.View()).Cash);
-    }
-
-    [Fact]
-    public async Task A_named_call_runs_once_for_each_grain_whoever_repeats_it()
-    {
-        IWalletGrain wallet = cluster.NewWallet(), other = cluster.NewWallet();
-        var fromSilo = ((IGrainFactory)cluster.Silo.GetService(typeof(IGrainFactory))!).GetGrain<IWalletGrain>(wallet.GetGrainId());
-        const string Name = "order 7/é";
-        Assert.Equal<int[]>([5, 5, 5, 2], await Task.WhenAll(AtomicCall.Named(Name, () => wallet.Add(5)),
-            AtomicCall.Named(Name, () => fromSilo.Add(5)), AtomicCall.Named(Name, () => wallet.Add(5)),
-            AtomicCall.Named(Name, () => other.Add(2))));
-        await Assert.ThrowsAsync<ArgumentException>(() => AtomicCall.Named(Name, () => wallet.Add(6)));
-        await Assert.ThrowsAsync<ArgumentException>(() => AtomicCall.Named(Name, () => wallet.Repeat(5)));
-        Assert.True(await wallet.View() is { Cash: 5, Runs: 1 });
-        Assert.InRange(Assert.Single(await cluster.ReadReceiptsAsync(wallet)).TimeLeft!.Value.TotalHours, 23, 24);
-    }
-
-    [Fact]
-    public async Task A_named_call_keeps_its_exception()
-    {
-        IWalletGrain wallet = cluster.NewWallet();
-        await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(-1)));
-        await wallet.Add(5);
-        var again = await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(-1)));
-        Assert.Equal(("Not enough money.", 5), (again.Message, (await wallet.View()).Cash));
-    }
-
-    [Fact]
-    public async Task An_exception_that_Orleans_cannot_serialize_is_stored_as_its_text()
-    {
-        int runs = 0;
-        var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a",
-            () => cluster.NewWallet().DoAsync((Action<WalletGrain>)(_ => throw new Newtonsoft.Json.JsonException($"run {++runs}")))));
-        Assert.Matches("JsonException.*run 1", failure.Message);
-    }
-
-    [Fact]
-    public void Only_an_atomic_call_can_have_a_name() =>
-        Assert.Throws<InvalidOperationException>(() => { _ = AtomicCall.Named("a", () => cluster.NewWallet().View()); });
-
-    [Fact]
-    public async Task A_nested_call_that_is_named_after_its_parent_runs_once()
-    {
-        IWalletGrain parent = cluster.NewWallet(), named = cluster.NewWallet(inSilo: true), unnamed = cluster.NewWallet(inSilo: true);
-        cluster.LoseNextReply(parent);
-        await parent.DoAsync(_ => Task.WhenAll(AtomicCall.Named(AtomicCall.Id!, () => named.Add(1)), unnamed.Add(1)));
-        Assert.Equal((1, 2), ((await named.View()).Cash, (await unnamed.View()).Cash));
-        Assert.Null(AtomicCall.Id);
     }
 
     [Fact]

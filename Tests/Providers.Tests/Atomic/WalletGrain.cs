@@ -97,3 +97,18 @@ public sealed class StockGrain(KeyValue.IKeyValueStore store) : Grain, IStockGra
         return Task.CompletedTask;
     }
 }
+
+public interface ICountingGrain : IGrainWithStringKey
+{
+    Task Count();
+}
+
+[Atomic]
+public sealed class CountingGrain(KeyValue.IKeyValueStore store) : Grain, ICountingGrain
+{
+    public Task Count() => this.RunAtomicAsync(() =>
+    {
+        this.StageKeys(KeyValue.KeyValueStoreExtensions.Transaction(store).Increment(this.GetPrimaryKeyString()));
+        return Task.CompletedTask;
+    });
+}

@@ -67,6 +67,8 @@ public sealed class RowFuzzTests
         ["subscriber class"] = (new SubscriberClass("type", "namespace:a").Encode(),
             row => SubscriberClass.Decode(Key, row).Encode()),
         ["receipt"] = (new CallReceipt([1], [2, 3]).Encode(), row => CallReceipt.Decode(Key, row).Encode()),
+        ["named receipt"] = (new CallReceipt([1], [2, 3]) { Name = new(7, IsOpen: true) }.Encode(),
+            row => CallReceipt.Decode(Key, row).Encode()),
         ["receipts' place"] = (ReceiptPlaces.Encode(RecordedFormatTests.State.Kind),
             row => ReceiptPlaces.Encode(ReceiptPlaces.Decode(Key, row))),
         ["hold"] = (new QueueHold(RefusedEvents.New, "why").Encode(), row => QueueHold.Decode(Key, row).Encode()),

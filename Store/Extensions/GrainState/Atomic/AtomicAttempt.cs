@@ -3,22 +3,25 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
+/// <summary>What an attempt answers.</summary>
+/// <param name="IsStored">If false, another attempt of the call could still end differently.</param>
+internal readonly record struct AttemptResult<TOutcome>(TOutcome Outcome, bool IsStored);
+
 /// <summary>One attempt of an atomic call, in one activation of its grain.</summary>
 /// <remarks>
-/// Invariant: at most one attempt of a call commits. Each commit requires that the call's own key is missing, and a
-/// repeat also requires that the slot is unchanged. An attempt that may not be the only one answers only with the
-/// outcome in the receipt.
+/// Invariant: at most one attempt of a call commits. Each commit requires that the call's receipts are as this attempt
+/// has seen them. A repeat answers only with an outcome that is stored.
+/// Invariant: an outcome is answered only if all states that the method could read had their stored versions.
 /// </remarks>
 /// <typeparam name="TOutcome">A reply or an exception.</typeparam>
-internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentReceipts recent)
+/// <param name="call">Null if nobody will repeat the call.</param>
+internal abstract class AtomicAttempt<TOutcome>(RecordStore records, CallIdentity? call)
 {
     private readonly long _start = records.Runtime.Time.GetTimestamp();
-
-    /// <summary>The version of the slot in which a repeat has not found its call.</summary>
-    private long _slotVersion;
+    private readonly AttemptReceipts? _receipts = call is null ? null : new(records, call);
 
     /// <summary>
-    /// After this time, the caller may have sent a repeat. A stored outcome saves that one from running.
+    /// After this time the caller may have sent a repeat, so the outcome is stored even if nothing has changed.
     /// </summary>
     protected abstract TimeSpan RepeatTime { get; }
 
@@ -29,17 +32,17 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
 
     private FaultPoints Faults => records.Runtime.Faults;
 
-    /// <param name="call">Null if the caller will not repeat the call.</param>
-    /// <returns>The outcome of the call. Any exception means that this attempt has not settled it.</returns>
-    public async Task<TOutcome> ExecuteAsync(CallIdentity? call)
+    /// <summary>Whether another attempt may be on its way, which only a receipt can stop.</summary>
+    private bool MustFence => call is not null && (call.MayHaveRun || Elapsed >= RepeatTime);
+
+    /// <summary>Any exception means that this attempt has not settled the call.</summary>
+    public async Task<AttemptResult<TOutcome>> ExecuteAsync()
     {
-        if (call is not null && !Faults.Has(FaultPoint.RepeatIgnoresReceipt)
-            && (recent.Find(call) ?? (call.MayHaveRun ? await ReadAsync(call) : null)) is { } receipt)
+        if (call is { MayHaveRun: true } && await _receipts!.FindAsync() is { } receipt)
         {
-            return receipt.Fingerprint.AsSpan().SequenceEqual(call.Fingerprint)
-                ? Decode(receipt.Outcome)
-                : OutcomeOf(new ArgumentException("This name was used for a call of another method, or with other "
-                    + "arguments. This call has not run. Give each call its own name."));
+            // The activation may have read its states before an earlier activation's commit arrived.
+            if (!await IsCurrentAsync()) Retire();
+            return new(call.Matches(receipt) ? Decode(receipt.Outcome) : OutcomeOfReusedName(), IsStored: true);
         }
         TOutcome outcome;
         try
@@ -48,30 +51,25 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
         }
         catch (Exception failure)
         {
-            return await FailAsync(call, failure);
+            return await FailAsync(failure);
         }
         try
         {
-            await StoreAsync(call, outcome);
-            return outcome;
+            return await SettleAsync(outcome, ReceiptKind.Outcome);
         }
-        catch (Exception failure) when (!IsUnsettled(failure))
+        catch (Exception refusal) when (!IsUnsettled(refusal))
         {
-            return await FailAsync(call, failure);
-        }
-        catch (Exception)
-        {
-            // The commit may still be stored, or another activation has written. Only a new one reads the truth.
-            Retire();
-            await UndoAsync();
-            throw;
+            return await FailAsync(refusal);
         }
     }
 
     /// <summary>Runs the method, and finds what it has changed.</summary>
     protected abstract Task<TOutcome> RunAsync();
 
-    /// <summary>Stores the changes, if there are any, and the receipt. Throws if the commit is refused.</summary>
+    /// <summary>
+    /// Stores the changes, if there are any, and the receipt. Requires the versions of all states, also of those that
+    /// have not changed. Throws if the commit is refused.
+    /// </summary>
     protected abstract Task CommitAsync(WritePlan? receipt);
 
     /// <summary>Puts the states back, and drops what is staged. There are no changes afterwards.</summary>
@@ -80,54 +78,56 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
     /// <summary>Whether the activation's states have the stored versions.</summary>
     protected abstract Task<bool> IsCurrentAsync();
 
+    /// <summary>The exception for states that are out of date. It must be unsettled.</summary>
+    protected abstract Exception NewConflict();
+
     /// <summary>Ends the activation before it serves another call.</summary>
     protected abstract void Retire();
 
     protected abstract TOutcome OutcomeOf(Exception failure);
 
+    protected abstract TOutcome OutcomeOfReusedName();
+
     protected abstract byte[] Encode(TOutcome outcome);
 
     protected abstract TOutcome Decode(byte[] outcome);
 
+    /// <summary>Whether a failure says nothing about the call itself, so that a later one may well succeed.</summary>
+    protected abstract bool IsOutage(Exception failure);
+
     /// <summary>Whether a commit may yet be stored, or might succeed in another activation.</summary>
-    protected virtual bool IsUnsettled(Exception failure) =>
+    protected abstract bool IsUnsettled(Exception failure);
+
+    /// <summary>Whether the store has given no answer. A full store has given one.</summary>
+    protected static bool IsStoreSilent(Exception failure) =>
         failure is OutcomeUnknownException or TimeoutException or (UnavailableException and not StoreFullException);
 
-    private async Task<CallReceipt?> ReadAsync(CallIdentity call)
-    {
-        CallReceipt? receipt = (await ReadAsync(call.OwnKey)).Receipt;
-        if (receipt is null && call.SlotKey is { } slot)
-        {
-            (receipt, _slotVersion) = await ReadAsync(slot);
-            if (receipt?.Fingerprint.AsSpan().SequenceEqual(call.Fingerprint) != true) return null;
-        }
-        if (receipt is null) return null;
-        // The activation may have read its states before an earlier activation's commit arrived.
-        if (!await IsCurrentAsync()) Retire();
-        recent.Add(call, receipt);
-        return receipt;
-    }
-
-    private async Task<(CallReceipt? Receipt, long Version)> ReadAsync(byte[] key) =>
-        await records.Store.ReadAsync(key, new ReadOptions(CallReceipt.Family)) is { } row
-            ? (CallReceipt.Decode(key, row.Value), row.Version)
-            : default;
-
-    private async Task<TOutcome> FailAsync(CallIdentity? call, Exception failure)
+    private async Task<AttemptResult<TOutcome>> FailAsync(Exception failure)
     {
         await UndoAsync();
-        TOutcome outcome = OutcomeOf(failure);
-        if (MustFence(call) && !CanStore(outcome))
+        TOutcome outcome = MustFence ? StorableOutcomeOf(failure) : OutcomeOf(failure);
+        if (Faults.Has(FaultPoint.ExceptionFencesNothing)) return new(outcome, IsStored: true);
+        try
         {
-            outcome = OutcomeOf(
-                new InvalidOperationException($"The method has thrown {failure.GetType()}, which cannot "
-                + $"be stored: {failure.Message[..Math.Min(failure.Message.Length, 1000)]}"));
+            return await SettleAsync(outcome, IsOutage(failure) ? ReceiptKind.Outage : ReceiptKind.Outcome);
         }
-        if (!Faults.Has(FaultPoint.ExceptionFencesNothing)) await StoreAsync(call, outcome);
-        return outcome;
+        catch (StoreFullException full)
+        {
+            // The reserve keeps the cluster running, so only the rare repeat may use it. It has no other way to answer.
+            return call is { IsRepeat: true }
+                ? await SettleAsync(OutcomeOf(full), ReceiptKind.OutageInReserve)
+                : new(OutcomeOf(full), IsStored: false);
+        }
     }
 
-    private bool MustFence(CallIdentity? call) => call is not null && (call.MayHaveRun || Elapsed >= RepeatTime / 2);
+    private TOutcome StorableOutcomeOf(Exception failure)
+    {
+        TOutcome outcome = OutcomeOf(failure);
+        if (CanStore(outcome)) return outcome;
+        string message = failure.Message[..Math.Min(failure.Message.Length, 1000)];
+        return OutcomeOf(new InvalidOperationException(
+            $"The method has thrown {failure.GetType()}, which cannot be stored: {message}"));
+    }
 
     private bool CanStore(TOutcome outcome)
     {
@@ -143,32 +143,46 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, RecentRecei
         }
     }
 
-    private Task StoreAsync(CallIdentity? call, TOutcome outcome) =>
-        !HasChanges && !MustFence(call) ? Task.CompletedTask
-        : call is null ? CommitAsync(receipt: null)
-        : CommitWithReceiptAsync(call, outcome);
-
-    private async Task CommitWithReceiptAsync(CallIdentity call, TOutcome outcome)
+    private async Task<AttemptResult<TOutcome>> SettleAsync(TOutcome outcome, ReceiptKind kind)
     {
-        if (Elapsed > call.CommitLimit)
-            throw new TimeoutException($"The atomic call has run for over {call.CommitLimit}, so it was not stored.");
+        if (!HasChanges && !MustFence)
+        {
+            await RequireCurrentAsync();
+            return new(outcome, IsStored: false);
+        }
+        try
+        {
+            Task commit = CommitAsync(call is null ? null : PlanReceipt(call, outcome, kind));
+            if (!Faults.Has(FaultPoint.ReplyBeforeCommit)) await commit;
+            return new(outcome, IsStored: true);
+        }
+        catch (Exception failure) when (IsUnsettled(failure))
+        {
+            // The commit may still be stored, or another activation has written. Only a new one reads the truth.
+            Retire();
+            await UndoAsync();
+            throw;
+        }
+    }
+
+    /// <summary>A call can seem to change nothing, or be refused, only because its activation is out of date.</summary>
+    private async Task RequireCurrentAsync()
+    {
+        if (Faults.Has(FaultPoint.AtomicCallTrustsActivation) || await IsCurrentAsync()) return;
+        Retire();
+        throw NewConflict();
+    }
+
+    private WritePlan PlanReceipt(CallIdentity identity, TOutcome outcome, ReceiptKind kind)
+    {
+        if (Elapsed > identity.CommitLimit)
+            throw new TimeoutException($"The atomic call has run for over {identity.CommitLimit}, so it was not stored.");
         byte[] encoded = Encode(outcome);
         if (encoded.Length > CallReceipt.MaxOutcomeBytes)
         {
             throw new InvalidOperationException($"The reply of an atomic call has {encoded.Length} bytes, and at most "
                 + $"{CallReceipt.MaxOutcomeBytes} can be stored. Nothing was changed. Return less.");
         }
-        var plan = new WritePlan();
-        if (!Faults.Has(FaultPoint.RepeatIgnoresReceipt))
-        {
-            plan.RequireVersion(call.OwnKey, 0, Reason.Receipt, CallReceipt.Family);
-            if (call is { IsRepeat: true, SlotKey: { } slot })
-                plan.RequireVersion(slot, _slotVersion, Reason.Receipt, CallReceipt.Family);
-        }
-        var receipt = new CallReceipt(call.Fingerprint, encoded);
-        byte[] key = call.MayHaveRun ? call.OwnKey : call.SlotKey!;
-        Task commit = CommitAsync(plan.Put(key, receipt.Encode(), Reason.Receipt, call.Life, CallReceipt.Family));
-        if (!Faults.Has(FaultPoint.ReplyBeforeCommit)) await commit;
-        recent.Add(call, receipt);
+        return _receipts!.Plan(encoded, kind);
     }
 }

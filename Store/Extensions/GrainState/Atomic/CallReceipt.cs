@@ -1,8 +1,17 @@
+using System.Buffers.Binary;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
+/// <summary>What the receipt of a named call says about its name.</summary>
+/// <param name="IsOpen">Whether the call has ended in an outage, so that a later call with the name runs.</param>
+internal sealed record NameUse(UInt128 ArgumentHash, bool IsOpen);
+
 /// <summary>The row that says how an atomic call has ended. It is part of the call's commit.</summary>
+/// <remarks>
+/// A <see cref="NameUse"/> is stored behind the outcome, in the same run of bytes. There a silo of 0.8.0 ignores it,
+/// whereas it would refuse a row with another field. An outcome in Orleans' format never ends as that part does.
+/// </remarks>
 /// <param name="Fingerprint">See <see cref="CallIdentity"/>.</param>
 internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
 {
@@ -10,6 +19,14 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     public const ColumnFamily Family = ColumnFamily.Lock;
 
     public const int MaxOutcomeBytes = 256 << 10;
+
+    private const int HashBytes = 16;
+
+    /// <summary>Null for a call without a name, and in the receipts of 0.8.0.</summary>
+    public NameUse? Name { get; init; }
+
+    /// <summary>The last bytes of a name's part, which follow its hash and whether it is open. The digit is its version.</summary>
+    private static ReadOnlySpan<byte> NameEnd => "name1"u8;
 
     /// <summary>Whether a row is a receipt, or says where those of a grain type lie.</summary>
     public static bool IsOfReceipts(ColumnFamily family, ReadOnlySpan<byte> key) => key.StartsWith("~orleans/"u8)
@@ -20,12 +37,27 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
             _ => false,
         };
 
-    public static CallReceipt Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row) =>
-        RowFormat.Read(key, row, reader => new CallReceipt(reader.ReadRun(), reader.ReadRun()));
+    public static CallReceipt Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row)
+    {
+        CallReceipt whole = RowFormat.Read(key, row, reader => new CallReceipt(reader.ReadRun(), reader.ReadRun()));
+        if (!whole.Outcome.AsSpan().EndsWith(NameEnd)) return whole;
+        int start = whole.Outcome.Length - HashBytes - 1 - NameEnd.Length;
+        if (start < 0 || whole.Outcome[start + HashBytes] > 1) throw RowFormat.Unreadable(key);
+        UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(whole.Outcome.AsSpan(start));
+        bool isOpen = whole.Outcome[start + HashBytes] == 1;
+        return whole with { Outcome = whole.Outcome[..start], Name = new NameUse(hash, isOpen) };
+    }
 
     public byte[] Encode() => RowFormat.Write(writer =>
     {
         writer.WriteRun(Fingerprint);
-        writer.WriteRun(Outcome);
+        writer.WriteRun(Name is null ? Outcome : OutcomeWith(Name));
     });
+
+    private byte[] OutcomeWith(NameUse name)
+    {
+        Span<byte> hash = stackalloc byte[HashBytes];
+        BinaryPrimitives.WriteUInt128LittleEndian(hash, name.ArgumentHash);
+        return [.. Outcome, .. hash, name.IsOpen ? (byte)1 : (byte)0, .. NameEnd];
+    }
 }

@@ -9,7 +9,6 @@ internal sealed class MemoryPool
     private readonly Dictionary<object, MemoryUse> _nodes = [];
     private readonly IHeap? _heap;
     private volatile IMemoryBorrower? _borrower;
-    private volatile Func<long>? _countReceipts;
     private long _arrivingBytes;
     private long _othersBytes;
     private long _collection;
@@ -24,8 +23,8 @@ internal sealed class MemoryPool
     /// <summary>Null if nobody borrows.</summary>
     internal IMemoryBorrower? Borrower => _borrower;
 
-    /// <summary>What the caches outside the nodes take from the store's limit.</summary>
-    internal long BorrowedBytes => (_borrower?.BorrowedBytes ?? 0) + (_countReceipts?.Invoke() ?? 0);
+    /// <summary>What the cache outside the nodes takes from the store's limit.</summary>
+    internal long BorrowedBytes => _borrower?.BorrowedBytes ?? 0;
 
     /// <summary>Makes a pool within this process's limit: that of its heap, its container or its machine.</summary>
     public static MemoryPool OfProcess() => new(new ProcessHeap());
@@ -39,9 +38,6 @@ internal sealed class MemoryPool
 
         long PatchBytesOf(ReplicaOptions set) => MemoryShares.OnDisk(set, HeapBytes, nodes: 1).PatchBytes;
     }
-
-    /// <summary>Counts the receipts of atomic calls, whose cache has a small limit of its own.</summary>
-    internal void CountReceipts(Func<long> bytes) => _countReceipts = bytes;
 
     /// <summary>Says why a limit cannot hold in this process; null if it can.</summary>
     internal string? FindProblem(ReplicaOptions options) =>

@@ -10,12 +10,12 @@ using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Hashes the method and the arguments of a named call.</summary>
+/// <summary>Hashes the method and the arguments of a named call as 0.8.0 did.</summary>
 /// <remarks>
-/// The next build must get the same hash. Orleans' bytes change when a class gains a member, so this hashes JSON with
-/// the fields in the order of their names, and without those that have their default values.
+/// The receipts of 0.8.0 have only this hash, and its silos compare no other. It can differ for equal arguments, and be
+/// equal for different ones, so a <see cref="CallFingerprint"/> decides wherever a receipt has one.
 /// </remarks>
-internal static class CallFingerprint
+internal static class FormerFingerprint
 {
     private static readonly FieldResolver s_fields = new();
 

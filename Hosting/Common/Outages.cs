@@ -5,9 +5,9 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
 
-namespace Orleans.Raft.Streaming;
+namespace Orleans.Raft.Common;
 
-/// <summary>Tells an outage, which says nothing about the event, from a subscriber's refusal of the event.</summary>
+/// <summary>Tells an outage, which says nothing about an event or a call, from a refusal of that event or call.</summary>
 internal static class Outages
 {
     /// <summary>Exceptions of libraries that this package does not reference, or their base classes.</summary>
@@ -21,28 +21,8 @@ internal static class Outages
     /// <summary>Whether an exception or one of its causes is an outage by default.</summary>
     public static bool IsKnown(Exception failure) => CausesOf(failure).Any(IsKnownItself);
 
-    /// <summary>Orleans drops an HTTP status when it sends an exception, which then looks like a failed connection.
-    /// </summary>
-    public static bool HasStatus(Exception failure) => CausesOf(failure).Any(cause => cause is HttpRequestException);
-
-    /// <summary>The application's verdict on an exception or on the first of its causes that it knows.</summary>
-    public static bool? AskApplication(Publisher publisher, Exception failure)
-    {
-        if (publisher.Options.IsOutage is not { } isOutage) return null;
-        try
-        {
-            return CausesOf(failure).Select(isOutage).FirstOrDefault(verdict => verdict is not null);
-        }
-#pragma warning disable CA1031 // The application's mistake must not replace the subscriber's exception.
-        catch (Exception mistake)
-#pragma warning restore CA1031
-        {
-            StreamLog.NotClassified(publisher.Logger, publisher.Provider, mistake);
-            return null;
-        }
-    }
-
-    private static IEnumerable<Exception> CausesOf(Exception failure) => (failure switch
+    /// <summary>The exception and all its inner ones.</summary>
+    public static IEnumerable<Exception> CausesOf(Exception failure) => (failure switch
     {
         AggregateException several => several.InnerExceptions.SelectMany(CausesOf),
         { InnerException: { } inner } => CausesOf(inner),
