@@ -84,12 +84,13 @@ internal sealed class RivalsCommand(BenchOptions options)
         Comparison comparison, DnsEndPoint[] gateways, List<SiloClient> clients, CancellationToken cancellation)
     {
         SiloClient library = await ConnectAsync(client => client.AddOrleansRaftClient());
-        await AddAsync("IKvGrain with the client library", library.Grains(keys: 1));
+        await AddAsync("IKvGrain with the client library", [library.Grain]);
         await comparison.AddAsync(new SiloContender(gateways, library.Silos), cancellation);
         // Only the library can use a token.
         if (!library.IsPlain) return;
-        await AddAsync("IKvGrain with AddKvGrainFailover", (await ConnectAsync(client => client.AddKvGrainFailover())).Grains(keys: 1));
-        await AddAsync("IKvGrain with 64 keys and no setup", (await ConnectAsync(_ => { })).Grains(keys: 64));
+        await AddAsync(
+            "IKvGrain with AddKvGrainFailover", [(await ConnectAsync(client => client.AddKvGrainFailover())).Grain]);
+        await AddAsync("IKvGrain with no setup", [(await ConnectAsync(_ => { })).Grain]);
 
         Task AddAsync(string name, IKvGrain[] grains) => comparison.AddAsync(new KvGrainContender(name, gateways, grains), cancellation);
 

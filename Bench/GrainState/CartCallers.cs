@@ -80,7 +80,7 @@ internal sealed class CartCallers(IServiceProvider services)
 
     private Task WriteAsync(CartLoad load, GrainType type, long key)
     {
-        if (load.Puts) return _grains.GetGrain<IKvGrain>(key).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value);
+        if (load.Puts) return _grains.GetGrain<IKvGrain>(0).Put(Encoding.UTF8.GetBytes($"carts/{key}"), _value);
         var id = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(key));
         return load.Storage == CartStorage.RaftAtomic
             ? _grains.GetGrain<IAtomicCartGrain>(id).Write(load.Lines, load.Change)

@@ -21,8 +21,7 @@ internal sealed class SiloClient : IAsyncDisposable
     /// <summary>Whether the client has neither a token nor other credentials.</summary>
     public bool IsPlain => _host.Services.GetRequiredService<ClientSecurity>().IsPlain;
 
-    public IKvGrain[] Grains(int keys) =>
-        [.. Enumerable.Range(0, keys).Select(key => _host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(key))];
+    public IKvGrain Grain => _host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0);
 
     /// <exception cref="BenchException">The silos cannot be reached.</exception>
     public static Task<SiloClient> ConnectAsync(string gateways, CancellationToken cancellationToken) =>

@@ -56,7 +56,7 @@ internal static class Churn
     {
         await using SiloClient client = await cluster.ConnectAsync(timeout: null, token);
         IKeyValueStore store = client.Silos.Store;
-        await client.Grains(1)[0].GetChanges(KvWatch.Prefix("visitors/"));
+        await client.Grain.GetChanges(KvWatch.Prefix("visitors/"));
         await foreach (Change change in store.WatchAsync(KeyRange.Prefix(key), cancellationToken: token))
         {
             if (change.Kind != ChangeKind.Start) break;

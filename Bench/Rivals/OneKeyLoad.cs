@@ -15,7 +15,7 @@ internal static class OneKeyLoad
     public static async Task CountAsync(
         SiloClient client, PostgresContender? rival, LoadPlan plan, LoadTable table, CancellationToken cancellation)
     {
-        (MeasuredStore silos, IKvGrain kv) = (client.Silos, client.Grains(keys: 1)[0]);
+        (MeasuredStore silos, IKvGrain kv) = (client.Silos, client.Grain);
         await silos.Store.PutAsync(Stock, $"{long.MaxValue}", cancellationToken: cancellation);
         (string Host, string Work, Func<byte[], Task> Call)[] loads =
         [

@@ -60,7 +60,7 @@ internal sealed class TicketSale(SiloClient[] clients, bool usesGrain)
         try
         {
             await (usesGrain
-                ? client.Grains(keys: 1)[0].Transact([Stock], (values, transaction) =>
+                ? client.Grain.Transact([Stock], (values, transaction) =>
                 {
                     if (Take(values[0]) is { } left) transaction.Put(Stock, left).Put(TicketPrefix + buyer, "sold");
                 }, cancellation)

@@ -43,7 +43,7 @@ internal sealed class SteadySilos(string name, string program, string parentDire
         _client = await SiloClient.ConnectWithAsync(_silos!.Gateways,
             client => client.AddOrleansRaftClient().UseOrleansRaftSecurity(security => security.Secret = _secret),
             token);
-        _grain = _client.Grains(keys: 1)[0];
+        _grain = _client.Grain;
     }
 
     public Task PutAsync(byte[] key, byte[] value) => _grain!.Put(key, value);

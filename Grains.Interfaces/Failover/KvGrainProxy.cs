@@ -53,6 +53,11 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
     /// <remarks>It is private, because Orleans' generator would otherwise take it for a grain class.</remarks>
     private sealed class Reference(GrainReferenceShared shared, IdSpan key) : HostedReference(shared, key), IKvGrain
     {
+        /// <summary>The library itself chooses gateways by other keys, and does not use these methods for that.
+        /// </summary>
+        private readonly bool _hasOtherKey =
+            !key.AsSpan().SequenceEqual("0"u8) && shared.GrainType.ToString() is "kv" or "orleans-raft-kv";
+
         private bool? _leavesContext;
 
         public IKvGrain Generated { get; } = new GeneratedProxy(shared, key);
@@ -107,6 +112,12 @@ internal sealed class KvGrainProxy : TypeManifestProviderBase
         private TTask Start<TArguments, TTask>(TArguments arguments, Func<IKvGrain, TArguments, TTask> call)
             where TTask : Task
         {
+            if (_hasOtherKey)
+            {
+                throw new KvGrainException(KvErrorCodes.BadArgument, $"The grain {GrainId} would share all its keys "
+                    + "with every other IKvGrain, because there is only one store. Nothing was sent. Call "
+                    + "GetGrain<IKvGrain>(0), and give each tenant's keys a prefix.");
+            }
             IKvGrain target = FindBatched?.Invoke() ?? Generated;
             return CallerContext.Exists && (_leavesContext ??=
                 Services.GetService<ILocalSiloDetails>() is null

@@ -46,7 +46,7 @@ static async Task ServeAsync(string gateways, int clients, Caller caller)
     IKeyValueStore[] stores = [.. Enumerable.Range(0, clients).Select(IKeyValueStore (i) => caller == Caller.Store
         ? new KvClient(host.Services.GetRequiredService<ClusterConnection>(), TimeProvider.System, TaskScheduler.Default,
             ClientOptions.Of(i), BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))))
-        : new GrainStore(host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(i)))];
+        : new GrainStore(host.Services.GetRequiredService<IGrainFactory>().GetGrain<IKvGrain>(0)))];
     using var server = new PipeServer(stores, host.Services.GetService<IClusterAdministration>(), faults: null);
     await server.RunAsync();
     // The parent has closed the pipe, so nobody waits for an orderly shutdown.

@@ -46,6 +46,14 @@ public static partial class TextExtensions
         this IKeyValueStore store, StoreBytes key, StoreBytes suffix, CancellationToken cancellationToken = default) =>
         store.AppendAsync(key.Required, suffix.Required, ColumnFamily.Default, cancellationToken);
 
+    /// <summary>Adds to the end of a key's value; a missing key counts as empty.</summary>
+    /// <param name="keepTimeToLive">Whether the key expires when it would have without this write.</param>
+    [OverloadResolutionPriority(-1)]
+    public static Task AppendAsync(this IKeyValueStore store, StoreBytes key, StoreBytes suffix, bool keepTimeToLive,
+        CancellationToken cancellationToken = default) => keepTimeToLive
+        ? TimeKeepingWrites.AppendAsync(store, key.Required, suffix.Required, ColumnFamily.Default, cancellationToken)
+        : store.AppendAsync(key, suffix, cancellationToken);
+
     /// <summary>Removes a key. It is not an error if the key is missing.</summary>
     public static Task DeleteAsync(this IKeyValueStore store, StoreBytes key, CancellationToken cancellationToken) =>
         store.DeleteAsync(key.Required, ColumnFamily.Default, cancellationToken);
@@ -54,6 +62,16 @@ public static partial class TextExtensions
     public static Task<CompareAndSetResult> CompareAndSetAsync(this IKeyValueStore store, StoreBytes key,
         StoreBytes? expected, StoreBytes? replacement, CancellationToken cancellationToken = default) =>
         store.CompareAndSetAsync(key.Required, expected?.Optional, replacement?.Optional, ColumnFamily.Default, cancellationToken);
+
+    /// <summary>Replaces a value if it is the expected one. Null stands for no key, on either side.</summary>
+    /// <param name="keepTimeToLive">Whether the key expires when it would have without this write.</param>
+    [OverloadResolutionPriority(-1)]
+    public static Task<CompareAndSetResult> CompareAndSetAsync(this IKeyValueStore store, StoreBytes key,
+        StoreBytes? expected, StoreBytes? replacement, bool keepTimeToLive,
+        CancellationToken cancellationToken = default) => keepTimeToLive
+        ? TimeKeepingWrites.CompareAndSetAsync(
+            store, key.Required, expected?.Optional, replacement?.Optional, ColumnFamily.Default, cancellationToken)
+        : store.CompareAndSetAsync(key, expected, replacement, cancellationToken);
 
     /// <summary>Adds a row at the end of a queue, and returns its sequence number.</summary>
     public static Task<long> EnqueueAsync(

@@ -141,7 +141,7 @@ public sealed class KvGrainTests(RaftTestCluster cluster) : IAsyncLifetime
         {
             await Kv.Put(Bytes("turn"), Bytes($"{i}"));
             foreach (Core.NodeName silo in RaftTestCluster.Names)
-                Assert.Equal($"{i}", Text(await cluster.GrainsOf(silo).GetGrain<IKvGrain>(7).Get(Bytes("turn"))));
+                Assert.Equal($"{i}", Text(await cluster.GrainsOf(silo).GetGrain<IKvGrain>(0).Get(Bytes("turn"))));
         }
     }
 

@@ -54,6 +54,25 @@ public class KvGrainVersionTests(RaftTestCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Appends_and_replacements_keep_the_time_to_live_if_they_are_asked_to()
+    {
+        await Kv.Put(Low, "", TimeSpan.FromHours(1));
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Kv.Append(Low, "a", keepTimeToLive: true)));
+        Assert.False((await Kv.CompareAndSet(Low, "a", "b", keepTimeToLive: true)).Applied);
+        Assert.True((await Kv.CompareAndSet(Low, "aaaa", "b", keepTimeToLive: true)).Applied);
+        Assert.True(await Kv.Read(Low) is { Text: "b", TimeLeft: not null });
+    }
+
+    [Fact]
+    public async Task A_grain_with_another_key_than_0_is_refused()
+    {
+        IKvGrain other = cluster.Client.GetGrain<IKvGrain>(7);
+        var refusal = await Assert.ThrowsAsync<KvGrainException>(() => other.Put(Low, "a"));
+        Assert.Equal(KvErrorCodes.BadArgument, refusal.Code);
+        Assert.Null(await Kv.Read(Low));
+    }
+
+    [Fact]
     public async Task Increments_count_every_caller_and_keep_the_time_to_live_until_it_is_renewed()
     {
         Assert.False(await Kv.Renew(Low, TimeSpan.FromHours(1)));
