@@ -12,9 +12,10 @@ public sealed class JsonTests
 
     [Theory]
     [InlineData("put a 1", """{"ok":true}""")]
-    [InlineData("put k 1 --if-version 0", """{"ok":false,"key":"k","version":1}""")]
-    [InlineData("txn if x 1 put a 1", """{"ok":false,"key":"x","version":0}""")]
-    [InlineData("cas k x y", """{"ok":false,"found":true,"value":"é <v>"}""")]
+    [InlineData("put k 1 --if-version 0", """{"ok":false,"key":"k","version":1}""", 3)]
+    [InlineData("txn if x 1 put a 1", """{"ok":false,"key":"x","version":0}""", 3)]
+    [InlineData("cas k x y", """{"ok":false,"found":true,"value":"é <v>"}""", 3)]
+
     [InlineData("get k", """{"key":"k","found":true,"value":"é <v>"}""")]
     [InlineData("get x", """{"key":"x","found":false}""")]
     [InlineData(@"get \xff", """{"keyBase64":"/w==","found":true,"valueBase64":"/gA="}""")]
@@ -34,9 +35,9 @@ public sealed class JsonTests
     [InlineData("state get t k", """{"version":0,"found":false}""")]
     [InlineData("backups", """{"backup":null,"chains":[]}""")]
     [InlineData("status --health", """{"health":[],"backup":null}""")]
-    public async Task A_command_prints_one_document(string command, string document) => Assert.Equal(
+    public async Task A_command_prints_one_document(string command, string document, int code = 0) => Assert.Equal(
         $"OK\nOK\n{document}\n0\n",
-        await RunAsync($"put k 'é <v>'\nput \\xff \\xfe\\x00\n{command} --json\ncount --cf lock\n"));
+        await RunAsync($"put k 'é <v>'\nput \\xff \\xfe\\x00\n{command} --json\ncount --cf lock\n", code));
 
     [Theory]
     [InlineData("status", "replicas", "role", "leader")]

@@ -159,11 +159,11 @@ public abstract partial class ShellContract : ShellTests
     }
 
     [Fact]
-    public async Task Nil_and_mismatch_are_not_failures()
+    public async Task Nil_is_no_failure_and_a_mismatch_has_its_own_exit_code()
     {
-        (string output, int exitCode) = await RunAsync("get k", "cas k a b");
-        Assert.Equal("(nil)\nMISMATCH (nil)\n", output);
-        Assert.Equal(0, exitCode);
+        Assert.Equal(("(nil)\n", 0), await RunAsync("get k"));
+        Assert.Equal(("MISMATCH (nil)\n(nil)\n", 3), await RunAsync("cas k a b", "get k"));
+
     }
 
     [Fact]
@@ -189,7 +189,7 @@ public abstract partial class ShellContract : ShellTests
         Assert.Equal(("OK\n", 0), await ExecuteAsync("put", "it's a key", @"a\tb\x00"));
         Assert.Equal(("a\\tb\\x00\n", 0), await ExecuteAsync("get", "it's a key"));
         Assert.Equal(("it's a key\ta\\tb\\x00\n(1 rows)\n", 0), await ExecuteAsync("scan", "", ""));
-        Assert.Equal(("MISMATCH (nil)\n", 0), await ExecuteAsync("cas", "k", @"\x28nil)", "v"));
+        Assert.Equal(("MISMATCH (nil)\n", 3), await ExecuteAsync("cas", "k", @"\x28nil)", "v"));
         Assert.Equal(("OK\n", 0), await ExecuteAsync("cas", "k", "(nil)", "v", "--cf", "lock"));
         (string output, int exitCode) = await ExecuteAsync("get", @"\q");
         Assert.StartsWith("ERR Syntax: column 1: ", output);

@@ -63,7 +63,8 @@ public abstract class ShellTests : IAsyncLifetime
     {
         (string output, int exitCode) = await RunAsync(lines);
         Assert.Equal(string.Concat(printed.Select(line => line + "\n")), output);
-        Assert.Equal(0, exitCode);
+        bool hasMismatch = printed.Any(line => line.StartsWith("MISMATCH", StringComparison.Ordinal));
+        Assert.Equal(hasMismatch ? 3 : 0, exitCode);
     }
 
     /// <summary>Runs a line that fails with a code.</summary>

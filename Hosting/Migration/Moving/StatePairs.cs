@@ -61,7 +61,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
 
             WritePlan also = stages.RequireMoving();
             if (isForGrain) ReadSample.Note(also, stages.Rows, state, theirs.RecordExists);
-            await states.Options.SaveNamesAsync(token);
+            await states.Options.SaveNamesAsync(import.Value is null ? null : states.Options.RootOf(typeof(T)), token);
             RecordWrite write = await states.ChangeAsync<T>(state, version, import with
             {
                 Stamp = (ImportMark << 16) | (states.Runtime.NextRandom() & 0xffff),

@@ -10,7 +10,9 @@ internal sealed class CommandRunner(ShellContext context)
 
     public bool ExitRequested => context.ExitRequested;
 
-    public int ExitCode => AnyFailed ? 1 : 0;
+    /// <summary>A write whose condition has failed is no error, but a script must not continue as after a success. The
+    /// code 2 is that of a program which could not start.</summary>
+    public int ExitCode => AnyFailed ? 1 : context.HasMismatch ? 3 : 0;
 
     /// <summary>Runs one command and flushes its output.</summary>
     /// <param name="where">Names the line in error messages; null if there is only one line.</param>

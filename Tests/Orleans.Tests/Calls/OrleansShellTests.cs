@@ -31,6 +31,16 @@ public sealed class OrleansShellTests(RaftTestCluster cluster) : ShellContract
         await ExpectAsync([$"txn if-unchanged {stamp} incr n 1", $"txn if-unchanged {stamp} incr n 1", "get n"], "OK", "8", "MISMATCH n", "8");
     }
 
+    [Fact]
+    public async Task Append_and_cas_keep_the_time_to_live_if_they_are_asked_to()
+    {
+        await ExpectAsync(
+            ["put k a --ttl 1h", "append k b --keep-ttl", "cas k a c --keep-ttl", "cas k ab c --keep-ttl", "get k"],
+            "OK", "OK", "MISMATCH ab", "OK", "c");
+        Assert.Contains("expires_in=", Assert.Single(await LinesAsync("stat k")), StringComparison.Ordinal);
+    }
+
+
     protected override async Task<ShellHost> StartHostAsync()
     {
         await cluster.Store.EmptyAsync();

@@ -42,6 +42,7 @@ internal sealed class IncrementCommand : ShellCommand
             : context.Store.Transaction().Increment(key, by, arguments.TimeToLive, arguments.Family);
         TransactionResult result = await increment.CommitAsync(cancellationToken);
         CounterResult counter = hasBounds ? result.ToCounter() : new(Applied: true, result.Counters[0], null);
+        context.HasMismatch |= !counter.Applied;
         if (context.Output.Json is { } json)
         {
             json.Number("value", counter.Value);

@@ -59,12 +59,16 @@ internal sealed class ShellContext(IKeyValueStore store, IClusterAdministration 
     public KvClient RequireClient() => Store as KvClient ?? throw new ShellException("Unsupported",
         "this command needs a cluster, and this shell has none; use the kv tool or the embedded host");
 
+    /// <summary>Whether the condition of some write has failed.</summary>
+    public bool HasMismatch { get; set; }
+
     /// <summary>Commits a transaction. Prints <c>OK</c>, or <c>MISMATCH</c> and a description of the first condition that
     /// did not hold.</summary>
     public async Task CommitAsync(StoreTransaction transaction, Func<TransactionConflict, string> describe,
         CancellationToken cancellationToken)
     {
         TransactionResult result = await transaction.CommitAsync(cancellationToken);
+        HasMismatch |= !result.Committed;
         if (result.Conflict is not { } conflict) Output.Ok();
         else if (Output.Json is not { } json) Output.Mismatch(describe(conflict));
         else json.Flag("ok", false).Bytes("key", conflict.Key.Span).Number("version", conflict.Version);

@@ -9,7 +9,7 @@ internal sealed class MovesCommand : ShellCommand
 
     public override string Name => "moves";
 
-    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--spares] [--all]";
+    public override string Usage => "moves [finish|kept|discard STORAGE] [--service ID] [--limit N] [--all]";
 
     public override string Summary => "Shows the migrations of grain storages from other providers, and finishes them.";
 
@@ -17,13 +17,12 @@ internal sealed class MovesCommand : ShellCommand
         moves                  storage= service= stage= copy= and the last copy's counts, then its problems
         moves finish STORAGE   ends a migration whose copy is complete
         moves kept STORAGE     lists N (default {DefaultLimit}) kept rows without a known grain; --all adds the spares
-        moves discard STORAGE  deletes the kept rows: --spares those with a known grain, --all all of them. Even a spare can
-                               be the only copy of a state that a grain makes itself, or whose class is not in this build.
+        moves discard STORAGE  with --all, deletes the kept rows. Each of them, even a spare, can be the only copy
+                               of a state that no grain has read yet.
         """;
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
-        [new("service", TakesValue: true), new("limit", TakesValue: true), new("spares", TakesValue: false),
-            new("all", TakesValue: false)];
+        [new("service", TakesValue: true), new("limit", TakesValue: true), new("all", TakesValue: false)];
 
     public override IReadOnlyList<string> Verbs { get; } = ["finish", "kept", "discard"];
 
@@ -116,14 +115,13 @@ internal sealed class MovesCommand : ShellCommand
     private static async Task DiscardAsync(
         ShellContext context, MoveRows move, CommandArguments arguments, CancellationToken token)
     {
-        bool all = arguments.Has("all");
-        if (!all && !arguments.Has("spares"))
+        if (!arguments.Has("all"))
             throw new ShellException("BadArgument", "a grain that has not read its kept row yet would begin empty, even if "
-                + "the row is a spare; add --spares or --all if no such grain matters");
-        context.Audited = AuditedAction.OfMove(all ? "discard --all" : "discard --spares", move.Keys);
+                + "the row is a spare; add --all if no such grain matters");
+        context.Audited = AuditedAction.OfMove("discard --all", move.Keys);
         if (await move.ReadStageAsync(token) != MoveStage.Finished)
             throw new AdministrationRefusedException("The migration has not finished; finish it before you discard rows.");
-        long count = await move.Kept.DiscardAsync(row => all || row.IsSpare, token);
+        long count = await move.Kept.DiscardAsync(_ => true, token);
         if (context.Output.Json is { } json) json.Number("discarded", count);
         else context.Output.Line($"discarded={count}");
     }

@@ -85,6 +85,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 
     private void Print(RecordWrite write)
     {
+        context.HasMismatch |= !write.Applied;
         if (write.Applied) context.Output.Ok();
         else if (context.Output.Json is { } json) json.Flag("ok", false).Number("version", write.Version.Number);
         else context.Output.Mismatch($"version={write.Version.Number}");
