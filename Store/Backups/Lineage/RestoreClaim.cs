@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
 
@@ -114,6 +115,28 @@ internal sealed class RestoreClaim(
             throw Refuse(from,
                 "another cluster ran this store when this one first started; give this one another Backup:To");
         }
+
+        if (promotedSeeds is null && last is not null && await HasOtherSeedsAsync(last.Store, token))
+        {
+            throw Refuse(last, "these are the backups of a cluster with other seeds, which may only be down; if "
+                + "this is a test cluster, give it another Backup:To, or none");
+        }
+    }
+
+    /// <summary>Whether a store's cluster had none of this one's seeds. False if its folder does not say.</summary>
+    private async Task<bool> HasOtherSeedsAsync(Guid store, CancellationToken token)
+    {
+        const int MaxAnchorBytes = 64 << 10;
+        string folder = StoredBackup.FolderOf(store);
+        var files = new LineageFiles(place!, store);
+        await files.PollAsync(token);
+        if (files.Listed.FirstOrDefault(file => file.Name == folder + OwnFolder.Anchor)
+            is not { Length: > 0 and <= MaxAnchorBytes } anchor) return false;
+
+        byte[] stored = new byte[anchor.Length];
+        await place!.ReadAsync(anchor.Name, 0, stored, token);
+        string[] theirs = Encoding.UTF8.GetString(stored).TrimEnd('\n').Split(',');
+        return theirs is not [""] && !theirs.Intersect(seeds.Split(',')).Any();
     }
 
     /// <summary>The answer and the claim compete for the record's next version, so no clocks are compared.</summary>

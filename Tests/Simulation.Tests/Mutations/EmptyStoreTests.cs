@@ -26,11 +26,19 @@ public sealed class EmptyStoreTests
     public void A_store_does_not_begin_empty_beside_backups_and_can_then_be_restored(bool isContinuous, string seeds)
     {
         BackupSettings settings = isContinuous ? s_continuous : s_scheduled;
-        Region lost = WriteAndLose(Start(settings)), region = Start(settings, seeds);
+        Region lost = Write(Start(settings));
+        Guid store = lost.Read(BackupRecords.Schedule)!.Store;
+        lost.Crash();
+        Region region = Start(settings, seeds);
         Assert.Contains("set OrleansRaft:RestoreFrom", RefusalOf(region));
         Assert.NotNull(RefusalOf(Restart(region, settings)));
 
         Restart(region, settings with { RestoreFrom = "" });
+        if (seeds != lost.Seeds)
+        {
+            Assert.Contains("a cluster with other seeds", RefusalOf(region));
+            Restart(region, settings with { RestoreFrom = StoredBackup.FolderOf(store) });
+        }
 
         Assert.Equal(lost.Keys, region.ReadKeys());
     }

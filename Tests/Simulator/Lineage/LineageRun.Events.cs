@@ -17,6 +17,7 @@ internal sealed partial class LineageRun
         string seeds = _world.OneIn(2) ? owner.Seeds : $"other-{_names}";
         string? obstacle = !isNamed && _current.Count > 1 ? "has guessed one of several histories"
             : !isNamed && owner.IsOfPromotion && seeds != owner.Seeds ? "restores itself after its replacement"
+            : !isNamed && seeds != owner.Seeds ? "has taken over the backups of a cluster with other seeds"
             : isEarlier && _restored.Exists(one => (one.Store, one.At) == (from, moment.Time) && HasBackups(one.Heir))
                 ? "restores an old time again"
             : null;
