@@ -33,6 +33,7 @@ internal sealed class KeyRingLifetime(IServiceProvider services, bool startsBefo
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _isTooEarly = startsBeforeStore;
+        if (services.GetService<KeyRingExposure>() is { IsExposed: true }) RequireOwnEncryption();
         return Task.CompletedTask;
     }
 
@@ -60,4 +61,16 @@ internal sealed class KeyRingLifetime(IServiceProvider services, bool startsBefo
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private void RequireOwnEncryption()
+    {
+        KeyManagementOptions options = services.GetRequiredService<IOptions<KeyManagementOptions>>().Value;
+        if (options.XmlRepository is not KeyRingRepository || options.XmlEncryptor is not null) return;
+        throw new OptionsValidationException(Options.DefaultName, typeof(KeyManagementOptions),
+        [
+            "This silo has OrleansRaft:Backup:To and no secret, so its backups would hold the keys of Data Protection "
+            + "in plain text. Any cluster that restores them could sign in to this one. Set OrleansRaft:Secret, or "
+            + "encrypt the keys with one of the ProtectKeysWith methods.",
+        ]);
+    }
 }

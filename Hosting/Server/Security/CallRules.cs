@@ -1,5 +1,6 @@
 using System.Reflection;
 using Orleans.Metadata;
+using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -26,6 +27,16 @@ internal static class CallRules
 
     private static readonly StoreLimits s_widestLimits =
         new() { MaxKeyBytes = 1 << 16, MaxValueBytes = 64 << 20, MaxBatchBytes = 1 << 30 };
+
+    /// <summary>The rows that only an administrator may write, each with what such a write does.</summary>
+    private static readonly (byte[] Key, string What)[] s_privilegedRows =
+    [
+        // An older copy of this row would revive a revoked token, if all silos stopped before they saw it.
+        (StoredTokens.RowKey, "a write of the row of the tokens"),
+        (BackupRecords.Retirement.Key.ToArray(), "'demote'"),
+        (BackupRecords.Promotion.Key.ToArray(), "'promote'"),
+        (BackupRecords.Standby.Key.ToArray(), "a write of a standby's record"),
+    ];
 
     /// <param name="call">Its arguments are not read, so it may be an empty instance of its class.</param>
     public static CallRule Of(IInvokable call)
@@ -137,20 +148,20 @@ internal static class CallRules
         {
             OperationKind? kind = Operation.KindOf(commands.Operation);
             if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : "a maintenance command");
-            if (NamesTokens(commands.Operation)) return Privileged("a write of the row of the tokens");
+            foreach ((byte[] row, string what) in s_privilegedRows)
+                if (NamesRow(commands.Operation, row)) return Privileged(what);
+
         }
         return commands.IsMalformed ? Privileged("a batch in an unknown format") : new Need("a write", Access.Data);
     }
 
-    /// <summary>An older copy of that row would revive a revoked token, if all silos stopped before they saw it.
-    /// </summary>
-    private static bool NamesTokens(ReadOnlySpan<byte> command)
+    private static bool NamesRow(ReadOnlySpan<byte> command, ReadOnlySpan<byte> row)
     {
-        if (command.IndexOf(StoredTokens.RowKey) < 0) return false;
+        if (command.IndexOf(row) < 0) return false;
         ParsedOperation operation = ParsedOperation.Parse(command, s_widestLimits, out AnswerStatus status);
         if (status != AnswerStatus.Ok) return true;
         for (var keys = new OperationKeys(in operation); keys.MoveNext();)
-            if (keys.Key.SequenceEqual(StoredTokens.RowKey)) return true;
+            if (keys.Key.SequenceEqual(row)) return true;
         return false;
     }
 

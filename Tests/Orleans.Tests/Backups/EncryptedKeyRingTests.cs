@@ -107,13 +107,4 @@ public sealed class EncryptedKeyRingTests : IAsyncLifetime
             options => options.Client = RaftTestCluster.Patient);
         AddKeys(client.Services);
     }));
-
-    private sealed class OnlySilo : ISecretRollout
-    {
-        public bool IsEverywhere => true;
-
-        public bool IsOpen => false;
-
-        public Task RefreshAsync() => Task.CompletedTask;
-    }
 }

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Orleans.Tests;
@@ -11,6 +12,18 @@ namespace Orleans.Raft.Orleans.Tests;
 [Trait(Tier.Name, Tier.Thorough)]
 public sealed class RestoredKeyRingTests
 {
+    [Fact]
+    public async Task A_silo_does_not_start_if_its_backups_would_have_the_keys_in_plain_text()
+    {
+        await using var silos = new ApplicationSilos();
+        string place = Directory.CreateDirectory(silos.DirectoryOf("backups")).FullName;
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
+            () => silos.StartAsync("first", options => options.Backup.To = place, AddKeys));
+
+        Assert.Contains("OrleansRaft:Secret", refusal.Message);
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task A_restored_cluster_or_a_promoted_standby_reads_old_cookies_and_makes_no_key(bool isStandby)
     {
@@ -26,9 +39,10 @@ public sealed class RestoredKeyRingTests
         await RestoreAtStartTests.WaitForBackupAsync(first);
 
         IHost second = await silos.StartAsync("second", options =>
-            (options.Follow, options.RestoreFrom) = isStandby
-                ? (place, null)
-                : (default(string), place), AddApplication);
+        {
+            if (isStandby) options.Follow = place;
+            else options.RestoreFrom = place;
+        }, AddApplication);
         if (isStandby)
         {
             // The start has waited neither for the keys nor for the view, whose first attempt still runs.
@@ -49,7 +63,15 @@ public sealed class RestoredKeyRingTests
 
     private static IDataProtector Protector(IHost host) => host.Services.GetDataProtector("cookies");
 
-    private static void AddApplication(ISiloBuilder silo) => silo.UseOrleansRaft().Services
-        .AddOrleansRaftView<bool>(KeyRange.Prefix("flags/"))
+    private static void AddKeys(ISiloBuilder silo) => silo.UseOrleansRaft().Services
         .AddDataProtection().SetApplicationName("shop").PersistKeysToOrleansRaft();
+
+    private static void AddApplication(ISiloBuilder silo)
+    {
+        AddKeys(silo);
+        silo.Services.AddOrleansRaftView<bool>(KeyRange.Prefix("flags/"));
+        silo.Services.AddSingleton(new ClusterSecret([new SecretText(new string('s', 32))], []));
+        silo.Services.AddSingleton<ISecretRollout>(new OnlySilo());
+    }
+
 }

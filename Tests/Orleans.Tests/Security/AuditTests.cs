@@ -74,7 +74,7 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
         string[] ofData =
         [
             "status", "nodes", "groups", "top --count 1", "upgrade status", "backups", "streams", "reminders", "moves",
-            "state types", "demote --yes", "promote --yes", $"export '{Path.Combine(_directory, "rows")}'",
+            "state types", $"export '{Path.Combine(_directory, "rows")}'",
         ];
         string[] ofAdministrators =
         [
@@ -83,13 +83,14 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
             "groups add 1", "node drain silo-0", "upgrade finish", "check", "recover all",
         ];
         IHost client = await ConnectAsync("joe", SecuredCluster.DataToken);
-        foreach (string command in ofData.Concat(ofAdministrators))
+        // This cluster has no standby, so these end before the write that needs an administrator.
+        string[] ofStandbys = ["demote --yes", "promote --yes"];
+        foreach (string command in ofData.Concat(ofStandbys).Concat(ofAdministrators))
         {
             string output = await RunAsync(client, command);
             Assert.True(output.Contains("ERR AccessDenied") == ofAdministrators.Contains(command),
                 $"{command}: {output}");
         }
-        // This cluster has no standby.
         Assert.Equal(["demote: Refused: the cluster", "promote: Refused: the cluster", "check: AccessDenied: all"],
             LinesOf("joe"));
     }

@@ -73,6 +73,22 @@ public sealed class TokenTests(ClosedCluster cluster)
     }
 
     [Fact]
+    public async Task An_application_can_neither_demote_nor_promote_the_cluster()
+    {
+        IHost application = await cluster.ConnectAsync(cluster.Tokens[Access.Data]);
+        IKeyValueStore store = application.Services.GetStore();
+
+        await Assert.ThrowsAsync<AccessDeniedException>(
+            () => BackupRecords.Retirement.WriteAsync(store, new(IsReplaced: false), default));
+        await Assert.ThrowsAsync<AccessDeniedException>(
+            () => BackupRecords.Promotion.WriteAsync(store, new(Guid.NewGuid()), default));
+        await Assert.ThrowsAsync<KvGrainException>(() => application.Get<IGrainFactory>().GetGrain<IKvGrain>(0)
+            .Put(BackupRecords.Retirement.Key.ToArray(), "1"));
+
+        Assert.Null((await BackupRecords.Retirement.ReadAsync(store, default)).Record);
+    }
+
+    [Fact]
     public void No_backup_restore_or_export_has_the_tokens()
     {
         Assert.False(ReservedKeyTable.IsBackedUp(ColumnFamily.Default, StoredTokens.RowKey));

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
@@ -34,6 +36,10 @@ internal sealed class KeyRingJob(KeyRingKeeper keeper, ClusterSecret secrets, IS
             provider.GetRequiredService<ProviderRuntime>()));
         services.AddSingleton<IKeyRingCipher>(provider => provider.GetRequiredService<KeyRingKeeper>());
         services.AddSingleton<ISecretUser>(provider => provider.GetRequiredService<KeyRingKeeper>());
+        services.AddSingleton(provider => new KeyRingExposure(
+            provider.GetOptions<OrleansRaftSiloOptions>().Backup.To is not null
+            && provider.GetRequiredService<ClusterSecret>().Current is null
+            && provider.GetService<IHostEnvironment>()?.IsDevelopment() != true));
         services.AddJob<KeyRingJob>();
     }
 
