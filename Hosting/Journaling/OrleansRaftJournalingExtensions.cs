@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Journaling;
@@ -11,6 +12,7 @@ using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Journaling;
 using Orleans.Raft.Server;
+using Orleans.Raft.States;
 
 [assembly: RegisterProvider(
     ProviderSection.Type, "Journaling", "Silo", typeof(OrleansRaftJournalingExtensions.ConfiguredJournaling))]
@@ -31,13 +33,12 @@ public static class OrleansRaftJournalingExtensions
     {
         TestedAlpha.Require(typeof(IJournalStorage).Assembly, typeof(DurableJobsOptions).Assembly);
         ProviderServices.RequireStore(builder).AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Journals + name))
-            .AddTypeCheck().PostConfigure<JsonJournalOptions>(KeepReflection);
+            .AddTypeCheck().PostConfigure<JsonJournalOptions>(KeepReflection).TryAddSingleton(FormatOf);
         return builder.AddJournalStorage(name, services => new RaftJournals(services.GetStore(),
             new JournalKeys(services.GetCluster().ServiceId, name),
             services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey,
             services.GetRequiredService<IClusterMembershipService>(), services.GetRequiredService<ProviderRuntime>(),
-            token => RequireReadableAsync(services, name, token),
-            services.GetRequiredService<BuildRecord>().RequireStoredAsync,
+            ActivatorUtilities.CreateInstance<JournalChecks>(services, name),
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping));
     }
 
@@ -56,12 +57,13 @@ public static class OrleansRaftJournalingExtensions
         }).ConfigureServices(services =>
             services.AddOptions<DurableJobsOptions>().PostConfigure<IServiceProvider>(KeepRefusedJobs));
 
-    /// <summary>A grain can activate before the checks of its silo's start have run.</summary>
-    private static async Task RequireReadableAsync(IServiceProvider services, string name, CancellationToken token)
-    {
-        await services.GetRequiredService<SiloStates>().Moves.RequireNoOtherAsync(ElsewhereRow.Journals + name, token);
-        await services.GetRequiredService<ITypeCheck>().RequirePassedAsync(token);
-    }
+    private static JournalFormat FormatOf(IServiceProvider services) =>
+        new(services.GetRequiredService<IOptions<JournaledStateManagerOptions>>().Value.JournalFormatKey switch
+        {
+            "json" => StoredFormat.Text,
+            "orleans-binary" => StoredFormat.Binary,
+            _ => StoredFormat.Other,
+        });
 
     /// <summary>During a demotion the store still takes writes, so a job whose grain is refused could be dropped for good.</summary>
     private static void KeepRefusedJobs(DurableJobsOptions options, IServiceProvider services)

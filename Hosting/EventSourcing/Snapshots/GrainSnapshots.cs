@@ -21,7 +21,7 @@ internal sealed class GrainSnapshots(SnapshotShapes shapes, OrleansRaftEventStor
         ReadOnlyMemory<byte> bytes = options.GrainStorageSerializer.Serialize(state).ToMemory();
         if (bytes.Length > options.MaxStateBytes)
             throw new KeyValueArgumentException("ValueTooLarge", $"The state has {bytes.Length} bytes, above MaxStateBytes.");
-        await options.SaveNamesAsync(CancellationToken.None);
+        await options.SaveNamesAsync(options.RootOf(typeof(TState)), CancellationToken.None);
         var comparison = new StateComparison();
         if (comparison.FindLoss(state, await options.DeserializeAsync<TState>(bytes, CancellationToken.None)) is not { } member)
             return (bytes, shapes.ShapeOf(comparison.Classes));

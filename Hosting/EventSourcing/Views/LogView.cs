@@ -87,7 +87,9 @@ internal sealed class LogView<TState, TEvent>(ILogViewAdaptorHost<TState, TEvent
         log.BeginWrite();
         bool isWritten = await RetryAsync(async () =>
         {
-            await options.SaveNamesAsync(CancellationToken.None);
+            // The declared type may be object, which tells nothing about the events.
+            foreach (Type type in raised.Select(entry => entry.Entry!.GetType()).Append(typeof(TEvent)).Distinct())
+                await options.SaveNamesAsync(options.RootOf(type, isRewritten: false), CancellationToken.None);
             return await log.AppendAsync(events);
         });
         if (isWritten)

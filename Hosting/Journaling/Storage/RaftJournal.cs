@@ -15,7 +15,7 @@ namespace Orleans.Raft.Journaling;
 /// row is missing. So a stale writer is refused, and so is an append that is sent twice.
 /// </remarks>
 internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, JournalKeys keys, JournalId id, string formatKey,
-    Func<CancellationToken, Task>? requireNoOther, Func<CancellationToken, Task>? beforeWrite) : IJournalStorage
+    IJournalChecks? checks) : IJournalStorage
 {
     /// <summary>One transaction replaces the base and deletes the appended rows, so their number has a limit.</summary>
     private const int MostAppends = 1000;
@@ -51,10 +51,11 @@ internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, Jou
     public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(consumer);
-        if (requireNoOther is not null) await requireNoOther(cancellationToken);
+        if (checks is not null) await checks.BeforeReadAsync(id, cancellationToken);
         Task<(CatalogRow?, IJournalMetadata? Metadata, long)> reading = _entry.ReadAsync(cancellationToken);
         Content content = await LoadAsync(cancellationToken);
         IJournalMetadata? metadata = (await reading).Metadata;
+        if (checks is not null && content.Tip.Base.Number != 0) await checks.AfterReadAsync(id, cancellationToken);
         _tip = content.Tip;
         // The format in the base was read together with the content, and that in the catalog was not.
         consumer.Read(content.Parts, new JournalMetadata(content.FormatKey, metadata?.ETag, metadata?.Properties),
@@ -67,7 +68,7 @@ internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, Jou
     /// <param name="bytes">Must not be changed any more.</param>
     public async ValueTask AppendAsync(byte[] bytes, CancellationToken cancellationToken)
     {
-        if (beforeWrite is not null) await beforeWrite(cancellationToken);
+        if (checks is not null) await checks.BeforeWriteAsync(id, cancellationToken);
         Tip tip = _tip ??= (await LoadAsync(cancellationToken)).Tip;
         StoreLimits limits = await store.GetLimitsAsync(cancellationToken) ?? new StoreLimits();
         if (tip.Base.Number == 0 || tip.Appends >= MostAppends
@@ -92,7 +93,7 @@ internal sealed class RaftJournal(IKeyValueStore store, RecordStore records, Jou
     /// <param name="bytes">Must not be changed any more.</param>
     public async ValueTask ReplaceAsync(byte[] bytes, CancellationToken cancellationToken)
     {
-        if (beforeWrite is not null) await beforeWrite(cancellationToken);
+        if (checks is not null) await checks.BeforeWriteAsync(id, cancellationToken);
         await WriteBaseAsync(_tip ??= (await LoadAsync(cancellationToken)).Tip, formatKey, [bytes], cancellationToken);
     }
 

@@ -7,20 +7,19 @@ namespace Orleans.Raft.Journaling;
 
 /// <summary>All journals of one provider.</summary>
 /// <param name="formatKey">The format that this silo writes.</param>
-/// <param name="requireNoOther">Throws if another provider has the journals. Jobs do not ask, because they begin only
-/// after the silo's start has checked that.</param>
 internal sealed class RaftJournals(
     IKeyValueStore store, JournalKeys keys, string formatKey, IClusterMembershipService membership,
-    ProviderRuntime? runtime = null, Func<CancellationToken, Task>? requireNoOther = null,
-    Func<CancellationToken, Task>? beforeWrite = null, CancellationToken stopping = default)
+    ProviderRuntime? runtime = null, IJournalChecks? checks = null, CancellationToken stopping = default)
     : IJournalStorageProvider, IJournalStorageCatalog
 {
+    public static bool HasJobs(JournalId journal) => journal.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
+
     public IJournalStorage CreateStorage(JournalId journalId)
     {
         if (journalId.IsDefault) throw new ArgumentException("A journal needs an id.", nameof(journalId));
-        bool hasJobs = journalId.Value.StartsWith("jobs/shards/", StringComparison.Ordinal);
+        bool hasJobs = HasJobs(journalId);
         var journal = new RaftJournal(store, new RecordStore(store, runtime) { AwaitsOutcomes = hasJobs }, keys,
-            journalId, formatKey, hasJobs ? null : requireNoOther, beforeWrite);
+            journalId, formatKey, checks);
         return hasJobs ? new WaitingJournal(journal, runtime ?? ProviderRuntime.System, stopping) : journal;
     }
 

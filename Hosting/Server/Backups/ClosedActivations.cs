@@ -15,7 +15,7 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
     private const string WhyPaused = "a silo stops, and the store loses its majority";
 
     /// <summary>Each activation, and whether it is one of Orleans' own grains.</summary>
-    private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(ReferenceEqualityComparer.Instance);
+    private readonly ConcurrentDictionary<IGrainContext, bool> _active = new(new ByGrainId());
     private readonly GrainPauses _pauses = new();
     private readonly long _began = TimeProvider.System.GetTimestamp();
     private readonly Lock _pausing = new();
@@ -37,6 +37,19 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
     {
         _whyEnded = reason;
         return DeactivateAsync(_active.Keys, reason);
+    }
+
+    /// <summary>Deactivates a grain that is active here. Its next call gets a new activation.</summary>
+    public void Deactivate(GrainId grain, string reason)
+    {
+        // A stateless worker has several activations.
+        var search = new Search(grain, []);
+        var lookup = _active.GetAlternateLookup<Search>();
+        while (lookup.TryGetValue(search, out IGrainContext? context, out _))
+        {
+            search.Found.Add(context);
+            context.Deactivate(new DeactivationReason(DeactivationReasonCode.ApplicationRequested, reason));
+        }
     }
 
     /// <summary>Deactivates the application's grains for good, because this silo stops.</summary>
@@ -74,6 +87,24 @@ internal sealed class ClosedActivations(IStoreHost host, GrainClassMap classes) 
 
     private static bool IsOfApplication(Type grain) => grain.Assembly != typeof(SiloNodes).Assembly
         && grain.Assembly != typeof(ClosedActivations).Assembly && grain.Assembly != typeof(SiloLifecycleSubject).Assembly;
+
+    /// <summary>Stands for a grain's activations, apart from those that have been found.</summary>
+    private sealed record Search(GrainId Grain, List<IGrainContext> Found);
+
+    /// <summary>Tells activations apart by their identity, and lets them be found by their grain's id.</summary>
+    private sealed class ByGrainId : IEqualityComparer<IGrainContext>, IAlternateEqualityComparer<Search, IGrainContext>
+    {
+        public bool Equals(IGrainContext? x, IGrainContext? y) => ReferenceEquals(x, y);
+
+        public bool Equals(Search alternate, IGrainContext other) =>
+            other.GrainId == alternate.Grain && !alternate.Found.Contains(other, this);
+
+        public int GetHashCode(IGrainContext obj) => obj.GrainId.GetHashCode();
+
+        public int GetHashCode(Search alternate) => alternate.Grain.GetHashCode();
+
+        public IGrainContext Create(Search alternate) => throw new NotSupportedException("A search adds nothing.");
+    }
 
     private sealed class Guarded(IGrainActivator inner, ClosedActivations owner, bool isOfOrleans) : IGrainActivator
     {

@@ -3,18 +3,21 @@ using Orleans.Raft.Backups;
 namespace Orleans.Raft.Server;
 
 /// <summary>Where a silo runs, as far as that tells which folders outlive it.</summary>
-/// <param name="IsOurImage">People develop and test in other containers, so only ours demands volumes.</param>
+/// <param name="NeedsVolumes">Whether the silo runs in our image, or outside Development in one of .NET.</param>
 /// <param name="MountPoints">Empty outside a container, where a mount point tells nothing of those below it.</param>
-internal sealed record Surroundings(bool IsDevelopment, bool IsOurImage, string[] MountPoints)
+internal sealed record Surroundings(bool IsDevelopment, bool NeedsVolumes, string[] MountPoints)
 {
     public static Surroundings Find(bool isDevelopment)
     {
         bool isOurImage = Environment.GetEnvironmentVariable("ORLEANS_RAFT_IMAGE") == "true";
-        bool isContainer = isOurImage || Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
-        return new(isDevelopment, isOurImage, isContainer ? [.. DriveInfo.GetDrives().Select(one => one.Name)] : []);
+        bool isImageOfDotnet = Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") is "true" or "1";
+        bool isInKubernetes = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
+        bool isContainer = isOurImage || isImageOfDotnet || isInKubernetes;
+        return new(isDevelopment, NeedsVolumes: isOurImage || (isImageOfDotnet && !isDevelopment),
+            isContainer ? [.. DriveInfo.GetDrives().Select(one => one.Name)] : []);
     }
 
-    public bool LacksVolume(string path) => IsOurImage && !IsOnVolume(path);
+    public bool LacksVolume(string path) => NeedsVolumes && !IsOnVolume(path);
 
     /// <summary>Adds what is known about the destination, if that is a folder.</summary>
     public BackupSettings Judge(BackupSettings settings) => settings.To is not { } folder || BackupPlace.IsUrl(folder)

@@ -23,6 +23,8 @@ internal sealed partial class LoneSilo(IOptions<OrleansRaftSiloOptions> options,
     /// <exception cref="OrleansConfigurationException">The silo would form a store of its own by mistake.</exception>
     public void Check()
     {
+        if (configuration is not null && MisspeltSettings.FindRefusal(configuration, options.Value) is { } refusal)
+            throw new OrleansConfigurationException(refusal);
         if (options.Value.Seeds is not null) return;
         if (options.Value.Instance > 0 && !folder.HasStore) LogNewInstance(logger, options.Value.Instance, folder.StoreDirectory);
         if (string.IsNullOrEmpty(ReadVariable(Variable) ?? ReadVariable($"{Variable}__0"))

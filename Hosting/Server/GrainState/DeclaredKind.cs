@@ -13,6 +13,15 @@ internal sealed record DeclaredKind(string Folder, StateKind Kind, string Class)
     public const string Grains = "grains", Transactional = "transactional", Events = "events", Journals = "journals",
         Reminders = "reminders", Streams = "streams";
 
+    /// <summary>The types of the values, for a kind of this build.</summary>
+    public Type[] Values { get; init; } = [];
+
+    /// <summary>Whether the class is or holds one of the application's. Many unrelated states are an <c>int</c>.
+    /// </summary>
+    public bool HasOwnClass => (ProviderKeys.TextOf(Class) ?? Class)
+        .Split(['[', ']', ','], StringSplitOptions.RemoveEmptyEntries)
+        .Any(part => !part.Contains('`') && !part.StartsWith("System.", StringComparison.Ordinal));
+
     public bool IsProvider => Kind.Type == "";
 
     /// <summary>These stay the same if a state only changes its provider.</summary>
@@ -20,4 +29,9 @@ internal sealed record DeclaredKind(string Folder, StateKind Kind, string Class)
         (ProviderKeys.TextOf(Kind.Type) ?? Kind.Type, ProviderKeys.TextOf(Kind.Name) ?? Kind.Name);
 
     public string Path => $"{Folder}/{Kind.Provider}/{Kind.Type}/{Kind.Name}";
+
+    /// <summary>A stored kind lacks <see cref="Values"/>, so they do not count.</summary>
+    public bool Equals(DeclaredKind? other) => (Folder, Kind, Class) == (other?.Folder, other?.Kind, other?.Class);
+
+    public override int GetHashCode() => HashCode.Combine(Folder, Kind, Class);
 }

@@ -1,119 +1,99 @@
-using System.Reflection;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Metadata;
-using Orleans.Providers;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
-using Orleans.Raft.States;
-using Orleans.Serialization.Configuration;
 
 namespace Orleans.Raft.Server;
+
+/// <summary>A kind of data that a build has served with.</summary>
+/// <param name="IsDropped">Whether the build of that application which has started last lacks it.</param>
+internal sealed record RecordedKind(string Application, DeclaredKind Kind, bool IsDropped);
 
 /// <summary>
 /// Remembers the kinds of data that the serving builds have declared, and which of them the last build lacks. That
 /// tells a rename from a rollback, from an earlier removal, and from a state that a grain makes itself. Thread-safe.
 /// </summary>
 /// <remarks>Each kind is a row with the key <c>declared/SERVICE/APPLICATION/FOLDER/PROVIDER/TYPE/STATE/CLASS</c>. It is
-/// empty unless the kind is dropped. An application sees only its own rows, because the other silos of its cluster may
-/// host other grains.</remarks>
-internal sealed class DeclaredKinds(SiloStates states, IServiceProvider services)
+/// empty unless the kind is dropped. An application writes only its own rows, because the other silos of its cluster
+/// may host other grains.</remarks>
+internal sealed class DeclaredKinds(
+    BuildKinds build, SiloStates states, IOptions<ClusterOptions> cluster, IHostEnvironment? environment = null)
 {
-    private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+    private readonly string _prefix = ProviderKeys.Prefix("declared", cluster.Value.ServiceId);
 
-    private readonly string _prefix = ProviderKeys.Prefix(
-        "declared", services.GetCluster().ServiceId, services.GetService<IHostEnvironment>()?.ApplicationName ?? "");
+    /// <summary>As a part of a key.</summary>
+    public string Application { get; } = ProviderKeys.Part(environment?.ApplicationName ?? "");
 
-    /// <summary>
-    /// What this build declares, whichever provider keeps it. That includes the classes that this silo is told not to
-    /// host, because another silo of the same build may host them.
-    /// </summary>
-    public DeclaredKind[] All => field ??=
-    [
-        .. Hosted,
-        .. services.GetOptions<TypeManifestOptions>().InterfaceImplementations
-            .Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(IGrain)))
-            .Except(services.GetOptions<GrainTypeOptions>().Classes).SelectMany(KindsOf),
-    ];
+    /// <inheritdoc cref="BuildKinds.All"/>
+    public DeclaredKind[] All => build.All;
 
-    /// <summary>What this silo keeps in the store.</summary>
-    public DeclaredKind[] Own => field ??= [.. Hosted.Where(IsInStore).Distinct()];
+    /// <inheritdoc cref="BuildKinds.Hosted"/>
+    public DeclaredKind[] Hosted => build.Hosted;
 
-    private DeclaredKind[] Hosted => field ??=
-    [
-        .. services.GetOptions<GrainTypeOptions>().Classes.SelectMany(KindsOf),
-        .. services.GetServices<OwnStreamProvider>().Select(provider => KindOf(DeclaredKind.Streams, provider.Name)),
-        .. services.GetServices<OwnUnmovableProvider>()
-            .Where(provider => provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal))
-            .Select(provider => KindOf(DeclaredKind.Journals, provider.Name[ElsewhereRow.Journals.Length..])),
-    ];
+    /// <inheritdoc cref="BuildKinds.Own"/>
+    public DeclaredKind[] Own => build.Own;
 
-    /// <returns>Each kind that a build has served with, and whether the build that has started last lacks it.</returns>
-    public async Task<Dictionary<DeclaredKind, bool>> ReadAsync(Consistency consistency, CancellationToken token)
+    /// <summary>Tests replace it.</summary>
+    public IKeyValueStore Store { private get => field ?? states.Rows.Store; init; }
+
+    /// <summary>Reads the kinds of all applications.</summary>
+    public async Task<List<RecordedKind>> ReadAllAsync(Consistency consistency, CancellationToken token)
     {
-        Dictionary<DeclaredKind, bool> stored = [];
+        List<RecordedKind> recorded = [];
         var options = new ScanOptions(Consistency: consistency);
-        await foreach (KeyValueEntry row in services.GetStore().ScanAsync(KeyRange.Prefix(_prefix), options, token))
+        await foreach (KeyValueEntry row in Store.ScanAsync(KeyRange.Prefix(_prefix), options, token))
         {
             if (ProviderKeys.Describe(row.Key).Split('/')
-                is [_, _, var service, _, var folder, var provider, var type, var name, var @class])
-                stored[new(folder, new(service, provider, type, name), @class)] = !row.Value.IsEmpty;
+                is not [_, _, var service, var application, var folder, var provider, var type, var name, var @class])
+                continue;
+            var kind = new DeclaredKind(folder, new(service, provider, type, name), @class);
+            recorded.Add(new(application, kind, IsDropped: !row.Value.IsEmpty));
         }
-        return stored;
+        return recorded;
     }
+
+    /// <summary>Reads the kinds of this application.</summary>
+    public async Task<List<RecordedKind>> ReadAsync(Consistency consistency, CancellationToken token) =>
+        (await ReadAllAsync(consistency, token)).FindAll(recorded => recorded.Application == Application);
+
+    /// <summary>The classes that any build has declared for each <see cref="DeclaredKind.Path"/>.</summary>
+    public async Task<ILookup<string, string>> ReadClassesAsync(CancellationToken token) =>
+        (await ReadAllAsync(Consistency.Linearizable, token))
+        .Where(recorded => recorded.Kind.Class != "")
+        .ToLookup(recorded => recorded.Kind.Path, recorded => recorded.Kind.Class);
 
     public async Task RecordAsync(CancellationToken token)
     {
-        Dictionary<DeclaredKind, bool> stored = await ReadAsync(Consistency.Linearizable, token);
+        List<RecordedKind> stored = await ReadAsync(Consistency.Linearizable, token);
         var names = All.Select(kind => kind.Names).ToHashSet();
+        IEnumerable<RecordedKind> changed =
+            from recorded in stored
+            let isDropped = !names.Contains(recorded.Kind.Names)
+            where isDropped != recorded.IsDropped
+            select recorded with { IsDropped = isDropped };
         // The marks come first, or a silo of this build could take one of its other new kinds for a rename.
-        await PutAsync(stored.Keys.Where(kind => stored[kind] == names.Contains(kind.Names)));
-        await PutAsync(Own.Except(stored.Keys));
+        await Together.AllAsync(changed.Select(recorded => PutAsync(recorded.Kind, recorded.IsDropped, token)));
 
-        // These rows use the reserve, because even the writes that make room in a full store wait for them.
-        Task PutAsync(IEnumerable<DeclaredKind> kinds) => Together.AllAsync(kinds.Select(kind => services.GetStore()
-            .Transaction().UseReserve().Put(ProviderKeys.Encode($"{_prefix}{kind.Path}/{kind.Class}"),
-                ProviderKeys.Encode(names.Contains(kind.Names) ? "" : "dropped")).CommitAsync(token)));
+        DeclaredKind[] added = [.. Own.Except(stored.Select(recorded => recorded.Kind))];
+        foreach (DeclaredKind kind in added) await ForgetUnusedClassesAsync(kind, stored, token);
+        await Together.AllAsync(added.Select(kind => PutAsync(kind, isDropped: false, token)));
     }
 
-    private IEnumerable<DeclaredKind> KindsOf(Type grain)
+    /// <summary>A class that has no states must not count as one that has served, if it comes back later.</summary>
+    private async Task ForgetUnusedClassesAsync(DeclaredKind kind, List<RecordedKind> stored, CancellationToken token)
     {
-        if (OtherProviders.IsOfOrleans(grain)) yield break;
-        GrainType type = services.GetRequiredService<GrainTypeResolver>().GetGrainType(grain);
-        foreach ((Type state, string name, string provider) in DeclaredState.StatesOf(grain))
-        {
-            bool hasOwnRows = DeclaredState.IsTransactional(state) && Has(ElsewhereRow.Transactions + provider);
-            yield return Kind(hasOwnRows ? DeclaredKind.Transactional : DeclaredKind.Grains, provider, name, state);
-        }
-        if (DeclaredState.FindEventProvider(grain) is { } events)
-        {
-            // Orleans' own providers keep the log in a grain storage, and name that state after the grain's class.
-            string storage = grain.GetCustomAttribute<StorageProviderAttribute>()?.ProviderName ?? Default;
-            yield return Has(ElsewhereRow.Events + events)
-                ? Kind(DeclaredKind.Events, events)
-                : Kind(DeclaredKind.Grains, storage, grain.FullName!);
-        }
-        foreach (string name in DurableStates.NamesOf(grain)) yield return Kind(DeclaredKind.Journals, Default, name);
-        if (grain.IsAssignableTo(typeof(IRemindable))) yield return Kind(DeclaredKind.Reminders, provider: "");
-
-        DeclaredKind Kind(string folder, string provider, string name = "", Type? state = null) => new(
-            folder, states.KindOf(provider, type, name),
-            state is { ContainsGenericParameters: false } ? ProviderKeys.Part(ClassNames.AliasOf(state)) : "");
+        List<RecordedKind> others = stored.FindAll(recorded => recorded.Kind.Path == kind.Path);
+        if (others is [] || await new StoredData(Store, Consistency.Linearizable).HasAsync(kind)) return;
+        foreach (RecordedKind other in others)
+            await Store.Transaction().UseReserve().Delete(KeyOf(other.Kind)).CommitAsync(token);
     }
 
-    private DeclaredKind KindOf(string folder, string provider) =>
-        new(folder, states.KindOf(provider, type: default, $"{folder}:{provider}"), Class: "");
+    /// <summary>These rows use the reserve, because even the writes that make room in a full store wait for them.
+    /// </summary>
+    private Task<TransactionResult> PutAsync(DeclaredKind kind, bool isDropped, CancellationToken token) =>
+        Store.Transaction().UseReserve().Put(KeyOf(kind), ProviderKeys.Encode(isDropped ? "dropped" : ""))
+            .CommitAsync(token);
 
-    private bool IsInStore(DeclaredKind declared) => declared.Folder switch
-    {
-        DeclaredKind.Grains => states.OptionsOf(declared.Kind) is not null,
-        DeclaredKind.Journals => declared.IsProvider || Has(ElsewhereRow.Journals + Default),
-        DeclaredKind.Reminders =>
-            services.GetServices<OwnProvider>().Any(own => own.Registration.ServiceType == typeof(IReminderTable)),
-        _ => true,
-    };
-
-    private bool Has(string provider) => services.GetServices<OwnUnmovableProvider>().Contains(new(provider));
+    private byte[] KeyOf(DeclaredKind kind) => ProviderKeys.Encode($"{_prefix}{Application}/{kind.Path}/{kind.Class}");
 }

@@ -1,29 +1,16 @@
-using System.Collections.Concurrent;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
-using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Describes the types of stream events like those of states, so that a start compares them too. Thread-safe.
+/// <summary>Records the types of stream events like those of states, so that a start compares them too. Thread-safe.
 /// </summary>
-internal sealed class EventTypes(IServiceProvider services, BuildRecord build) : IEventTypes
+internal sealed class EventTypes(ITypeCheck types, BuildRecord build) : IEventTypes
 {
-    private readonly ConcurrentDictionary<Type, bool> _described = new();
-
-    private StateCodecs Codecs => field ??= ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
-        OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
-
     public void Add(object? item)
     {
-        if (item?.GetType() is not { } type || _described.ContainsKey(type)) return;
-        var types = DeclaredTypes.Empty(Codecs, services);
-        types.Add(type);
-        types.Describe();
-        _described[type] = true;
+        if (item is not null) types.Use(new(item.GetType(), StoredFormat.Binary));
     }
 
     public async ValueTask RequireAcceptedAsync(CancellationToken token)
@@ -44,7 +31,7 @@ internal sealed class EventTypes(IServiceProvider services, BuildRecord build) :
         await RequireAcceptedAsync(token);
         try
         {
-            await Codecs.Names.SaveAsync(token);
+            await types.RecordUsedAsync(token);
         }
         catch (OutcomeUnknownException failure)
         {

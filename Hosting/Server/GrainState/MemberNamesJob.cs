@@ -25,6 +25,7 @@ internal sealed class MemberNamesJob(IServiceProvider services) : Job("member-na
         if (await MayWriteAsync(token))
         {
             await build.RequireStoredAsync(token);
+            if (services.GetService<ITypeCheck>() is { } types) await types.RecordUsedAsync(token);
             if (Codecs is { } codecs) await codecs.Names.SaveAllAsync(token);
         }
         // Another build may store the first data, and a rollback to this one must then not look like a rename.

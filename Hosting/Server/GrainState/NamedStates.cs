@@ -1,5 +1,6 @@
 using Orleans.Configuration;
 using Orleans.Raft.States;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
@@ -7,11 +8,21 @@ namespace Orleans.Raft.Server;
 /// members and keeps unknown ones.</summary>
 internal static class NamedStates
 {
-    /// <summary>To be awaited after a state is serialized, and before it is stored.</summary>
-    public static Task SaveNamesAsync(this OrleansRaftStateOptions options, CancellationToken token) =>
-        options.Build is { IsStored: false } build ? RecordAndSaveAsync(options, build, token)
-        : options.GrainStorageSerializer is StateJson json ? json.Codecs.Names.SaveAsync(token)
-        : Task.CompletedTask;
+    /// <summary>A type as this storage writes it.</summary>
+    /// <param name="isRewritten">False for an event, which is written only once.</param>
+    public static StoredRoot RootOf(this OrleansRaftStateOptions options, Type type, bool isRewritten = true) =>
+        new(type, StoredRoot.FormatOf(options.GrainStorageSerializer), isRewritten);
+
+    /// <summary>To be awaited after a value is serialized, and before it is stored.</summary>
+    /// <param name="root">Null for a clear.</param>
+    public static Task SaveNamesAsync(this OrleansRaftStateOptions options, StoredRoot? root, CancellationToken token)
+    {
+        if (options.Build is { IsStored: false } build) return RecordAndSaveAsync(options, build, root, token);
+        Task recording = options.RecordTypesAsync(root, token);
+        return recording.IsCompletedSuccessfully
+            ? options.SaveNewNamesAsync(token)
+            : SaveAfterAsync(options, recording, token);
+    }
 
     /// <param name="holder">See <see cref="UnknownMembers"/>.</param>
     public static BinaryData Serialize<T>(this OrleansRaftStateOptions options, T state, object? holder) =>
@@ -30,12 +41,12 @@ internal static class NamedStates
     public static ValueTask<T?> DeserializeAsync<T>(this OrleansRaftStateOptions options, ReadOnlyMemory<byte> stored,
         CancellationToken token, object? holder = null)
     {
-        if (options.TypeCheck is { HasPassed: false } check)
-            return CheckAndDeserializeAsync<T>(options, check, stored, holder, token);
         var serializer = options.FormerSerializerOf?.Invoke(stored) ?? options.GrainStorageSerializer;
-        if (serializer is StateJson json) return json.DeserializeAsync<T>(stored, token, holder);
-        options.ForgetUnknown(holder);
-        return new(serializer.Deserialize<T>(new BinaryData(stored)));
+        var root = new StoredRoot(typeof(T), StoredRoot.FormatOf(serializer));
+        Task checking = options.TypeCheck?.RequireReadableAsync(root, token) ?? Task.CompletedTask;
+        return checking.IsCompletedSuccessfully && serializer is StateJson json
+            ? json.DeserializeAsync<T>(stored, token, holder)
+            : DeserializeAfterAsync<T>(options, checking, serializer, stored, holder, token);
     }
 
     /// <summary>Lets the holder's next write keep the unknown members of a stored state, although its objects have not
@@ -55,17 +66,42 @@ internal static class NamedStates
     public static void ForgetUnknown(this OrleansRaftStateOptions options, object? holder) =>
         (options.GrainStorageSerializer as StateJson)?.Codecs.Unknown.Forget(holder);
 
-    private static async Task RecordAndSaveAsync(
-        OrleansRaftStateOptions options, BuildRecord build, CancellationToken token)
+    private static Task RecordTypesAsync(
+        this OrleansRaftStateOptions options, StoredRoot? root, CancellationToken token)
     {
-        await build.RequireStoredAsync(token);
-        await options.SaveNamesAsync(token);
+        if (options.TypeCheck is not { } check) return Task.CompletedTask;
+        return root is { } written ? check.RequireWritableAsync(written, token) : check.RecordUsedAsync(token);
     }
 
-    private static async ValueTask<T?> CheckAndDeserializeAsync<T>(OrleansRaftStateOptions options, ITypeCheck check,
-        ReadOnlyMemory<byte> stored, object? holder, CancellationToken token)
+    private static Task SaveNewNamesAsync(this OrleansRaftStateOptions options, CancellationToken token) =>
+        options.GrainStorageSerializer is StateJson json ? json.Codecs.Names.SaveAsync(token) : Task.CompletedTask;
+
+    private static async Task RecordAndSaveAsync(
+        OrleansRaftStateOptions options, BuildRecord build, StoredRoot? root, CancellationToken token)
     {
-        await check.RequirePassedAsync(token);
-        return await options.DeserializeAsync<T>(stored, token, holder);
+        await build.RequireStoredAsync(token);
+        await options.SaveNamesAsync(root, token);
+    }
+
+    private static async Task SaveAfterAsync(OrleansRaftStateOptions options, Task recording, CancellationToken token)
+    {
+        await recording;
+        await options.SaveNewNamesAsync(token);
+    }
+
+    private static async ValueTask<T?> DeserializeAfterAsync<T>(OrleansRaftStateOptions options, Task checking,
+        IGrainStorageSerializer serializer, ReadOnlyMemory<byte> stored, object? holder, CancellationToken token)
+    {
+        await checking;
+        if (serializer is StateJson json) return await json.DeserializeAsync<T>(stored, token, holder);
+
+        options.ForgetUnknown(holder);
+        T? state = serializer.Deserialize<T>(new BinaryData(stored));
+        StoredRoot root = options.RootOf(typeof(T));
+        // A state that would be written back unchanged has no member that this build lacks.
+        bool mayHaveUnknown =
+            root.ErasesUnknown && !serializer.Serialize(state).ToMemory().Span.SequenceEqual(stored.Span);
+        if (mayHaveUnknown && options.TypeCheck is { } check) await check.RefreshAsync(root, token);
+        return state;
     }
 }

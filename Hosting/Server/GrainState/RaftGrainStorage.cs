@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using Orleans.Transactions;
@@ -115,7 +116,18 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             await states.Options.AdoptUnknownAsync<T>(stored, grainState, token);
         activation.NoteCompared(grainState);
         activation.Carried.NoteRead(state.Name, states.Options.HoldsUnknown(grainState));
-        await ChangeAsync(state, grainState, clears: false, token);
+        try
+        {
+            await ChangeAsync(state, grainState, clears: false, token);
+        }
+        catch (ArgumentException refusal) when (ReplacementRules.HaveRefused(refusal))
+        {
+            // The objects are copies, so a change looks like a replacement. After a read, the grain can change them.
+            throw new InconsistentStateException($"The state '{state.Name}' of {state.Grain} has come from a silo of "
+                + "a newer build, without the members that this build lacks. Nothing was written. "
+                + "Read the state again.",
+                refusal);
+        }
     }
 
     private Task ClearAsync<T>(StateRecord state, IGrainState<T> grainState, CancellationToken token) =>
@@ -128,7 +140,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
         if (bytes.Length >= WrittenRows.LeastBytes) ActivationOf(state.Grain)?.RecordLargeWrite(states, state);
         (OwnedState owned, long last) = (Own(grainState, state), Kind<T>.LastSequenceId!(grainState.State!));
-        await states.Options.SaveNamesAsync(token);
+        await states.Options.SaveNamesAsync(states.Options.RootOf(typeof(T)), token);
         long start = states.Slow.Start();
         try
         {
@@ -226,7 +238,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         StateTelemetry.NoteSize(StateTelemetry.Write, state, change.Value);
         if (change.Value?.Length >= WrittenRows.LeastBytes) ActivationOf(state.Grain)?.RecordLargeWrite(states, state);
         string? expected = grainState.ETag;
-        await states.Options.SaveNamesAsync(token);
+        await states.Options.SaveNamesAsync(clears ? null : states.Options.RootOf(typeof(T)), token);
         RecordWrite write;
         long start = states.Slow.Start();
         try

@@ -38,6 +38,13 @@ internal sealed class SiloExpiryRules(SiloStates states, ILocalSiloDetails self,
 
     public Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token) => states.TryMirrorAsync(address, token);
 
+    /// <summary>The sweep does not wait for the silos, because one that does not answer would hold it up.</summary>
+    public async Task<Action> PrepareNoticeAsync(StateAddress address, CancellationToken token)
+    {
+        GrainId? grain = await states.FindGrainAsync(address, token);
+        return () => states.DeactivateAsync(grain).Ignore();
+    }
+
     private static bool Hosts(GrainManifest silo, GrainType[] types) => Array.Exists(types, type => silo.Grains.ContainsKey(
         GenericGrainType.TryParse(type, out GenericGrainType generic) ? generic.GetUnconstructedGrainType().GrainType : type));
 
@@ -77,11 +84,20 @@ internal sealed class ExpiryRulesAttribute : Attribute, IGrainPropertiesProvider
 
     public const string All = "orleans-raft-expiry";
 
+    private const string DeactivatesOutdated = "orleans-raft-deactivates-outdated";
+
+    /// <summary>Whether a silo can be told to deactivate a grain whose state has expired.</summary>
+    public static bool Deactivates(GrainManifest silo) =>
+        silo.Grains.GetValueOrDefault(GrainType.Create(GrainTypeName))
+            ?.Properties.ContainsKey(DeactivatesOutdated) == true;
+
     public static string PropertyOf(StateRules rules) => $"{All} {ClassNames.AliasOf(rules.Class)}";
 
     public void Populate(
         IServiceProvider services, Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
+        if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(IOutdatedGrains)) == true)
+            properties[DeactivatesOutdated] = "true";
         StateRules[] expiring = [.. services.GetServices<StateRules>().Where(rules => rules.MayExpire)];
         foreach (StateRules rules in expiring) properties[PropertyOf(rules)] = rules.ExpiryId!;
         properties[All] = string.Join(' ', expiring.Select(rules => $"{PropertyOf(rules)}={rules.ExpiryId}")

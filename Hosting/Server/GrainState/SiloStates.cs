@@ -126,6 +126,18 @@ internal sealed class SiloStates(
         return true;
     }
 
+    /// <summary>Null if the store lacks the whole id of a state whose key is shortened.</summary>
+    public async Task<GrainId?> FindGrainAsync(StateAddress address, CancellationToken token) =>
+        await new StateBrowser(Rows.Store).FindIdAsync(address, token) is ({ } type, { } key)
+            ? new GrainId(new GrainType(type), new IdSpan(key))
+            : null;
+
+    /// <inheritdoc cref="IOutdatedGrains.DeactivateAsync"/>
+    public Task DeactivateAsync(GrainId? grain) =>
+        grain is { } id && services.GetService<IOutdatedGrains>() is { } outdated
+            ? outdated.DeactivateAsync(id)
+            : Task.CompletedTask;
+
     public async Task<bool> IsMirroredAsync(StateKind kind, CancellationToken token) =>
         await Rows.Store.GetAsync(kind.Move.Mirrors, default, token) is not null;
 

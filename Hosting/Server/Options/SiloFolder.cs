@@ -71,6 +71,8 @@ internal sealed class SiloFolder : IExposureMemory
         }
     }
 
+    public string Root => _path;
+
     public string SeedDirectory => Path.Combine(_path, "seed");
 
     public string StoreDirectory => Path.Combine(_path, "store");
@@ -92,6 +94,10 @@ internal sealed class SiloFolder : IExposureMemory
     }
 
     public DateTimeOffset? ClosableSince => _memory?.ClosableSince;
+
+    /// <summary>Whether a directory has the files of a silo with a store.</summary>
+    public static bool HoldsStore(string path) => Directory.Exists(Path.Combine(path, "store"))
+        && (File.Exists(Path.Combine(path, FileName)) || File.Exists(Path.Combine(path, OldFileName)));
 
     public void Begin(Exposure exposure) => _exposure = exposure;
 

@@ -28,7 +28,7 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
         options.ReadProblems.AddRange(CopySection.DescribeUnread(configuration, services));
         options.ReadProblems.AddRange(DescribeUnknownKeys(section, [.. BackupOptionsReader.Keys,
             .. OrleansRaftSiloSecurityOptions.Keys, .. SharedSettings.All.Concat(s_ofApplications).Select(s => s.Key),
-            CopySection.Key, .. RehearsalSettings.Keys, "AcceptChanges"]));
+            CopySection.Key, .. RehearsalSettings.Keys, TypeComparison.AcceptKey, ReplacementRules.Key]));
         if (section[RehearsalSettings.SourceKey] is not null && services?.Has<RehearsalSettings>() == false)
             options.ReadProblems.Add(
                 $"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");

@@ -9,6 +9,7 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
 using Orleans.Serialization;
+using Orleans.Serialization.TypeSystem;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
 
@@ -61,7 +62,9 @@ internal static class ProviderServices
             new(services.GetStore), services.GetCluster().ServiceId, services.GetRequiredService<ProviderRuntime>()));
         builder.Services.TryAddEnumerable(
             ServiceDescriptor.Singleton<Metadata.IGrainPropertiesProvider>(new StorageManifest(builder.Services)));
+        builder.Services.TryAddSingleton<BuildKinds>();
         builder.Services.TryAddSingleton<DeclaredKinds>();
+        builder.Services.TryAddSingleton<StoredRoots>();
         builder.Services.TryAddSingleton<BuildRecord>();
         builder.Services.TryAddSingleton<RenameCheck>();
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
@@ -113,6 +116,7 @@ internal static class ProviderServices
     public static IServiceCollection AddTypeCheck(this IServiceCollection services)
     {
         services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
+        if (!services.Has<TypeCheck>()) FindMovedClasses(services);
         services.TryAddSingleton<TypeCheck>();
         services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
         services.TryAddSingleton<IEventTypes, EventTypes>();
@@ -122,6 +126,16 @@ internal static class ProviderServices
     /// <summary>Whether a provider of the given kind and name is registered.</summary>
     public static bool Has<T>(this IServiceCollection services, string name) =>
         services.Any(service => service.ServiceType == typeof(T) && name.Equals(service.ServiceKey));
+
+    /// <summary>Wraps Orleans' resolver of types. One that the application has registered as an object stays.</summary>
+    private static void FindMovedClasses(IServiceCollection services)
+    {
+        ServiceDescriptor? present = services.LastOrDefault(service => service.ServiceType == typeof(TypeResolver));
+        if (present is not { IsKeyedService: false, ImplementationInstance: null }) return;
+        services.AddSingleton<TypeResolver>(provider => new MovedClassResolver((TypeResolver)(
+            present.ImplementationFactory?.Invoke(provider)
+            ?? ActivatorUtilities.CreateInstance(provider, present.ImplementationType!))));
+    }
 
     private static bool UsesOrleansJson(IServiceCollection services) =>
         services.Last(service => service.ServiceType == typeof(IGrainStorageSerializer) && !service.IsKeyedService)

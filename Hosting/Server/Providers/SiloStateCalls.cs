@@ -12,6 +12,8 @@ namespace Orleans.Raft.Server;
 /// <summary>Does on this silo what applications and operators ask about states.</summary>
 internal sealed class SiloStateCalls(SiloStates states, IServiceProvider services) : IStateCalls
 {
+    private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(5);
+
     private readonly StateQueries _queries = new(states, services);
 
     public RecordedStates Recorded { get; } = new(states);
@@ -48,10 +50,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         if (move is not null && await move.IsElsewhereAsync(token))
             throw new AdministrationRefusedException("The other provider has this state until its migration has begun.");
         StateFacts facts = value is { } bytes ? FactsOf(bytes, rules, options) : StateFacts.None;
-        if (value is { } edited && options.GrainStorageSerializer is StateJson json && JsonText.IsJson(edited.Span)
-            && options.FormerSerializerOf?.Invoke(edited) is null
-            && EditedDefaults.Fix(json.Codecs, edited, rules.Class,
-                await HandEdits.ReadAsync(states.Rows, address, token)) is { } agreeing)
+        if (value is { } edited && await CheckEditAsync(address, edited, rules, options, token) is { } agreeing)
             (value, facts) = (agreeing, FactsOf(agreeing, rules, options));
         var change = new StateChange(value, facts)
         {
@@ -65,15 +64,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             await states.Indexes.PrepareWriteAsync(rules.Class, address.Kind, token);
         else await states.Indexes.RegisterAsync(rules, token);
         await states.Recorders.RegisterAsync(rules, token);
-        RecordWrite write;
-        try
-        {
-            write = await states.Rows.ChangeAsync(address, expected, change, token);
-        }
-        catch (InvalidOperationException refused)
-        {
-            throw new AdministrationRefusedException(refused.Message);
-        }
+        RecordWrite write = await ChangeAsync(address, expected, change, token);
         if (write.Applied && move is not null) await MirrorAsync(address, rules, move, token);
         return write;
     }
@@ -112,6 +103,45 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
             throw new KeyValueArgumentException("BadArgument",
                 $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
         }
+    }
+
+    /// <returns>The state to store instead; null if the edit needs no change.</returns>
+    private async Task<byte[]?> CheckEditAsync(StateAddress address, ReadOnlyMemory<byte> edited, StateRules rules,
+        OrleansRaftStateOptions options, CancellationToken token)
+    {
+        bool isDefaultJson = JsonText.IsJson(edited.Span) && options.FormerSerializerOf?.Invoke(edited) is null;
+        if (!isDefaultJson || options.GrainStorageSerializer is not StateJson json) return null;
+
+        ReadOnlyMemory<byte>? stored = await HandEdits.ReadAsync(states.Rows, address, token);
+        await StrayMembers.RequireNoneAsync(json.Codecs, edited, rules.Class, stored, token);
+        return EditedDefaults.Fix(json.Codecs, edited, rules.Class, stored);
+    }
+
+    /// <summary>Also ends the grain's activation, which would go on serving the old values.</summary>
+    private async Task<RecordWrite> ChangeAsync(
+        StateAddress address, RecordVersion expected, StateChange change, CancellationToken token)
+    {
+        GrainId? grain = await states.FindGrainAsync(address, token);
+        RecordWrite write;
+        try
+        {
+            write = await states.Rows.ChangeAsync(address, expected, change, token);
+        }
+        catch (InvalidOperationException refused)
+        {
+            throw new AdministrationRefusedException(refused.Message);
+        }
+        catch (OutcomeUnknownException)
+        {
+            states.DeactivateAsync(grain).Ignore();
+            throw;
+        }
+        if (!write.Applied) return write;
+
+        // A silo that does not answer is told later, unless it is declared dead.
+        await states.DeactivateAsync(grain).WaitAsync(NoticeTimeout, states.Runtime.Time, token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        return write;
     }
 
     private async Task MirrorAsync(StateAddress address, StateRules rules, IMovingStorage move, CancellationToken token)

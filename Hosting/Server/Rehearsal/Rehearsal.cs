@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
@@ -5,6 +6,7 @@ using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
+using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
@@ -42,6 +44,7 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
             ?? new(services);
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
+        TypeComparison comparison = Compare(json.Codecs, shared);
         var findings = new Findings(settings);
         using var trials = new StateTrials(services, json, services.GetServices<StateRules>(), shared, findings);
         IRehearsedRows[] providers = [new GrainStateRows(services, trials),
@@ -49,9 +52,17 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
             Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));
         await trials.FinishAsync();
-        findings.Changes =
-            new TypeComparison(json.Codecs, DeclaredTypes.Of(json.Codecs, services), shared).FindChanges();
-        return findings.Print(report, TypeComparison.ReadAccepted(services));
+        findings.Changes = comparison.FindChanges();
+        return findings.Print(report, TypeComparison.ReadAccepted(services.GetService<IConfiguration>()));
+    }
+
+    private TypeComparison Compare(StateCodecs codecs, SharedRows shared)
+    {
+        Type[] marked = DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>());
+        IEnumerable<StoredRoot> roots = services.GetRequiredService<StoredRoots>().All.Select(one => one.Root);
+        var comparison = new TypeComparison(codecs, new BuildTypes(codecs, marked, roots, shared), shared);
+        comparison.BeginLogs(codecs.Names);
+        return comparison;
     }
 
     /// <summary>Visits the rows of the providers.</summary>

@@ -16,6 +16,7 @@ internal static class HealthServices
             provider.GetService<SiloSecurity>()))
         .AddSingleton<StoreProgress>().AddSingleton<StopSurvey>().AddSingleton<BusyMembership>()
         .AddGrainService<ServingPeer>().QuietGrainService<ServingPeer>().AddSingleton<ServingPeers>()
+        .AddSingleton<IOutdatedGrains, OutdatedGrains>()
         .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, LastSave>()
         .AddSingleton(provider => new ClusterName(provider.GetOptions<Configuration.ClusterOptions>().ClusterId))
         .AddSingleton<IStateEditor, Common.RemoteStateEditor>().AddSingleton<IAuditLog, LocalAuditLog>()

@@ -33,11 +33,12 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     private MoveGuard Guard => field ??= OtherProviders.NewGuard(services);
 
     /// <summary>Runs once the store serves, before the application starts.</summary>
+    /// <exception cref="OrleansConfigurationException">The silo is refused.</exception>
     public async Task CheckStartAsync(CancellationToken token)
     {
         try
         {
-            await CheckAsync(token);
+            if (await CheckAsync(token) is { } refusal) throw refusal;
         }
         catch (KeyValueException failure)
         {
@@ -55,19 +56,33 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
     public override async Task RunAsync(CancellationToken token)
     {
         if (Serving.State.AwaitsStore) throw new JobWaitsException("The store has not formed yet.");
+        // The start reports this check's refusal together with those of the other checks.
+        if (Serving.State.Phase == ServingPhase.CheckingProviders) return;
+
         // The check at the start may have timed out, so it is repeated here.
         // No migration can begin later, because this silo does not take part.
-        if (_isChecked || await CheckAsync(token)) await RecordAsync(token);
-        else await services.GetRequiredService<ServingHost>().StopRequest;
+        if (!_isChecked && await CheckAsync(token) is { } refusal)
+        {
+            Serving.Report(new Observation.Failed(refusal));
+            await services.GetRequiredService<ServingHost>().StopRequest;
+        }
+        else
+        {
+            await RecordAsync(token);
+        }
         HasEnded = true;
     }
 
-    private async Task<bool> CheckAsync(CancellationToken token)
+    /// <returns>Null if the silo may serve.</returns>
+    private async Task<OrleansConfigurationException?> CheckAsync(CancellationToken token)
     {
-        if (await FindRefusalAsync(token) is not { } refusal) return _isChecked = true;
-        LogStops(logger, refusal);
-        Serving.Report(new Observation.Failed(new OrleansConfigurationException(refusal)));
-        return false;
+        if (await FindRefusalAsync(token) is { } refusal)
+        {
+            LogStops(logger, refusal);
+            return new(refusal);
+        }
+        _isChecked = true;
+        return null;
     }
 
     private static string Explain(SiloProvider provider, ProviderRefusal refusal)

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Common;
@@ -32,41 +33,66 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
 
     private async Task<string?> CheckAsync()
     {
-        string service = services.GetCluster().ServiceId;
-        IKeyValueStore store = services.GetStore();
-        bool hasEvidence = false;
-        try
+        if (!await MayHaveEvidenceAsync()) return null;
+
+        List<(Evidence Evidence, byte[] Key)> found = await FindUnwaivedAsync();
+        if (services.GetService<IHostEnvironment>()?.IsDevelopment() == true) PassReplacedGrains(found);
+        IEnumerable<Evidence> all = found.Select(one => one.Evidence);
+        if (ServingRules.WhyRefused(all, services.GetRequiredService<BackupSettings>()) is { } refusal) return refusal;
+
+        foreach ((Evidence evidence, byte[] key) in found)
         {
-            // Stale reads need no majority. What they find is confirmed before it refuses the silo.
-            hasEvidence = await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync();
-            if (!hasEvidence) return null;
-            List<(Evidence Evidence, byte[] Key)> waived = [];
-            await foreach ((Evidence evidence, string left) in
-                new RenameSearch(services, Consistency.Linearizable).FindAsync())
-            {
-                // The waiver lasts, because the new name may get its first row long after the setting is gone.
-                byte[] key = ProviderKeys.Encode(
-                    ProviderKeys.Prefix("waived", service, evidence.Waiver) + ProviderKeys.Part($"renamed:{left}"));
-                if (await store.GetAsync(key) is not null) continue;
-                if (ServingRules.WhyRefused(evidence, services.GetRequiredService<BackupSettings>()) is { } refusal)
-                    return refusal;
-                waived.Add((evidence, key));
-            }
-            foreach ((Evidence evidence, byte[] key) in waived)
-            {
-                await store.Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync();
-                LogWaived(logger, evidence.Finding, evidence.Waiver);
-            }
-        }
-        catch (KeyValueException) when (!hasEvidence)
-        {
-            // One group that is down must not keep a build that has passed this check from serving the others.
-            var kinds = services.GetRequiredService<DeclaredKinds>();
-            Dictionary<DeclaredKind, bool> served = await kinds.ReadAsync(Consistency.Stale, default);
-            if (served.Count == 0 || !kinds.Own.All(served.ContainsKey)) throw;
+            // The waiver lasts, because the new name may get its first row long after the setting is gone.
+            await services.GetStore().Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync();
+            LogWaived(logger, evidence.Finding, evidence.Waiver);
         }
         return null;
     }
+
+    /// <summary>Stale reads need no majority. What they find is confirmed before it refuses the silo.</summary>
+    private async Task<bool> MayHaveEvidenceAsync()
+    {
+        try
+        {
+            return await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync();
+        }
+        catch (KeyValueException)
+        {
+            // One group that is down must not keep a build that has passed this check from serving the others.
+            var kinds = services.GetRequiredService<DeclaredKinds>();
+            List<RecordedKind> served = await kinds.ReadAsync(Consistency.Stale, default);
+            if (served is [] || kinds.Own.Except(served.Select(recorded => recorded.Kind)).Any()) throw;
+            return false;
+        }
+    }
+
+    /// <returns>Each finding with the key of the row that would waive it for good.</returns>
+    private async Task<List<(Evidence Evidence, byte[] Key)>> FindUnwaivedAsync()
+    {
+        List<(Evidence, byte[])> found = [];
+        var search = new RenameSearch(services, Consistency.Linearizable);
+        await foreach ((Evidence evidence, string left) in search.FindAsync())
+        {
+            string prefix = ProviderKeys.Prefix("waived", services.GetCluster().ServiceId, evidence.Waiver);
+            byte[] key = ProviderKeys.Encode(prefix + ProviderKeys.Part($"renamed:{left}"));
+            if (await services.GetStore().GetAsync(key) is null) found.Add((evidence, key));
+        }
+        return found;
+    }
+
+    /// <summary>A developer replaces grain classes all the time, and loses nothing by that: the old data stays.
+    /// </summary>
+    private void PassReplacedGrains(List<(Evidence Evidence, byte[] Key)> found)
+    {
+        string[] replaced = [.. found.Where(one => one.Evidence.IsOfGrain).Select(one => one.Evidence.Finding)];
+        if (replaced is []) return;
+        found.RemoveAll(one => one.Evidence.IsOfGrain);
+        LogReplaced(logger, string.Join(". ", replaced));
+    }
+
+    [LoggerMessage(167, LogLevel.Information, "{Findings}. The new grains begin empty, and the old data stays in the "
+        + "store. Outside Development, such a build does not start.")]
+    private static partial void LogReplaced(ILogger logger, string findings);
 
     [LoggerMessage(166, LogLevel.Warning,
         "{Finding}. That data stays behind, because BeginEmpty has '{Waiver}'. Remove that after this deployment.")]

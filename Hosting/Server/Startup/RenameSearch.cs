@@ -66,35 +66,65 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
     /// <summary>Finds stored data that this build lacks, beside an empty kind that no build has had.</summary>
     private async IAsyncEnumerable<(Evidence, string)> FindRenamesAsync()
     {
-        Dictionary<DeclaredKind, bool> served = await _kinds.ReadAsync(consistency, default);
+        (List<RecordedKind> served, bool mayBeOtherApplication) = await ReadServedAsync();
         // A state that has only changed its provider is another finding.
-        DeclaredKind[] added = [.. _kinds.Own.ExceptBy(served.Keys.Select(kind => kind.Names), kind => kind.Names)];
+        DeclaredKind[] added = [.. _kinds.Own.ExceptBy(served.Select(one => one.Kind.Names), kind => kind.Names)];
         var declared = _kinds.All.Select(kind => kind.Names).ToHashSet();
-        foreach (DeclaredKind other in served.Keys.Where(kind => !declared.Contains(kind.Names)))
+        foreach (RecordedKind lacked in served.Where(one => !declared.Contains(one.Kind.Names)))
         {
+            DeclaredKind other = lacked.Kind;
             // Only the most likely successor is named, so one waiver is enough for a class that was really removed.
-            DeclaredKind[] successors = [.. added.Where(own => MayReplace(own, other))
-                .OrderByDescending(own => (HaveOneClass(own, other), own.Kind.Name == other.Kind.Name))
+            DeclaredKind[] successors = [.. added.Where(own => MayReplace(own, lacked))
+                .OrderByDescending(own => (HaveOneClass(own, other), own.Class == other.Class))
+                .ThenByDescending(own => own.Kind.Name == other.Kind.Name)
                 .ThenBy(own => own.Path, StringComparer.Ordinal)];
             if (successors is [] || !await _data.HasAsync(other)) continue;
-            if (await successors.ToAsyncEnumerable().FirstOrDefaultAsync(IsEmptyAsync) is { } successor)
-                yield return (Describe(successor, other), other.Path);
 
-            // A client may have published to the new provider, and a journal's keys do not show its states.
-            async ValueTask<bool> IsEmptyAsync(DeclaredKind own, CancellationToken _) =>
-                (own.Folder is DeclaredKind.Streams or DeclaredKind.Journals && own.Kind.Type == other.Kind.Type)
-                || !await _data.HasAsync(own);
+            DeclaredKind? empty = await successors.ToAsyncEnumerable()
+                .FirstOrDefaultAsync(async (own, _) => await MayBeEmptyAsync(own, other));
+            if (empty is not null) yield return (Describe(empty, other), other.Path);
         }
 
         // Without the same class, one deployment must replace a state within its grain type, or a whole grain type.
-        bool MayReplace(DeclaredKind own, DeclaredKind other) => own.Folder == other.Folder
-            && (HaveOneClass(own, other) || (!served[other] && (own.Kind.Type == other.Kind.Type
-                || (!served.Keys.Any(kind => kind.Kind.Type == own.Kind.Type)
-                    && !_kinds.All.Any(kind => kind.Kind.Type == other.Kind.Type)))));
+        bool MayReplace(DeclaredKind own, RecordedKind lacked)
+        {
+            DeclaredKind other = lacked.Kind;
+            if (own.Folder != other.Folder) return false;
+            if (HaveOneClass(own, other)) return true;
+            if (lacked.IsDropped || mayBeOtherApplication) return false;
+
+            bool isTypeNew = !served.Exists(one => one.Kind.Kind.Type == own.Kind.Type);
+            bool isTypeGone = !_kinds.All.Any(kind => kind.Kind.Type == other.Kind.Type);
+            return own.Kind.Type == other.Kind.Type || (isTypeNew && isTypeGone);
+        }
+    }
+
+    /// <summary>An application that has never served may be another one under a new name, so it is compared with all.
+    /// </summary>
+    /// <returns>The kinds, and whether they may be those of a second application that still runs.</returns>
+    private async Task<(List<RecordedKind> Served, bool MayBeOtherApplication)> ReadServedAsync()
+    {
+        List<RecordedKind> all = await _kinds.ReadAllAsync(consistency, default);
+        List<RecordedKind> own = all.FindAll(recorded => recorded.Application == _kinds.Application);
+        if (own is not []) return (own, false);
+
+        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        bool areOthersActive = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .Any(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Endpoint.Equals(self.Endpoint));
+        return (all, areOthersActive);
+    }
+
+    /// <summary>A client may have published to the new provider, and a journal's keys do not show its states.
+    /// </summary>
+    private async Task<bool> MayBeEmptyAsync(DeclaredKind own, DeclaredKind other)
+    {
+        bool sharesRows =
+            own.Folder is DeclaredKind.Streams or DeclaredKind.Journals && own.Kind.Type == other.Kind.Type;
+        return sharesRows || !await _data.HasAsync(own);
     }
 
     private static bool HaveOneClass(DeclaredKind own, DeclaredKind other) =>
-        own.Class == other.Class && own.Class != "";
+        own.Class == other.Class && own.HasOwnClass;
 
     private static Evidence Describe(DeclaredKind own, DeclaredKind other)
     {

@@ -50,13 +50,9 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     public bool StoresData => nodes.Options.StoresData;
 
     /// <remarks>The Silo program has other settings for its directory, and registers what it has found.</remarks>
-    public Evidence? DirectoryEvidence => services.GetService<Evidence>()
-        ?? (Formation is null || Path.IsPathRooted(services.GetOptions<OrleansRaftSiloOptions>().DataDirectory)
-            || services.GetRequiredService<SiloFolder>().HasServed
-            || services.GetService<IHostEnvironment>()?.IsDevelopment() == true
-            ? null
-            : Evidence.RelativeDirectory(
-                services.GetRequiredService<SiloFolder>().StoreDirectory, "OrleansRaft:DataDirectory"));
+    public IEnumerable<Evidence> DirectoryEvidence => Formation is null
+        ? services.GetServices<Evidence>()
+        : services.GetRequiredService<SiloDirectory>().Evidence;
 
     /// <summary>Null unless the store is in an application's data directory.</summary>
     public StoreFormation? Formation => nodes.Options is { OutlivesGrains: true, FindsNodes: true, StoresData: true }
@@ -234,11 +230,24 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
             await Task.Delay(CheckPeriod, token);
         }
         // Side by side, an outage of the store delays the start only once.
-        await Task.WhenAll(services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
+        Task checks = Task.WhenAll(
+            services.GetService<SiloStates>()?.Keys.RunAtStartAsync(token) ?? Task.CompletedTask,
             services.GetService<SiloStates>() is null ? Task.CompletedTask : CheckRestoreAsync(token),
-            services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask,
+            services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<TypeCheck>()?.CheckStartAsync(token) ?? Task.CompletedTask,
-            services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask);
+            services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask);
+        await checks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        RefuseOnce(checks.Exception?.InnerExceptions ?? []);
+        await checks;
+    }
+
+    /// <summary>Puts the refusals of all checks into one, so that a second start finds no more.</summary>
+    private void RefuseOnce(IEnumerable<Exception> failures)
+    {
+        string[] refusals = [.. failures.OfType<OrleansConfigurationException>().Select(one => one.Message).Distinct()];
+        if (refusals is []) return;
+        string? advice = Formation is null ? null : services.GetRequiredService<SiloDirectory>().HowToBeginAgain;
+        throw new OrleansConfigurationException(string.Join(' ', advice is null ? refusals : [advice, .. refusals]));
     }
 
     /// <summary>An application must not start on a store that <c>kv restore</c> has filled only in part.</summary>
@@ -248,7 +257,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
         {
             var stale = new ReadOptions(Consistency: Consistency.Stale);
             if (await services.GetStore().GetAsync(ClusterRestore.MarkerKey, stale, token) is not null)
-                Driver.Accepts(Evidence.UnfinishedRestore());
+                Driver.Judge(Evidence.UnfinishedRestore());
         }
         catch (UnavailableException)
         {

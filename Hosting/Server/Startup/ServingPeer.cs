@@ -19,6 +19,11 @@ internal interface IServingPeer : IGrainService
     [Alias("PauseGrains"), ResponseTimeout("00:00:03")]
     Task<bool> PauseGrains(SiloAddress stopping, TimeSpan duration);
 
+    /// <summary>Deactivates these grains if they are active here, because their states have changed without them.
+    /// </summary>
+    [Alias("DeactivateOutdated"), ResponseTimeout("00:00:03")]
+    Task DeactivateOutdated(GrainId[] grains);
+
     /// <summary>Whether this silo was a standby, and has not run all steps of its application's start yet.</summary>
     [Alias("IsStarting"), ResponseTimeout("00:00:03")]
     Task<bool> IsStarting();
@@ -38,6 +43,13 @@ internal sealed class ServingPeer(GrainId id, Runtime.Silo silo, ILoggerFactory 
         Task gone = activations.Value.PauseAsync(stopping, duration);
         if (duration > TimeSpan.Zero) await Task.WhenAny(gone, Task.Delay(LongestAnswer));
         return gone.IsCompleted;
+    }
+
+    public Task DeactivateOutdated(GrainId[] grains)
+    {
+        foreach (GrainId grain in grains)
+            activations.Value.Deactivate(grain, "its state has expired, or was edited");
+        return Task.CompletedTask;
     }
 
     public Task<bool> IsStarting() => Task.FromResult(host.Value.OwesSteps);

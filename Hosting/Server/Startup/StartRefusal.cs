@@ -4,6 +4,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Server;
 
@@ -70,6 +72,11 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
     private static string? FindReason(Exception failure) => failure switch
     {
         OrleansConfigurationException or OptionsValidationException or OtherDataException => failure.Message,
+        FormationException or SiloNameTakenException or BackupException or DiskException => failure.Message,
+        // The store's own messages say what to do, and those of .NET name the file.
+        IOException when failure.Source?.StartsWith("Orleans.Raft", StringComparison.Ordinal) == true =>
+            failure.Message,
+        UnauthorizedAccessException => failure.Message,
         AggregateException { InnerExceptions: [var only] } => FindReason(only),
         _ => null,
     };

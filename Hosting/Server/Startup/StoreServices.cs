@@ -21,7 +21,7 @@ internal static class StoreServices
     {
         builder.AddSecurity();
         builder.AddStoreServices().AddBackups();
-        builder.Services.AddSingleton<StoreFormation>().AddSiloHealth();
+        builder.Services.AddSingleton<StoreFormation>().AddSingleton<SiloDirectory>().AddSiloHealth();
         builder.Services.Complete<OrleansRaftOptions>((store, provider) =>
         {
             store.DiskEngine ??= RocksDbEngine.Instance;

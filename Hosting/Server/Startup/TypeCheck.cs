@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
@@ -6,30 +7,42 @@ using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
+using Orleans.Serialization.Configuration;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Refuses a build whose types would give stored values another meaning, and records the builds that serve.
+/// <summary>Refuses a build whose code leaves the meaning of stored values in doubt, and records the builds that serve.
 /// Thread-safe.</summary>
+/// <param name="services">The storages' options hold this check, and it needs those options and the store. So it looks
+/// them up only when the silo starts.</param>
 internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeCheck> logger) : ITypeCheck
 {
-    private const int MaxNamed = 10;
-
     private readonly OnceEach<bool> _check = new(services.GetRequiredService<ProviderRuntime>());
     private volatile bool _hasPassed, _isDeferred;
-    private HashSet<string>? _describedAtStart;
 
-    /// <remarks>A rehearsal has no store, and makes the comparison itself.</remarks>
-    public bool HasPassed => _hasPassed || Codecs.Names.Rehearsed is not null;
+    /// <summary>Null for those that the silo's grains declare.</summary>
+    public StoredRoot[]? Roots { private get; init; }
 
-    /// <summary>Finds the types that the build declares.</summary>
-    public Func<StateCodecs, IServiceProvider, DeclaredTypes> FindTypes { get; init; } = DeclaredTypes.Of;
-
-    private StateCodecs Codecs => ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
+    private StateCodecs Codecs => field ??= ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
         OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
 
-    private string Service => services.GetCluster().ServiceId;
+    /// <summary>A rehearsal has no store, and makes the comparison itself.</summary>
+    private bool IsRehearsal => Codecs.Names.Rehearsed is not null;
+
+    private StoredRoots? Declared => Roots is null ? services.GetRequiredService<StoredRoots>() : null;
+
+    private StoredRoot[] AllRoots => Roots ?? [.. Declared!.All.Select(one => one.Root).Distinct()];
+
+    private TypeRecorder Recorder => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(Codecs,
+        new TypeHistories(services.GetStore(), services.GetCluster().ServiceId, Codecs.Log),
+        DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>())));
+
+    private TypeUses Uses => field ?? LazyInitializer.EnsureInitialized(
+        ref field, () => new(Recorder, Codecs, services.GetRequiredService<ProviderRuntime>()));
+
+    public static string List(IEnumerable<TypeChange> changes) =>
+        string.Join(' ', changes.Select(change => $"{change.Name}: {change.Reason}.").Distinct());
 
     /// <summary>Runs once the store serves, before the application starts.</summary>
     /// <inheritdoc cref="RequirePassedAsync"/>
@@ -54,37 +67,47 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     public async Task RecordAsync(CancellationToken token)
     {
         await RequirePassedAsync(token);
-        using SharedRows stored = await ReadAsync(token);
-        await RecordAsync(stored, accepted: [], token);
+        Uses.RecordServed(await Recorder.RecordAllAsync(AllRoots, accepted: [], token));
     }
 
-    private static string Explain(TypeChange[] changes) =>
-        "This build would give stored values another meaning. "
-        + string.Concat(changes.Take(MaxNamed).Select(change => $"{change.Name}: {change.Reason}. "))
-        + (changes.Length > MaxNamed ? $"There are {changes.Length - MaxNamed} more changes. " : "")
-        + "Let each member keep its number, its [Id] and its type, and give a new member a number or an [Id], and a "
-        + "name, that its type has never had. If the stored values are converted, or if there are none, stop all "
-        + "silos, because a running one would go on storing the old meaning. Then start once "
-        + $"with {TypeComparison.Setting}={TypeComparison.AcceptanceOf(changes)}. Earlier builds are then refused.";
+    public Task RequireReadableAsync(StoredRoot root, CancellationToken token) =>
+        IsRehearsal || (_hasPassed && Uses.IsReadable(root)) ? Task.CompletedTask : CompareForReadAsync(root, token);
 
-    /// <returns>Null if the stored history says all already.</returns>
-    private static byte[]? NextRowOf(TypeComparison comparison, TypeShape shape, TypeHistory? row, bool isAccepted)
+    public Task RequireWritableAsync(StoredRoot root, CancellationToken token) =>
+        Uses.IsWritable(root) && !Uses.HasUnrecorded ? Task.CompletedTask : RecordWriteAsync(root, token);
+
+    public Task RefreshAsync(StoredRoot root, CancellationToken token) =>
+        IsRehearsal ? Task.CompletedTask : Uses.RefreshAsync(root, token);
+
+    public void Use(StoredRoot root) => Uses.Use(root);
+
+    public Task RecordUsedAsync(CancellationToken token) =>
+        Uses.HasUnrecorded ? Uses.RecordUsedAsync(token) : Task.CompletedTask;
+
+    private static string Explain(TypeChange[] changes) =>
+        $"This build would give stored values another meaning. {List(changes)} If you have converted those values "
+        + "instead, or want to give them up, stop all silos, because a running one would go on storing the old "
+        + $"meaning. Then start once with {TypeComparison.Setting}={TypeComparison.AcceptanceOf(changes)}. Earlier "
+        + "builds are then refused.";
+
+    private async Task CompareForReadAsync(StoredRoot root, CancellationToken token)
     {
-        // Another silo of this build may have stored the acceptance first.
-        isAccepted &= row?.Served.Contains(shape.Fingerprint) != true;
-        byte[] next = comparison.HistoryOf(shape, row).After(shape, isAccepted).Encode();
-        return row?.Encode().AsSpan().SequenceEqual(next) == true ? null : next;
+        await RequirePassedAsync(token);
+        await Uses.RequireReadableAsync(root, token);
+    }
+
+    private async Task RecordWriteAsync(StoredRoot root, CancellationToken token)
+    {
+        await RequirePassedAsync(token);
+        await Uses.RequireWritableAsync(root, token);
+        await Uses.RecordUsedAsync(token);
     }
 
     private async Task CheckAsync()
     {
-        using SharedRows stored = await ReadAsync(default);
-        _describedAtStart = [.. stored.DescribedTypes];
-        TypeChange[] changes = _describedAtStart.Count > 0
-            ? new TypeComparison(Codecs, FindTypes(Codecs, services), stored).FindChanges()
-            : [];
-        string[] accepted = TypeComparison.ReadAccepted(services);
-        if (Array.Exists(changes, change => !accepted.Contains(change.Shape.Acceptance)))
+        TypeChange[] changes = await FindChangesAsync();
+        string[] accepted = TypeComparison.ReadAccepted(services.GetService<IConfiguration>());
+        if (Array.Exists(changes, change => !accepted.Contains(change.Acceptance)))
         {
             var refusal = new OrleansConfigurationException(Explain(changes));
             if (_isDeferred) services.GetService<ServingDriver>()?.Report(new Observation.Failed(refusal));
@@ -94,10 +117,42 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
         {
             await RequireOtherChecksAsync();
             // No value may be stored with the new meaning before the earlier builds are refused.
-            await RecordAsync(stored, [.. changes.Select(change => change.Shape.Acceptance)], default);
-            LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name)));
+            Uses.RecordServed(await Recorder.RecordAllAsync(AllRoots, changes, default));
+            if (Roots is null) await services.GetRequiredService<DeclaredKinds>().RecordAsync(default);
+            LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name).Distinct()));
         }
         _hasPassed = true;
+    }
+
+    private async Task<TypeChange[]> FindChangesAsync()
+    {
+        using SharedRows stored = await Recorder.Histories.ReadAllAsync(default);
+        Recorder.DescribedAtStart = stored.DescribedTypes.Select(described => described.Type).ToHashSet();
+        List<TypeChange> ofClasses = Declared is { } declared
+            ? await declared.FindOtherClassesAsync(new(Codecs, stored), default)
+            : [];
+        if (Recorder.DescribedAtStart.Count == 0) return [.. ofClasses];
+
+        TypeComparison comparison = Recorder.Compare(Recorder.TypesOf(AllRoots, stored), stored);
+        comparison.BeginLogs(Codecs.Names);
+        TypeChange[] changes = comparison.FindChangesIfStored();
+        await LookForRowsAsync(comparison, changes);
+        return [.. ofClasses, .. changes.Where(change => comparison.HasValues(change.Shape!))];
+    }
+
+    /// <summary>A changed type that no build has written may still lie in states that were migrated or imported.
+    /// </summary>
+    private async Task LookForRowsAsync(TypeComparison comparison, TypeChange[] changes)
+    {
+        HashSet<(StoredFormat, Type)> unwritten = [.. changes.Select(change => change.Shape!)
+            .Where(shape => !comparison.HasValues(shape)).Select(shape => (shape.Format, shape.Type))];
+        if (unwritten.Count == 0 || Declared is not { } declared) return;
+
+        foreach (StoredRoot root in AllRoots)
+        {
+            (StoredFormat, Type)[] held = [.. Recorder.TypesOf([root]).Types];
+            if (unwritten.Overlaps(held) && await declared.HasDataAsync(root)) comparison.Found.UnionWith(held);
+        }
     }
 
     /// <summary>An acceptance shuts the earlier builds out, so a build that cannot start must not store one.</summary>
@@ -105,64 +160,6 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     {
         if (services.GetService<SiloStates>() is { } states) await states.Rollout.CheckStartAsync(default);
         if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(default);
-    }
-
-    private async Task<SharedRows> ReadAsync(CancellationToken token)
-    {
-        string classes = ProviderKeys.Prefix("classes", Service);
-        KeyValueEntry[][] rows = await Together.AllAsync(
-            new[] { classes, TypeRow.PrefixOf(Service), TypeHistory.PrefixOf(Service) }.Select(prefix =>
-                services.GetStore().ScanAsync(KeyRange.Prefix(prefix), default, token).ToArrayAsync(token).AsTask()));
-        var stored = new SharedRows(Service);
-        foreach (KeyValueEntry row in rows.SelectMany(some => some))
-        {
-            try
-            {
-                if (ProviderKeys.Describe(row.Key) is var key && key.StartsWith(classes, StringComparison.Ordinal))
-                    ClassRow.Decode("", row.Key, row.Value);
-                stored.Take(key, row.Value);
-            }
-            catch (InvalidDataException failure)
-            {
-                // A later release has written the row, and a rollback from it must not be refused.
-                Codecs.Log.CannotSave(failure.Message);
-            }
-        }
-        return stored;
-    }
-
-    private async Task RecordAsync(SharedRows stored, string[] accepted, CancellationToken token)
-    {
-        DeclaredTypes types = FindTypes(Codecs, services);
-        var comparison = new TypeComparison(Codecs, types, stored) { DescribedAtStart = _describedAtStart };
-        await Together.AllAsync(comparison.Shapes
-            .Select(shape => (Shape: shape, IsAccepted: accepted.Contains(shape.Acceptance)))
-            .Where(one =>
-                NextRowOf(comparison, one.Shape, stored.HistoryOf(one.Shape.Rows[0]), one.IsAccepted) is not null)
-            .Select(one => SaveAsync(comparison, one.Shape, one.IsAccepted, token)));
-
-        types.Describe();
-        await Codecs.Names.SaveAsync(token);
-    }
-
-    private async Task SaveAsync(TypeComparison comparison, TypeShape shape, bool isAccepted, CancellationToken token)
-    {
-        IKeyValueStore store = services.GetStore();
-        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(Service) + ProviderKeys.Part(shape.Rows[0]));
-        try
-        {
-            while (true)
-            {
-                VersionedValue? read = await store.ReadAsync(key, default, token);
-                TypeHistory? row = read is null ? null : TypeHistory.Decode(key, read.Value);
-                if (NextRowOf(comparison, shape, row, isAccepted) is not { } next
-                    || await store.TryPutAsync(key, next, read?.Version ?? 0, token)) return;
-            }
-        }
-        catch (InvalidDataException failure)
-        {
-            Codecs.Log.CannotSave(failure.Message);
-        }
     }
 
     [LoggerMessage(528, LogLevel.Information,

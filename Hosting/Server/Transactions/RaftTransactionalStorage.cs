@@ -92,7 +92,7 @@ internal sealed class RaftTransactionalStorage<TState>(StateOwner owner, StateRe
         TransactionalRecord next = _record.Apply(metadata, prepared, commitUpTo, abortAfter);
         (byte[] bytes, bool prepares) = (serializer.SerializeToArray(next), statesToPrepare is [_, ..]);
         StateTelemetry.NoteSize(StateTelemetry.Write, state, bytes);
-        await options.SaveNamesAsync(CancellationToken.None);
+        await options.SaveNamesAsync(options.RootOf(typeof(TState)), CancellationToken.None);
         RecordWrite write = await owner.WriteAsync(bytes, _version, prepares, CancellationToken.None);
         string etag = state.ETagAfter(write, expectedETag)!;
         (_record, _version) = (next, write.Version);

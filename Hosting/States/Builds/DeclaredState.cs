@@ -69,6 +69,12 @@ internal sealed record DeclaredState(
                 ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
             : null;
 
+    /// <summary>The types of a <c>JournaledGrain</c>'s state and events.</summary>
+    public static IEnumerable<Type> JournaledTypesOf(Type grain) => MemberIds.Levels(grain)
+        .Where(level => level.Namespace == "Orleans.EventSourcing")
+        .SelectMany(level => level.GenericTypeArguments)
+        .Distinct();
+
     private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
         StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name, state.Provider));
 

@@ -16,6 +16,10 @@ internal sealed class EnumChange(Type type, TypeRow stored)
     private readonly ConcurrentDictionary<Int128, (Finding[], bool)> _judged = [];
     private int _cached;
 
+    /// <summary>Compares an enum with the members that a history has.</summary>
+    public static EnumChange Of(Type type, TypeHistory history) => new(type,
+        new TypeRow("", IsEnum: true, [.. history.Stored.Select(past => (past.Member.Name, past.Member.Id))], []));
+
     /// <returns>The findings, and whether an even earlier build used the number for another member.</returns>
     public (Finding[] Found, bool IsAmbiguous) Judge(Int128 number)
     {

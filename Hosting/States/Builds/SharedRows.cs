@@ -25,12 +25,15 @@ internal sealed class SharedRows(string serviceId) : IDisposable
     /// <summary>Whether rows with the keys of 0.2.0 are strays.</summary>
     public bool HasMovedKeys { get; private set; }
 
-    /// <summary>The aliases or full names of the types that rows describe.</summary>
-    public IEnumerable<string> DescribedTypes => Classes.Keys.Concat(_typeRows.Keys).Concat(_histories.Keys)
-        .Select(key => ProviderKeys.TextOf(key[(key.LastIndexOf('/') + 1)..])).OfType<string>()
-        .Select(name => name.EndsWith(ClassRow.Parameters, StringComparison.Ordinal)
-            ? name[..^ClassRow.Parameters.Length]
-            : name).Distinct();
+    /// <summary>The aliases or full names of the types that rows describe, each with a format that may store it.
+    /// </summary>
+    public IEnumerable<(StoredFormat Format, string Type)> DescribedTypes =>
+        Classes.Keys.Concat(_typeRows.Keys).Concat(_histories.Keys)
+            .Select(key => (Format: FormatOf(key), Row: ProviderKeys.TextOf(key[(key.LastIndexOf('/') + 1)..])))
+            .Where(described => described.Row is not null)
+            // Only the rows of a type's parts have parentheses.
+            .Select(described => (described.Format, described.Row!.Split('(')[0]))
+            .Distinct();
 
     public void Take(string key, ReadOnlyMemory<byte> value)
     {
@@ -87,7 +90,8 @@ internal sealed class SharedRows(string serviceId) : IDisposable
     public TypeRow? TypeRowOf(string type) => _typeRows.GetValueOrDefault(_types + ProviderKeys.Part(type));
 
     /// <returns>Null if no build has stored one, as those on 0.7.0 and earlier do not.</returns>
-    public TypeHistory? HistoryOf(string type) => _histories.GetValueOrDefault(_builds + ProviderKeys.Part(type));
+    public TypeHistory? HistoryOf((StoredFormat Format, string Row) key) =>
+        _histories.GetValueOrDefault(_builds + TypeHistory.PathOf(key));
 
     /// <returns>Null for a record that is cleared.</returns>
     /// <exception cref="InvalidDataException">The row has an unknown format, or a chunk is missing.</exception>
@@ -105,4 +109,7 @@ internal sealed class SharedRows(string serviceId) : IDisposable
     }
 
     public void Dispose() => _chunks?.Dispose();
+
+    private StoredFormat FormatOf(string key) => Enum.GetValues<StoredFormat>()
+        .LastOrDefault(format => key.StartsWith(_builds + TypeHistory.FolderOf(format), StringComparison.Ordinal));
 }

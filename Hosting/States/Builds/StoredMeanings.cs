@@ -20,30 +20,44 @@ internal sealed class StoredMeanings(SharedRows shared)
         _members.TryGetValue(member, out IReadOnlyDictionary<Type, string>? known) ? known
             : _members[member] = FindFormerTypes(member, owner);
 
+    /// <summary>The types inside a member in the build that has described it last; null if none has.</summary>
+    public string[]? FormerLeavesOf(JsonProperty member, JsonObjectContract owner)
+    {
+        if (RowOf(member) is not { } row) return null;
+        return NamesOf(member, owner).Select(name => Array.Find(row.Present, one => one.Name == name).Value)
+            .FirstOrDefault(one => one is not null)?.Split(TypeRow.Separator);
+    }
+
+    /// <summary>Whether an earlier build had the member's present type, which a later one has changed.</summary>
+    public bool HadPresentType(JsonProperty member) =>
+        RowOf(member)?.Former.Contains((member.PropertyName!, TypeRow.ValueOf(member.PropertyType!))) == true;
+
+    private TypeRow? RowOf(JsonProperty member) =>
+        member.DeclaringType is { } level && RowOf(TypeRow.NamesOf(level)) is { IsEnum: false } row ? row : null;
+
     private TypeRow? RowOf(string[] names) => names.Select(shared.TypeRowOf).FirstOrDefault(row => row is not null);
 
     private Dictionary<Type, string>? FindFormerTypes(JsonProperty member, JsonObjectContract owner)
     {
-        if (member.DeclaringType is not { } level || RowOf(TypeRow.NamesOf(level)) is not { IsEnum: false } row)
-            return null;
-        string? stored = NamesOf(member, owner).Select(name => Array.Find(row.Present, one => one.Name == name).Value)
-            .FirstOrDefault(one => one is not null);
-        if (stored is null) return null;
+        if (FormerLeavesOf(member, owner) is not { } stored) return null;
+
         // From the end, so that a list's items meet the values of the dictionary that it has become.
         IEnumerable<(Type Now, string Before)> pairs = TypeRow.LeavesOf(member.PropertyType!).Reverse()
-            .Zip(Enumerable.Reverse(stored.Split(TypeRow.Separator)));
+            .Zip(Enumerable.Reverse(stored));
         // If a type stands in several places, a place where it is new decides.
         return pairs.OrderBy(pair => TypeRow.NamesOf(pair.Now).Contains(pair.Before)).DistinctBy(pair => pair.Now)
             .ToDictionary();
     }
 
-    /// <summary>The member's name, and then the names that its id has had, the latest first.</summary>
+    /// <summary>The member's name, and then the names that its id has had, the latest first, and those that it is
+    /// renamed from.</summary>
     private IEnumerable<string> NamesOf(JsonProperty member, JsonObjectContract owner) => ClassRow.Of(owner)
         .SelectMany(own =>
             from now in own.Names
-            where now.Name == member.PropertyName
+            where now.Name == member.PropertyName && !own.ImplicitIds.Contains(now.Id)
             from old in Enumerable.Reverse(shared.IdsOf([own.Class, .. own.OtherClasses]))
             where old.Id == now.Id
             select old.Name)
-        .Prepend(member.PropertyName!);
+        .Prepend(member.PropertyName!)
+        .Concat(MemberDeclarations.FormerNamesOf(member.DeclaringType!, member.UnderlyingName!));
 }

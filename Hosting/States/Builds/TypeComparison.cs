@@ -1,109 +1,174 @@
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
+using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Common;
 
 namespace Orleans.Raft.States;
 
-/// <summary>A member whose stored values would get another meaning.</summary>
-/// <param name="Name">The type with its member.</param>
-internal sealed record TypeChange(TypeShape Shape, string Name, string Reason);
-
-/// <summary>Compares this build's types with the stored descriptions, for a silo's start and for a rehearsal.</summary>
-/// <remarks>Invariant: a type has no changes if a build has served with it since the last accepted change, or if it
-/// only lacks members. So a rollback is never refused.</remarks>
+/// <summary>Compares this build's types with the stored descriptions, each by the format that stores it.</summary>
+/// <remarks>Invariant: a type without stored values has no changes. Nor has one with which the build has served since
+/// the last accepted change, unless a write would erase members of another build.</remarks>
 internal sealed class TypeComparison
 {
     public const string AcceptKey = "AcceptChanges";
 
-    /// <summary>A class's row also has the positions of its parameters, counted down from -1.</summary>
+    /// <summary>A class's row of 0.8.0 or earlier also has the positions of its parameters, counted down from -1.
+    /// </summary>
     private const int LastPosition = -1024;
 
     private readonly SharedRows _stored;
     private readonly StoredMeanings _meanings;
-    private readonly DeclaredTypes _types;
+    private readonly ValueChanges _values;
+    private readonly BuildTypes _build;
 
-    /// <param name="types">Gets the further types that the stored rows name, such as those of generic grains.</param>
-    public TypeComparison(StateCodecs codecs, DeclaredTypes types, SharedRows stored)
+    public TypeComparison(StateCodecs codecs, BuildTypes build, SharedRows stored)
     {
-        (_stored, _meanings, _types) = (stored, new(stored), types);
-        Type[] named = [.. stored.DescribedTypes
-            .Select(name => codecs.Json.Aliases.GetValueOrDefault(name) ?? codecs.Resolve(name)).OfType<Type>()];
-        // An enum that no member declares lies in a member of the type object, which stores its number.
-        foreach (Type type in named.OrderBy(type => type.IsEnum).Where(type => !types.Enums.ContainsKey(type)))
-            types.Add(type);
-        Shapes = [.. types.Classes.OrderBy(owner => MemberIds.Levels(owner.CreatedType).Count())
-            .SelectMany(TypeShape.OfClass).Concat(types.Enums.Select(one => TypeShape.OfEnum(one.Key, one.Value)))
-            .DistinctBy(shape => shape.Rows[0]).Where(shape => shape.Members is not [] || NamedOf(shape).Any())];
+        (_stored, _build) = (stored, build);
+        (_meanings, _values) = (new(stored), new(codecs, stored));
     }
 
-    public TypeShape[] Shapes { get; }
+    public static string Setting => $"{SettingsSection.Name}:{AcceptKey}";
+
+    /// <summary>The shapes that have members, or have had some.</summary>
+    public TypeShape[] Shapes => field ??= [.. _build.Shapes.SelectMany(parts => parts).DistinctBy(shape => shape.Key)
+        .Where(shape => shape.Members is not [] || HistoryOf(shape).Members is not [])];
 
     /// <summary>The types that had rows before this silo could write any. Null stands for all types.</summary>
     public IReadOnlySet<string>? DescribedAtStart { get; init; }
 
-    public static string Setting => $"{SettingsSection.Name}:{AcceptKey}";
+    /// <summary>The types whose states were found in the store, although no build has recorded a write of them. A
+    /// migration or an import leaves such states.</summary>
+    public HashSet<(StoredFormat, Type)> Found { get; } = [];
 
-    /// <summary>The values of <see cref="TypeShape.Acceptance"/> in the setting.</summary>
-    public static string[] ReadAccepted(IServiceProvider services) =>
-        (services.GetService<IConfiguration>()?.GetSection(Setting).ReadList() ?? "")
+    /// <summary>The values of <see cref="TypeChange.Acceptance"/> in the setting.</summary>
+    public static string[] ReadAccepted(IConfiguration? configuration) =>
+        (configuration?.GetSection(Setting).ReadList() ?? "")
         .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>The value of the setting that accepts some changes.</summary>
     public static string AcceptanceOf(IEnumerable<TypeChange> changes) =>
-        string.Join(',', changes.Select(change => change.Shape.Acceptance).Distinct());
+        string.Join(',', changes.Select(change => change.Acceptance).Distinct());
 
-    public TypeChange[] FindChanges() => [.. Shapes.SelectMany(ChangesOf).DistinctBy(change => change.Name)];
+    public TypeChange[] FindChanges() => [.. FindChangesIfStored().Where(change => HasValues(change.Shape!))];
 
-    /// <param name="row">The history under the shape's present name; null if there is none.</param>
-    public TypeHistory HistoryOf(TypeShape shape, TypeHistory? row = null)
+    /// <summary>Also finds the changes of the types that have no stored values.</summary>
+    public TypeChange[] FindChangesIfStored() =>
+        [.. _build.Shapes.SelectMany(ChangesOf).DistinctBy(change => (change.Name, change.Shape!.Key))];
+
+    public bool HasValues(TypeShape shape) => HasValues(shape.Type, shape.Format);
+
+    /// <summary>Null if no build has stored a history under any of the type's names.</summary>
+    public TypeHistory? RowOf(TypeShape shape) => RowOf(shape.Format, shape.Rows);
+
+    public TypeHistory HistoryOf(TypeShape shape) => RowOf(shape)
+        ?? new([], [], [.. NamedOf(shape).Distinct().Select(member => new PastMember(member, MemberFate.Present))]);
+
+    /// <summary>Begins each missing <see cref="MemberLog"/> with the members that earlier builds had.</summary>
+    public void BeginLogs(MemberNames names)
     {
-        row ??= shape.Rows.Select(_stored.HistoryOf).FirstOrDefault(one => one is not null);
-        // An enum's row without a history may be from 0.7.0, which does not say whether it has stored numbers.
-        bool isByName = shape.IsByName && (row?.IsByName ?? DescribedAtStart?.Overlaps(shape.Rows) == false);
-        return (row ?? TypeHistory.Empty)
-            .With(NamedOf(shape).Select(member => isByName ? member with { Form = ValueForm.Text } : member));
-    }
-
-    private static IEnumerable<TypeChange> ChangesOf(TypeShape shape, EnumChange? change) =>
-        from found in change?.JudgeAll() ?? []
-        where found.Kind == FindingKind.Changed
-        select new TypeChange(shape, found.Name, found.Detail!);
-
-    private IEnumerable<TypeChange> ChangesOf(TypeShape shape)
-    {
-        TypeHistory history = HistoryOf(shape);
-        if (history.Served.Contains(shape.Fingerprint) || (shape.IsByName && history.IsByName)) return [];
-        bool isRetired = history.Retired.Contains(shape.Fingerprint);
-        return (shape.Type.IsEnum
-                ? ChangesOf(shape, _meanings.ChangeOf(shape.Type))
-                : shape.Members.SelectMany(member => ChangedTypesOf(shape, member, isRetired)))
-            .Concat(history.ConflictsOf(shape).Select(one => ChangeOf(shape, one.Own, one.Reason)));
-    }
-
-    private static TypeChange ChangeOf(TypeShape shape, ShapeMember member, string reason) =>
-        new(shape, $"{shape.Name}.{member.Name.TrimStart('#')}", reason);
-
-    private IEnumerable<TypeChange> ChangedTypesOf(TypeShape shape, ShapeMember member, bool isRetired)
-    {
-        if (member.Property is null || _meanings.FormerTypesOf(member.Property, shape.Owner!) is not { } types)
-            yield break;
-        foreach ((Type now, string before) in types.Where(one => !TypeRow.NamesOf(one.Key).Contains(one.Value)))
+        foreach (TypeShape[] parts in _build.Shapes)
         {
-            if (now == typeof(DateTime) && before == typeof(DateTimeOffset).FullName)
-                yield return ChangeOf(shape, member, "it was a DateTimeOffset, and loses its offset");
-            else if (isRetired) yield return ChangeOf(shape, member, TypeHistory.OtherType);
-            else if (_types.Enums.TryGetValue(now, out bool storesNumbers)
-                && (storesNumbers || _stored.HistoryOf(before)?.IsByName != true)
-                && ChangesOf(shape, _meanings.ChangeOf(now, before)).FirstOrDefault() is { } other)
-                yield return ChangeOf(shape, member, $"it was a {before}, and for {other.Name} {other.Reason}");
+            if (parts[0] is not { Format: StoredFormat.Json, Owner: { } owner }) continue;
+            PastMember[] past = [.. parts.SelectMany(shape => RowOf(shape)?.Members ?? [])];
+            if (past is [] || _stored.IdsOf(LogRowsOf(owner)) is not []) continue;
+            ClassRow beginning =
+                MemberLog.BeginningOf(owner.CreatedType, past.Select(one => one.Member.Name).Distinct());
+            names.LogBeginnings[beginning.Class] = beginning;
         }
     }
 
-    /// <summary>The members that the rows of names give to the type.</summary>
-    private IEnumerable<ShapeMember> NamedOf(TypeShape shape) => shape.Type.IsEnum
-        ? (shape.Rows.Select(_stored.TypeRowOf).FirstOrDefault(row => row is { IsEnum: true })?.Present ?? [])
-            .Select(member => new ShapeMember(member.Value, member.Name))
-        : _stored.IdsOf(shape.Rows)
-            .Where(one => one is { Id: not (ClassRow.OwnName or (< 0 and >= LastPosition)), Name: not ['$', ..] })
-            .Select(one => new ShapeMember(TypeShape.TextOf(one.Id), one.Name));
+    private static string[] LogRowsOf(JsonObjectContract owner) =>
+        [.. TypeRow.NamesOf(MemberIds.DefinitionOf(owner.CreatedType)).Select(name => name + MemberLog.Suffix)];
+
+    private TypeHistory? RowOf(StoredFormat format, string[] names) =>
+        names.Select(name => _stored.HistoryOf((format, name))).FirstOrDefault(row => row is not null);
+
+    private bool HasValues(Type type, StoredFormat format)
+    {
+        if (Found.Contains((format, type))) return true;
+        TypeHistory[] rows = [.. Enum.GetValues<ShapePart>()
+            .Select(part => RowOf(format, TypeShape.RowsOf(type, part))).OfType<TypeHistory>()];
+        // Up to 0.7.0, a silo has stored only the names of a type, and did not say whether it has stored values.
+        return rows is [] ? HasOnlyNames(type, format) : rows.Any(row => row.HasValues);
+    }
+
+    private bool HasOnlyNames(Type type, StoredFormat format)
+    {
+        string[] names = TypeRow.NamesOf(type);
+        if (format != StoredFormat.Json || DescribedAtStart?.Overlaps(names) == false) return false;
+        return _stored.IdsOf([.. names, .. TypeShape.RowsOf(type, ShapePart.Parameters)]) is not []
+            || names.Any(name => _stored.TypeRowOf(name) is not null);
+    }
+
+    private IEnumerable<TypeChange> ChangesOf(TypeShape[] shapes)
+    {
+        (TypeShape Shape, TypeHistory History)[] parts = [.. shapes.Select(shape => (shape, HistoryOf(shape)))];
+        (TypeShape first, TypeHistory history) = parts[0];
+        if (first.Part == ShapePart.Subclasses) return FindMissingSubclasses(first, history);
+        if (first.Owner is not { } owner)
+            return FindMovedNumbers(first, history).Concat(new MemberChanges(parts, null, false).Find());
+
+        var log = new MemberLog(new ClassRow("", _stored.IdsOf(LogRowsOf(owner))).With(MemberLog.RowOf(owner)!));
+        var members = new MemberChanges(parts, log, knowsOnlyIds: shapes.All(shape => RowOf(shape) is null));
+        bool erases = _build.ErasingClasses.Contains((first.Format, owner.CreatedType));
+        return members.Find()
+            .Concat(parts.SelectMany(part => FindOtherTypes(part.Shape, part.History)))
+            .Concat(erases ? members.FindErased() : []);
+    }
+
+    private static IEnumerable<TypeChange> FindMovedNumbers(TypeShape shape, TypeHistory history)
+    {
+        if (history.Served.Contains(shape.Fingerprint) || (shape.IsByName && history.IsByName)) return [];
+        return from found in EnumChange.Of(shape.Type, history).JudgeAll()
+               where found.Kind == FindingKind.Changed
+               let reason = $"{found.Detail}. Give each member its former number, and a new one a number of its own"
+               select new TypeChange(found.Name, reason, shape.Acceptance) { Shape = shape };
+    }
+
+    /// <summary>A rollback passes, although it lacks the subclasses that the later build has added.</summary>
+    private IEnumerable<TypeChange> FindMissingSubclasses(TypeShape shape, TypeHistory history)
+    {
+        if (history.Served.Contains(shape.Fingerprint)) yield break;
+        foreach (PastMember past in history.Members.Where(past => past.Fate == MemberFate.Present))
+        {
+            string name = past.Member.Name;
+            bool exists = _build.SubclassesOf(shape).Any(subclass => _values.Means(name, subclass));
+            if (exists || UnstoredMembers.IsRemoved(shape.Type, name)) continue;
+            string reason = $"it may be stored as a {shape.Name}, and this build lacks it. If it is renamed, give it "
+                + $"[Alias(\"{name}\")]. If no such value is stored, give {shape.Name} [RemovedMembers(\"{name}\")]";
+            yield return new(Finding.NameOf(name), reason, shape.Acceptance) { Shape = shape, Replaced = [past] };
+        }
+    }
+
+    private IEnumerable<TypeChange> FindOtherTypes(TypeShape shape, TypeHistory history)
+    {
+        foreach (ShapeMember own in shape.Members)
+        {
+            if (own.Property is not { PropertyType: { } type } member) continue;
+            if (_meanings.FormerLeavesOf(member, shape.Owner!) is not { } before) continue;
+            if (string.Join(TypeRow.Separator, before) == TypeRow.ValueOf(type)) continue;
+
+            bool isRollback = history.Served.Contains(shape.Fingerprint) && _meanings.HadPresentType(member)
+                && TypeRow.LeavesOf(type).Where(MemberIds.IsOwn).All(leaf => HasValues(leaf, shape.Format));
+            if (isRollback) continue;
+            string? reason = history.Retired.Contains(shape.Fingerprint)
+                ? MemberChanges.OtherType
+                : _values.WhyUnreadable(before, type, shape.Format);
+            if (reason is not null) yield return TypeChange.Of(shape, own.Name, reason);
+        }
+    }
+
+    /// <summary>The members that the rows of names give to a type without a history.</summary>
+    private IEnumerable<ShapeMember> NamedOf(TypeShape shape)
+    {
+        if (shape.Part == ShapePart.Subclasses || !HasOnlyNames(shape.Type, shape.Format)) return [];
+        if (shape.Type.IsEnum)
+        {
+            TypeRow? row = shape.Rows.Select(_stored.TypeRowOf).FirstOrDefault(row => row is { IsEnum: true });
+            return (row?.Present ?? []).Select(member => new ShapeMember(member.Value, member.Name));
+        }
+        return from entry in _stored.IdsOf(shape.Rows)
+               let isPosition = entry.Id is < 0 and >= LastPosition
+               where entry.Id != ClassRow.OwnName && !isPosition && !entry.Name.StartsWith('$')
+               select new ShapeMember(TypeShape.TextOf(entry.Id), entry.Name);
+    }
 }

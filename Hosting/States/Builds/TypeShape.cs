@@ -1,5 +1,5 @@
-using System.Collections;
 using System.Globalization;
+using System.Runtime.Serialization;
 using System.Security.Cryptography;
 using System.Text;
 using Newtonsoft.Json.Serialization;
@@ -16,28 +16,62 @@ internal enum ValueForm : byte
     Boolean,
     Collection,
     Object,
+
+    // Orleans' binary format stores each of these in its own way, so only its histories have them.
+    Array,
+    List,
+    Set,
+    Dictionary,
+}
+
+/// <summary>The parts of a type that have a history each.</summary>
+internal enum ShapePart
+{
+    Members,
+
+    /// <summary>A record's parameters, which have ids of their own.</summary>
+    Parameters,
+
+    /// <summary>The classes that a place of this type can hold.</summary>
+    Subclasses,
 }
 
 /// <param name="Id">A member's id, or the number of an enum's member. Empty if it has none.</param>
-/// <param name="Name">The name in JSON.</param>
+/// <param name="Name">The name in the format, or in C# if the format has no names.</param>
 internal sealed record ShapeMember(string Id, string Name, ValueForm Form = ValueForm.Any)
 {
-    /// <summary>Null for a member of an enum, and for one of another build.</summary>
+    /// <summary>Null unless this build has the member in a class, and no converter decides what is stored.</summary>
     public JsonProperty? Property { get; init; }
 
+    /// <summary>Whether this build's code gives the member its id.</summary>
+    public bool HasExplicitId { get; init; }
+
+    /// <summary>The names that this build's code says the member had.</summary>
+    public string[] FormerNames { get; init; } = [];
+
     public bool Is(ShapeMember other) => (Id, Name) == (other.Id, other.Name);
+
+    public bool IsRenamedFrom(ShapeMember past) => FormerNames.Any(name => UnstoredMembers.IsSameName(name, past.Name));
 }
 
-/// <summary>The members that this build gives to an enum, to one class of a hierarchy, or to the parameters of that
-/// class's constructor. Each of these has ids of its own.</summary>
-/// <param name="Owner">The contract of the class or of a subclass; null for an enum.</param>
-internal sealed record TypeShape(Type Type, JsonObjectContract? Owner, bool IsOfParameters, ShapeMember[] Members)
+/// <summary>One part of an enum or of one class of a hierarchy, as this build stores it in one format.</summary>
+/// <param name="Owner">The contract of the class or of a subclass; null for an enum, and for subclasses.</param>
+internal sealed record TypeShape(
+    Type Type, JsonObjectContract? Owner, StoredFormat Format, ShapePart Part, ShapeMember[] Members)
 {
+    /// <summary>Ends the type's name in the row of its subclasses.</summary>
+    public const string SubclassSuffix = "(subclasses)";
+
     public string Name => Finding.NameOf($"{Type}");
 
+    /// <summary>Whether the type is an enum, and something stores its names without following a rename.</summary>
+    public bool HasFixedNames { get; init; }
+
     /// <summary>The names under which builds may have stored the type's rows. This build uses the first.</summary>
-    public string[] Rows =>
-        [.. TypeRow.NamesOf(Type).Select(name => name + (IsOfParameters ? ClassRow.Parameters : ""))];
+    public string[] Rows => RowsOf(Type, Part);
+
+    /// <summary>Names the shape's history.</summary>
+    public (StoredFormat Format, string Row) Key => (Format, Rows[0]);
 
     /// <summary>The same in two builds whose types give the same meaning to stored values. It is stored.</summary>
     public string Fingerprint => field ??= Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
@@ -49,50 +83,49 @@ internal sealed record TypeShape(Type Type, JsonObjectContract? Owner, bool IsOf
     /// <summary>Whether the type is an enum, and this build stores only its names.</summary>
     public bool IsByName => Type.IsEnum && Members is [{ Form: ValueForm.Text }, ..];
 
-    public static TypeShape OfEnum(Type type, bool storesNumbers) => new(type, Owner: null, IsOfParameters: false,
-        [.. TypeRow.OfEnum(type).Present.Select(member =>
-            new ShapeMember(member.Value, member.Name, storesNumbers ? ValueForm.Any : ValueForm.Text))]);
+    /// <summary>Whether the format may find a member by its id alone.</summary>
+    public bool GoesByIds => Format is StoredFormat.Binary or StoredFormat.Other;
 
-    public static IEnumerable<TypeShape> OfClass(JsonObjectContract owner) =>
+    /// <summary>Whether the format can give a renamed member its stored values.</summary>
+    public bool FollowsRenames => Type.IsEnum ? !HasFixedNames : Format is StoredFormat.Json or StoredFormat.Binary;
+
+    public static string[] RowsOf(Type type, ShapePart part) => [.. TypeRow.NamesOf(type).Select(name => part switch
+    {
+        ShapePart.Parameters => name + ClassRow.Parameters,
+        ShapePart.Subclasses => name + SubclassSuffix,
+        _ => name,
+    })];
+
+    public static TypeShape OfEnum(Type type, StoredFormat format, bool storesNumbers, bool hasFixedNames = false)
+    {
+        ValueForm form = storesNumbers ? ValueForm.Any : ValueForm.Text;
+        IEnumerable<ShapeMember> members = TypeRow.OfEnum(type).Present.Select(member =>
+            new ShapeMember(member.Value, member.Name, form) { FormerNames = FormerNamesOf(member.Name) });
+        return new(type, Owner: null, format, ShapePart.Members, [.. members]) { HasFixedNames = hasFixedNames };
+
+        // A converter stores the name in this attribute, so with it the member keeps its stored name.
+        string[] FormerNamesOf(string name) => hasFixedNames
+            ? [.. MemberDeclarations.Find<EnumMemberAttribute>(type, name).Select(one => one.Value).OfType<string>()]
+            : MemberDeclarations.FormerNamesOf(type, name);
+    }
+
+    public static IEnumerable<TypeShape> OfClass(JsonObjectContract owner, StoredFormat format) =>
         from level in MemberIds.Levels(owner.CreatedType)
         where MemberIds.IsOwn(level)
-        from isOfParameters in (bool[])[false, true]
-        select new TypeShape(MemberIds.DefinitionOf(level), owner, isOfParameters,
-            [.. MembersOf(owner, level, isOfParameters)]);
+        from part in (ShapePart[])[ShapePart.Members, ShapePart.Parameters]
+        let members = ShapeMembers.Of(owner, level, format, isOfParameters: part == ShapePart.Parameters)
+        select new TypeShape(MemberIds.DefinitionOf(level), owner, format, part, [.. members]);
+
+    public static TypeShape OfSubclasses(Type type, StoredFormat format, IEnumerable<Type> subclasses) =>
+        new(type, Owner: null, format, ShapePart.Subclasses,
+            [.. subclasses.Select(subclass => new ShapeMember(Id: "", TypeRow.NamesOf(subclass)[0]))]);
 
     public static string TextOf(int id) => id.ToString(CultureInfo.InvariantCulture);
 
-    private static IEnumerable<ShapeMember> MembersOf(JsonObjectContract owner, Type level, bool isOfParameters)
+    private static string Describe(ShapeMember member)
     {
-        foreach (JsonProperty member in owner.Properties.Where(one => one.ValueProvider is StateMember))
-        {
-            MemberId id = Array.Find(MemberIds.Of(level), one => one.Name == member.UnderlyingName);
-            if (id.IsParameter != isOfParameters
-                || (id.Name is null && (member.DeclaringType != level || UnstoredMembers.IsDerived(member, owner))))
-                continue;
-            // A generic class has one history for all its type arguments.
-            bool isCompared = !level.IsGenericType && (member.Converter ?? member.ItemConverter) is null;
-            yield return new(id.Name is null ? "" : TextOf(id.Id), member.PropertyName!,
-                isCompared ? FormOf(member.PropertyType!) : ValueForm.Any)
-            {
-                Property = isCompared ? member : null,
-            };
-        }
+        IEnumerable<Type> leaves = member.Property is null ? [] : TypeRow.LeavesOf(member.Property.PropertyType!);
+        IEnumerable<string> types = leaves.Where(TypeRow.IsEnumOrTime).Select(leaf => TypeRow.NamesOf(leaf)[0]);
+        return string.Join(' ', [member.Id, member.Name, $"{member.Form:D}", .. types]);
     }
-
-    private static ValueForm FormOf(Type declared) => (Nullable.GetUnderlyingType(declared) ?? declared) switch
-    {
-        var type when type.IsEnum || type.IsDefined(typeof(Newtonsoft.Json.JsonConverterAttribute), inherit: true) =>
-            ValueForm.Any,
-        var type when type == typeof(string) => ValueForm.Text,
-        var type when type == typeof(bool) => ValueForm.Boolean,
-        var type when Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.Decimal => ValueForm.Number,
-        var type when type.IsAssignableTo(typeof(IEnumerable)) => ValueForm.Collection,
-        var type => MemberIds.IsMarked(type) && MemberIds.IsOwn(type) ? ValueForm.Object : ValueForm.Any,
-    };
-
-    private static string Describe(ShapeMember member) => string.Join(' ', [
-        member.Id, member.Name, $"{member.Form:D}",
-        .. (member.Property is null ? [] : TypeRow.LeavesOf(member.Property.PropertyType!))
-            .Where(TypeRow.NeedsRow).Select(leaf => TypeRow.NamesOf(leaf)[0])]);
 }

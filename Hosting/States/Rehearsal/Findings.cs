@@ -112,7 +112,7 @@ internal sealed class Findings(RehearsalSettings settings)
     /// <returns>How many are not accepted.</returns>
     private int PrintChanges(TextWriter report, string[] accepted)
     {
-        TypeChange[] open = Array.FindAll(Changes, change => !accepted.Contains(change.Shape.Acceptance));
+        TypeChange[] open = Array.FindAll(Changes, change => !accepted.Contains(change.Acceptance));
         foreach (TypeChange change in Changes)
         {
             report.WriteLine(open.Contains(change)

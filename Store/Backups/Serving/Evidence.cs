@@ -15,6 +15,17 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     public const string EmptySourceWaiver = "empty-source";
     public const string UnreadableDestinationWaiver = "unreadable-destination";
 
+    private const string GrainWaiver = "grain:";
+
+    /// <summary>Whether a grain class or one of its states may have been renamed.</summary>
+    public bool IsOfGrain => Waiver.StartsWith(GrainWaiver, StringComparison.Ordinal);
+
+    /// <param name="other">The default directory, from which a silo has served.</param>
+    public static Evidence OtherDirectory(string path, string other) => new(
+        $"The store in {path} is new, but {other} holds a store that a silo has served",
+        $"If that is this silo's data, move the contents of {other} to the new data directory, which must be empty",
+        "other-directory");
+
     /// <param name="setting">The setting that names the directory.</param>
     public static Evidence RelativeDirectory(string path, string setting) => new(
         $"The store in {path} is new, and that folder depends on the working directory",
@@ -80,7 +91,7 @@ internal sealed record Evidence(string Finding, string Remedy, string Waiver)
     public static Evidence OtherName((string Type, string Name) own, (string Type, string Name) other) => new(
         $"This build adds the state '{own.Name}' of the grain type '{own.Type}', and lacks the stored states "
         + $"'{other.Name}' of '{other.Type}', which have the same class",
-        $"If that is a rename, the grains would begin empty. {RemedyOfRename(own, other)}", $"grain:{own.Type}");
+        $"If that is a rename, the grains would begin empty. {RemedyOfRename(own, other)}", GrainWaiver + own.Type);
 
     /// <summary>While two builds run, Orleans sees two classes for the interface, even if they have one grain type.
     /// <c>GetGrain</c> then throws, unless the interface names its default.</summary>

@@ -22,7 +22,7 @@ internal interface IServingHost : ILogEvents
     bool StoresData { get; }
 
     /// <summary>What speaks against beginning a store in this silo's directory; null if nothing does.</summary>
-    Evidence? DirectoryEvidence { get; }
+    IEnumerable<Evidence> DirectoryEvidence { get; }
 
     Task<Observation.Surveyed> SurveyAsync();
 

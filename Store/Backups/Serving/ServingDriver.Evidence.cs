@@ -10,46 +10,66 @@ internal sealed partial class ServingDriver
 {
     private bool _isDirectoryAccepted;
 
-    /// <summary>Refuses the silo unless the evidence is waived.</summary>
-    /// <param name="evidence">Null if there is none.</param>
-    public bool Accepts(Evidence? evidence)
+    /// <summary>Refuses the silo, unless all the evidence is waived.</summary>
+    /// <param name="found">Null stands for a search that has found nothing.</param>
+    /// <returns>Whether the silo may continue.</returns>
+    public bool Judge(params Evidence?[] found)
     {
-        if (evidence is null) return true;
-        string? refusal = ServingRules.WhyRefused(evidence, settings);
-        if (refusal is null) LogWaived(logger, evidence.Finding, evidence.Waiver);
-        else Report(new Failed(new OtherDataException(refusal)));
-        return refusal is null;
+        Evidence[] all = [.. found.OfType<Evidence>()];
+        if (ServingRules.WhyRefused(all, settings) is { } refusal)
+        {
+            Report(new Failed(new OtherDataException(refusal)));
+            return false;
+        }
+        foreach (Evidence waived in all) LogWaived(logger, waived.Finding, waived.Waiver);
+        return true;
     }
 
     /// <summary>It comes before a restore's first write, after which the store is no longer new.</summary>
-    private async Task<bool> AcceptsDirectoryAsync(CancellationToken token) => _isDirectoryAccepted =
-        _isDirectoryAccepted || (host.DirectoryEvidence ?? settings.FolderEvidence) is null || !await IsNewAsync(token)
-        || (Accepts(host.DirectoryEvidence) && Accepts(settings.FolderEvidence));
+    private async Task<bool> JudgeDirectoryAsync(CancellationToken token)
+    {
+        if (_isDirectoryAccepted) return true;
+
+        Evidence[] found = [.. host.DirectoryEvidence];
+        if (settings.FolderEvidence is { } ofDestination) found = [.. found, ofDestination];
+        bool mayHideData = found is not [] && await IsNewAsync(token);
+        if (mayHideData && !Judge(found)) return false;
+
+        _isDirectoryAccepted = true;
+        return true;
+    }
 
     /// <summary>For a silo without a source, which would serve a new store as it is.</summary>
-    private async Task<bool> AcceptsEmptyStoreAsync(bool hadLeaders, CancellationToken token)
+    private async Task<bool> JudgeEmptyStoreAsync(bool hadLeaders, CancellationToken token)
     {
-        if ((host.StoresData && settings.To is null) || !await IsNewAsync(token)) return true;
-        if (host.StoresData) return await AcceptsDestinationAsync(token);
+        bool hasNothingToSearch = host.StoresData && settings.To is null;
+        if (hasNothingToSearch || !await IsNewAsync(token)) return true;
+        if (host.StoresData) return Judge(await FindBackupsAsync(token));
+
         // The others would take this silo's word, although it knows nothing of their directories.
         Report(new Waiting("the store is new, and no silo that stores data serves it yet", hadLeaders));
         return false;
     }
 
     /// <param name="backup">Null if the source is empty.</param>
-    private async Task<bool> AcceptsRestoreAsync(BackupFile? backup, BackupSource source, CancellationToken token) =>
-        backup is null
-            ? Accepts(Evidence.EmptySource(settings.RestoreFrom!)) && await AcceptsDestinationAsync(token)
-            : settings.To is null || Accepts(await new DestinationEvidence(client, Folder)
-                .FindLaterBackupsAsync(backup, settings.RestoreAt is null ? null : source, token));
+    private async Task<bool> JudgeRestoreAsync(BackupFile? backup, BackupSource source, CancellationToken token)
+    {
+        if (backup is null) return Judge(Evidence.EmptySource(settings.RestoreFrom!), await FindBackupsAsync(token));
+        if (settings.To is null) return true;
 
-    private async Task<bool> AcceptsDestinationAsync(CancellationToken token) =>
-        settings.To is null
-        || Accepts(await new DestinationEvidence(client, Folder).FindBackupsAsync(settings.CreatesFolder, token));
+        BackupSource? timed = settings.RestoreAt is null ? null : source;
+        return Judge(await new DestinationEvidence(client, Folder).FindLaterBackupsAsync(backup, timed, token));
+    }
 
-    private async Task<bool> IsNewAsync(CancellationToken token) =>
-        !host.Replicas.Any(replica => replica.KeyValueBytes > 0)
-        && await agreement.IsNewAsync(() => new StartRestore(client, client.Time).HasBeenWrittenAsync(token));
+    private async Task<Evidence?> FindBackupsAsync(CancellationToken token) => settings.To is null
+        ? null
+        : await new DestinationEvidence(client, Folder).FindBackupsAsync(settings.CreatesFolder, token);
+
+    private async Task<bool> IsNewAsync(CancellationToken token)
+    {
+        if (host.Replicas.Any(replica => replica.KeyValueBytes > 0)) return false;
+        return await agreement.IsNewAsync(() => new StartRestore(client, client.Time).HasBeenWrittenAsync(token));
+    }
 
     [LoggerMessage(340, LogLevel.Warning,
         "{Finding}. This silo starts anyway, because BeginEmpty has '{Waiver}'. Remove that after this start.")]

@@ -98,7 +98,7 @@ internal sealed partial class ServingDriver
         bool hadLeaders = State.HasLeaders;
         try
         {
-            bool isWhole = await AcceptsDirectoryAsync(token) && settings.Source switch
+            bool isWhole = await JudgeDirectoryAsync(token) && settings.Source switch
             {
                 StoreSource.Follow => Note(await StandbyControl.EnlistAsync(client, agreement, token), isCurrent: true),
                 StoreSource.RestoreFrom => await TryRestoreAsync(NewRestore(), token),
@@ -146,9 +146,9 @@ internal sealed partial class ServingDriver
         }
         catch (BackupException unreadable)
         {
-            if (!Accepts(Evidence.UnreadableRestore(unreadable.Message))) return false;
+            if (!Judge(Evidence.UnreadableRestore(unreadable.Message))) return false;
         }
-        if (!await AcceptsEmptyStoreAsync(hadLeaders, token)) return false;
+        if (!await JudgeEmptyStoreAsync(hadLeaders, token)) return false;
         agreement.Vouch(restore.EndVersion);
         return true;
     }
@@ -187,7 +187,7 @@ internal sealed partial class ServingDriver
 
         async Task<bool> TryBeginAsync(BackupFile? backup)
         {
-            if (!await AcceptsRestoreAsync(backup, source, token)) return false;
+            if (!await JudgeRestoreAsync(backup, source, token)) return false;
             IBackupPlace? place = settings.To is null ? null : Folder.Place;
             var claim = new RestoreClaim(client, place, source, settings.RestoreAt, host.Seeds, settings.Faults);
             return backup is null || await claim.TryClaimAsync(backup, token);

@@ -50,10 +50,16 @@ internal static class ServingRules
 
     /// <summary>A silo that has evidence of other data does not serve, unless a person has waived it.</summary>
     /// <returns>Null if the silo may serve.</returns>
-    public static string? WhyRefused(Evidence evidence, BackupSettings settings) =>
-        settings.BeginEmpty.Contains(evidence.Waiver) || settings.Faults.Has(FaultPoint.EvidenceIgnored) ? null
-        : $"{evidence.Finding}. {evidence.Remedy}. To start anyway, add '{evidence.Waiver}' to the setting "
-            + "OrleansRaft:BeginEmpty, for this start only.";
+    public static string? WhyRefused(IEnumerable<Evidence> found, BackupSettings settings)
+    {
+        Evidence[] open = [.. found.Where(evidence => !settings.BeginEmpty.Contains(evidence.Waiver))];
+        if (open is [] || settings.Faults.Has(FaultPoint.EvidenceIgnored)) return null;
+
+        string findings = string.Join(' ', open.Select(one => $"{one.Finding}. {one.Remedy}.").Distinct());
+        string waivers = string.Join(',', open.Select(evidence => evidence.Waiver).Distinct());
+        return $"{findings} To start anyway, add '{waivers}' to the setting OrleansRaft:BeginEmpty, "
+            + "for this start only.";
+    }
 
     public static bool IsDue(ServingState state, ServingWork work) => state.Phase != Refused && work switch
     {

@@ -42,6 +42,17 @@ public sealed class SharedSettingsTests
         Assert.Equal(isValid, SiloSettings.Read(configuration, out _) is not null);
     }
 
+    [Theory]
+    [InlineData("OrleansRaft_Seeds", true)]
+    [InlineData("OrleanRaft:Seeds:0", true)]
+    [InlineData("Orleans:Raft:Backup:To", true)]
+    [InlineData("Garden:Seeds", false)]
+    public void A_setting_in_a_misspelt_section_is_refused(string key, bool isRefused)
+    {
+        IConfiguration configuration = new ConfigurationBuilder().AddInMemoryCollection([new(key, "value")]).Build();
+        Assert.Equal(isRefused, MisspeltSettings.FindRefusal(configuration, new()) is not null);
+    }
+
     [Fact]
     public void No_problem_shows_the_value_of_a_secret()
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Processes;
 using Orleans.Raft.Server;
@@ -26,20 +27,20 @@ public sealed class NewDirectoryTests : IDisposable
         string settings, bool isRefused)
     {
         SiloSettings read = Read(settings.Split(' '));
-        Surroundings around = DirectoryEvidence.SurroundingsOf(read) with { IsOurImage = false };
+        Surroundings around = DirectoryEvidence.SurroundingsOf(read) with { NeedsVolumes = false };
         Assert.Equal(isRefused, DirectoryEvidence.Find(read, around) is not null);
     }
 
     [UnixFact]
     public void A_folder_for_backups_is_created_only_where_that_hides_no_missing_volume()
     {
-        Surroundings host = new(IsDevelopment: false, IsOurImage: false, []), image = Image("/", "/no-such");
+        Surroundings host = new(IsDevelopment: false, NeedsVolumes: false, []), image = Image("/", "/no-such");
         Assert.Equal((false, null), Judge(host, "/no-such/shop"));
         Assert.Equal((false, "relative-destination"), Judge(host, "backups"));
         Assert.Equal((false, null), Judge(image, "s3://bucket/shop"));
         Assert.Equal((true, null), Judge(host with { IsDevelopment = true }, "backups"));
         Assert.Equal((true, null), Judge(image, "/no-such/shop/"));
-        Assert.Equal((true, null), Judge(image with { IsOurImage = false }, "/no-such/shop"));
+        Assert.Equal((true, null), Judge(image with { NeedsVolumes = false }, "/no-such/shop"));
         Assert.Equal((false, "destination-without-volume"), Judge(image, "/no-such-either"));
 
         static (bool, string?) Judge(Surroundings around, string to)
@@ -79,6 +80,31 @@ public sealed class NewDirectoryTests : IDisposable
         Assert.Equal("no-volume", DirectoryEvidence.Find(settings, Image("/", "/proc", "/no-such/a"))?.Waiver);
         Assert.Null(DirectoryEvidence.Find(settings, Image("/", "/no-such")));
         Assert.Null(DirectoryEvidence.Find(settings, Image("/", "/no-such/app/silo-1")));
+    }
+
+    [UnixFact]
+    public void An_application_begins_neither_without_a_volume_nor_beside_the_store_in_its_default_directory()
+    {
+        Surroundings host = new(IsDevelopment: false, NeedsVolumes: false, []);
+        Assert.Empty(WaiversIn(host));
+        Assert.Empty(WaiversIn(Image("/", "/no-such")));
+        Assert.Equal(["no-volume"], WaiversIn(Image("/")));
+
+        Directory.CreateDirectory(Path.Combine(_directory, "store"));
+        File.WriteAllText(Path.Combine(_directory, "silo.state"), "");
+        Assert.Equal(["other-directory"], WaiversIn(host));
+        Assert.Empty(WaiversIn(host with { IsDevelopment = true }));
+
+        string[] WaiversIn(Surroundings around)
+        {
+            var options = new OrleansRaftSiloOptions { DataDirectory = "/no-such/app" };
+            var directory = new SiloDirectory(new SiloFolder(options.DataDirectory), Options.Create(options))
+            {
+                Surroundings = around,
+                DefaultPath = _directory,
+            };
+            return [.. directory.Evidence.Select(evidence => evidence.Waiver)];
+        }
     }
 
     [UnixFact]
@@ -155,7 +181,7 @@ public sealed class NewDirectoryTests : IDisposable
         Assert.True(new SiloFolder(_directory).HasServed);
     }
 
-    private static Surroundings Image(params string[] mounts) => new(IsDevelopment: false, IsOurImage: true, mounts);
+    private static Surroundings Image(params string[] mounts) => new(IsDevelopment: false, NeedsVolumes: true, mounts);
 
     private static SiloSettings Read(string[] settings) => SiloSettings.Read(new ConfigurationBuilder()
         .AddCommandLine([.. settings.Select(setting => $"OrleansRaft:{setting}")]).Build(), out _)!;

@@ -58,7 +58,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         await Wait.UntilAsync(async () => await store.CountAsync(KeyRange.Prefix(TypeHistory.PrefixOf(service))) > 0);
         await store.PutAsync(ProviderKeys.Encode(TypeRow.PrefixOf(service) + typeof(Stage).FullName),
             new TypeRow("", IsEnum: true, [("Open", "0"), ("Paid", "1")], []).Encode());
-        string accepted = TypeShape.OfEnum(typeof(Stage), storesNumbers: true).Acceptance;
+        string accepted = TypeShape.OfEnum(typeof(Stage), StoredFormat.Json, storesNumbers: true).Acceptance;
 
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.AddSiloAsync(silo =>
         {
@@ -97,14 +97,14 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Unknown_members_outlive_a_new_root_and_a_migration_but_not_a_clear()
+    public async Task Members_of_a_newer_build_outlive_a_copy_and_a_migration_but_not_a_clear()
     {
-        await _cluster.DeployAsync(_ => { });
+        await _cluster.DeployAsync(KeepsCopies);
         IPurchaseGrain grain = await OpenWithDebtAsync();
         await grain.DoAsync(own => own.WriteBothAsync("first"));
         Assert.Matches("\"first\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
 
-        await _cluster.AddSiloAsync(_ => { });
+        await _cluster.AddSiloAsync(KeepsCopies);
         Assert.Equal("first", await MigrateUnsavedAsync(grain, _cluster.Silo));
         await grain.DoAsync(own => own.WriteBothAsync("second"));
         Assert.Matches("\"second\".*\"Debt\":500", await _cluster.RunAsync("state get purchase a order"));
@@ -124,8 +124,7 @@ public sealed class DeploymentTests : IAsyncLifetime
                 (options, json) => options.FormerSerializerOf = _ => new JsonGrainStorageSerializer(json)));
         IServiceProvider newer = _cluster.Silo;
         IPurchaseGrain grain = await OpenWithDebtAsync();
-        await _cluster.AddSiloAsync(_ => { });
-
+        await _cluster.AddSiloAsync(KeepsCopies);
         Assert.Equal("unsaved", await MigrateUnsavedAsync(grain, _cluster.Silo));
         Assert.Equal("old", await MigrateUnsavedAsync(grain, newer));
         Assert.Equal("unsaved", await MigrateUnsavedAsync(grain, _cluster.Silo));
@@ -161,7 +160,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         await _cluster.DeployAsync(_ => { });
         var grain = _cluster.Grains.GetGrain<IRemarkGrain>("a");
         await grain.Write();
-        await AddDebtAsync(grain, "state");
+        await AddDebtAsync<Remark>(grain, "state");
         await grain.Read();
         await _cluster.AddSiloAsync(_ => { });
         SiloAddress target = _cluster.Silo.GetRequiredService<ILocalSiloDetails>().SiloAddress;
@@ -211,6 +210,9 @@ public sealed class DeploymentTests : IAsyncLifetime
         Assert.Equal("4 10 9 3,4", await grain.Describe());
     }
 
+    private static void KeepsCopies(ISiloBuilder silo) =>
+        silo.Configuration[ReplacementRules.Setting] = $"{typeof(Purchase)}:Keep";
+
     private static Task<string> WriteAsync(IServiceProvider silo, string key, string email)
     {
         RequestContext.Set(IPlacementDirector.PlacementHintKey,
@@ -237,13 +239,18 @@ public sealed class DeploymentTests : IAsyncLifetime
     {
         var grain = _cluster.Grains.GetGrain<IPurchaseGrain>("a");
         await grain.WriteAsync("old");
-        await AddDebtAsync(grain, "order");
+        await AddDebtAsync<Purchase>(grain, "order");
         await grain.DoAsync(own => own.Order.ReadStateAsync());
         return grain;
     }
 
-    private async Task AddDebtAsync(IGrain grain, string state)
+    private async Task AddDebtAsync<T>(IGrain grain, string state)
     {
+        MemberNames newer =
+            new JsonSilo(_cluster.Silo, service: _cluster.Silo.GetCluster().ServiceId).Json.Codecs.Names;
+        newer.Add(MemberLog.BeginningOf(typeof(T), ["Debt"]));
+        await newer.SaveAsync(default);
+
         StateAddress address = States.AddressOf("Default", new StateRecord(grain.GetGrainId(), state));
         await _cluster.Silo.GetRequiredService<SiloStateCalls>().PutAsync(address,
             """{"Text":"old","Debt":500}"""u8.ToArray(),

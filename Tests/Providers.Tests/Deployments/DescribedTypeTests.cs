@@ -1,7 +1,4 @@
-using System.Reflection;
-using System.Reflection.Emit;
 using Microsoft.Extensions.DependencyInjection;
-using Newtonsoft.Json.Serialization;
 using Orleans.Journaling;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
@@ -13,7 +10,7 @@ using Orleans.Streams;
 
 namespace Orleans.Raft.Providers.Tests;
 
-/// <summary>A start also compares the types of stream events and durable grains, and classes without ids.</summary>
+/// <summary>A start also compares the types of stream events and durable grains.</summary>
 /// <remarks><see cref="DeploymentTests"/> shows that the row of an enum is enough to refuse a silo.</remarks>
 [Trait(Tier.Name, Tier.All)]
 public sealed class DescribedTypeTests : IAsyncLifetime
@@ -73,25 +70,24 @@ public sealed class DescribedTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_member_whose_id_cannot_be_read_may_be_added_or_removed_but_not_replaced()
+    public async Task A_journal_is_not_written_by_a_build_that_lacks_a_member_of_its_values()
     {
-        // Orleans generates no code for a class that is made at run time.
-        TypeBuilder builder = AssemblyBuilder.DefineDynamicAssembly(new("NoIds"), AssemblyBuilderAccess.Run)
-            .DefineDynamicModule("NoIds").DefineType("NoIds", TypeAttributes.Public);
-        Type mark = typeof(GenerateSerializerAttribute);
-        builder.SetCustomAttribute(new(mark.GetConstructor([])!, [],
-            [mark.GetProperty(nameof(GenerateSerializerAttribute.GenerateFieldIds))!],
-            [GenerateFieldIds.PublicProperties]));
-        builder.DefineField("<Title>k__BackingField", typeof(string), FieldAttributes.Private);
-        Type type = builder.CreateType();
-        TypeHistory first = TypeHistory.Empty.After(Shape("Name"), isAccepted: false);
+        await _cluster.DeployAsync(silo => silo.AddOrleansRaftJournalStorage());
+        var grain = _cluster.Grains.GetGrain<IVisitsGrain>("a");
+        await grain.Visit();
 
-        Assert.Contains("would not get the values of Name", Assert.Single(first.ConflictsOf(Shape("Title"))).Reason);
-        Assert.Empty(first.ConflictsOf(Shape("Name", "Title")));
-        Assert.Empty(first.After(Shape(), isAccepted: false).ConflictsOf(Shape("Title")));
+        // A newer build starts, and the grain is then activated on this silo again.
+        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(_cluster.Silo.GetCluster().ServiceId)
+            + TypeHistory.PathOf((StoredFormat.Text, typeof(Visits).FullName!)));
+        TypeHistory own = TypeHistory.Decode(key, (await _cluster.Silo.GetStore().GetAsync(key))!.Value);
+        TypeHistory newer = own with { Members = [.. own.Members, new(new("", "Debt"), MemberFate.Present)] };
+        await _cluster.Silo.GetStore().PutAsync(key, newer.Encode());
+        await _cluster.Silo.GetRequiredService<IOutdatedGrains>().DeactivateAsync(grain.GetGrainId());
 
-        TypeShape Shape(params string[] names) => new(type, new JsonObjectContract(type), IsOfParameters: false,
-            [.. names.Select(name => new ShapeMember(Id: "", name))]);
+        Assert.Contains("Visits.Debt", $"{await Assert.ThrowsAnyAsync<Exception>(grain.Visit)}");
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
+            () => _cluster.AddSiloAsync(silo => silo.AddOrleansRaftJournalStorage()));
+        Assert.Contains("[RemovedMembers(\"Debt\")]", refusal.Message);
     }
 
     private Task RecordAsync() => new MemberNamesJob(_cluster.Silo).RunAsync(default);
@@ -101,6 +97,24 @@ public sealed class DescribedTypeTests : IAsyncLifetime
 
     [GenerateSerializer]
     public sealed record Shipped(List<Shipping> Steps);
+
+    [GenerateSerializer]
+    public sealed record Visits(int Count);
+
+    public interface IVisitsGrain : IGrainWithStringKey
+    {
+        Task Visit();
+    }
+
+    public sealed class VisitsGrain([FromKeyedServices("visits")] IDurableValue<Visits> visits)
+        : DurableGrain, IVisitsGrain
+    {
+        public async Task Visit()
+        {
+            visits.Value = new((visits.Value?.Count ?? 0) + 1);
+            await WriteStateAsync();
+        }
+    }
 
     public sealed class BillsGrain([FromKeyedServices("bills")] IDurableDictionary<string, Billing> bills)
         : DurableGrain, IBillsGrain

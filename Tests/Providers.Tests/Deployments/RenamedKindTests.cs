@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
 using Orleans.Raft.Common;
@@ -94,6 +95,20 @@ public sealed class RenamedKindTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task One_refusal_names_all_renamed_classes_although_the_project_is_renamed_too()
+    {
+        await DeployAsync(_ => { });
+        await Grains.GetGrain<IRemarkGrain>("a").Write();
+        await Grains.GetGrain<IBasketGrain<int>>("a").Write(new("first"));
+
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.DeployAsync(
+            Renamed(typeof(RemarkGrain), "comment") + Renamed(typeof(BasketGrain<>), "bag`1")
+            + (silo => RunInProduction(silo, "Market"))));
+
+        Assert.Contains("add 'grain:bag`1,grain:comment'", refusal.Message);
+    }
+
+    [Fact]
     public async Task Silos_of_one_build_may_host_different_classes()
     {
         await DeployAsync(NotHosting(typeof(UserGrain)));
@@ -179,8 +194,11 @@ public sealed class RenamedKindTests : IAsyncLifetime
     public async Task A_full_store_takes_the_kinds_for_which_all_writes_wait()
     {
         await DeployAsync(_ => { });
-        var full = new FullStore(_cluster.Silo);
-        var kinds = new DeclaredKinds(_cluster.Silo.GetRequiredService<SiloStates>(), full);
+        var kinds = new DeclaredKinds(_cluster.Silo.GetRequiredService<BuildKinds>(),
+            _cluster.Silo.GetRequiredService<SiloStates>(), Options.Create(_cluster.Silo.GetCluster()))
+        {
+            Store = new FullStore(_cluster.Silo),
+        };
 
         await kinds.RecordAsync(default);
 
@@ -201,8 +219,18 @@ public sealed class RenamedKindTests : IAsyncLifetime
         silo => silo.Services.Insert(0, ServiceDescriptor.Singleton<IGrainTypeProvider>(new NewName(grain, type)));
 
     /// <summary>Orleans' test host names the application after its silo.</summary>
-    private static void NameApplication(ISiloBuilder silo) => silo.Services.Where(service => !service.IsKeyedService)
-        .Select(service => service.ImplementationInstance).OfType<IHostEnvironment>().Last().ApplicationName = "Shop";
+    private static void NameApplication(ISiloBuilder silo) => RunInProduction(silo, "Shop");
+
+    private static void RunInProduction(ISiloBuilder silo, string application)
+    {
+        IHostEnvironment host = silo.Services.Where(service => !service.IsKeyedService)
+            .Select(service => service.ImplementationInstance).OfType<IHostEnvironment>().Last();
+        host.ApplicationName = application;
+        host.EnvironmentName = Environments.Production;
+    }
+
+
+
 
     private Task AddSiloAsync(Action<ISiloBuilder> build) => _cluster.AddSiloAsync(build + NameApplication);
 
@@ -226,12 +254,9 @@ public sealed class RenamedKindTests : IAsyncLifetime
         }
     }
 
-    /// <summary>A silo's services, with a store that has only its reserve left.</summary>
-    private sealed class FullStore(IServiceProvider silo) : FakeStore(silo.GetStore()), IServiceProvider
+    /// <summary>A store that has only its reserve left.</summary>
+    private sealed class FullStore(IServiceProvider silo) : FakeStore(silo.GetStore())
     {
-        public object? GetService(Type serviceType) =>
-            serviceType == typeof(IKeyValueStore) ? this : silo.GetService(serviceType);
-
         public override Task PutAsync(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value,
             ColumnFamily family = ColumnFamily.Default, CancellationToken cancellationToken = default) =>
             throw new DiskFullException("full");

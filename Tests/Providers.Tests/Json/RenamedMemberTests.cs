@@ -140,9 +140,9 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public void The_rows_of_a_record_have_only_those_positions_that_are_ids()
+    public void The_rows_of_a_record_have_the_ids_of_its_parameters_and_not_their_positions()
     {
-        Assert.Equal(["Cell(): 0 X, 1 Y", "Cell: -1 X, -2 Y", "Numbered(): 2 Balance", "Numbered: "],
+        Assert.Equal(["Cell(): 0 X, 1 Y", "Cell: ", "Numbered(): 2 Balance", "Numbered: "],
             RowsOf<Cell>().Concat(RowsOf<Numbered>()));
 
         IEnumerable<string> RowsOf<T>() => ClassRow.Of(_silo.Json.Codecs.Classes.ContractOf(typeof(T))!).Select(row =>
@@ -204,7 +204,7 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => silo.Json.Codecs.Names.SaveAsync(default));
         store.Before = _ => Task.CompletedTask;
         await silo.Json.Codecs.Names.SaveAsync(default);
-        Assert.NotEmpty((await silo.Json.Codecs.Names.ReadAsync(new(typeof(Cell).FullName!, []), default)).Names);
+        Assert.NotEmpty((await silo.Json.Codecs.Names.ReadAsync(new($"{typeof(Cell).FullName}()", []), default)).Names);
     }
 
     [Fact]
@@ -221,8 +221,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         Task[] saves = [.. Enumerable.Range(0, 20).Select(_ => silo.Json.Codecs.Names.SaveAsync(default))];
         gate.SetResult();
         await Task.WhenAll(saves);
-        // One row is the class's, and one that of its parameters.
-        Assert.Equal(2, commits);
+        // The rows have the class's log, the ids of its parameters, and the types of its members.
+        Assert.Equal(3, commits);
     }
 
     [Fact]
@@ -376,7 +376,8 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
         var silo = new JsonSilo(cluster.Silo, settings => settings.ContractResolver = hasOwnResolver ? new OwnResolver() : null);
         silo.Write(new Demanding { Part = new() });
         await silo.Json.Codecs.Names.SaveAsync(default);
-        Assert.Equal(2, await cluster.Store.CountAsync(KeyRange.Prefix(ProviderKeys.Prefix("classes", silo.Service))));
+        // Each of the two classes has its ids and its log.
+        Assert.Equal(4, await cluster.Store.CountAsync(KeyRange.Prefix(ProviderKeys.Prefix("classes", silo.Service))));
     }
 
     private async Task<T> ReadAsync<T>(string json, object? holder = null) =>

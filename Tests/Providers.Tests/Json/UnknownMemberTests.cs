@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Newtonsoft.Json;
+using Newtonsoft.Json.Serialization;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
@@ -13,6 +14,7 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class UnknownMemberTests(SharedCluster cluster)
 {
     private JsonSilo _silo = new(cluster.Silo);
+    private bool _isRollback = true;
 
     [Theory, InlineData(false), InlineData(true)]
     public async Task Values_and_defaults_stay_at_every_level(bool isLeftToJsonNet)
@@ -36,9 +38,10 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
         Assert.Empty(_silo.Warnings);
     }
 
-    [Fact]
-    public async Task They_follow_their_object_and_a_new_object_has_none()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task They_follow_their_object_and_a_new_object_has_none(bool isLeftToJsonNet)
     {
+        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
         var stored = new Newer.Cart
         {
             First = new() { Sku = "a", Discount = 1 },
@@ -53,7 +56,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task A_copy_of_a_record_or_struct_keeps_them_and_another_one_gets_none()
+    public async Task A_copy_keeps_them_if_its_class_says_so()
     {
         var stored = new Newer.Cart
         {
@@ -65,15 +68,61 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
         Newer.Cart read = await ChangeAsync(stored,
             cart => cart.Home = cart.Home! with { Street = "Side St" },
             cart => cart.Home = cart.Home! with { City = "Bern" },
-            cart => cart.Places = [cart.Places[2] with { City = "Pisa" }, new("D", "Rome"), cart.Places[0]],
+            cart => cart.Places = [cart.Places[2] with { City = "Pisa" }, cart.Places[0]],
+            cart => cart.Places.Insert(1, new("D", "Rome")),
             cart => cart.Points = [new(9, 9), cart.Points[1] with { Y = 7 }, cart.Points[0]]);
 
         Assert.Equal(new("Side St", "Bern", 4), read.Home);
         Assert.Equal([3, 0, 1], read.Places.Select(place => place.Floor));
         Assert.Equal([0, 6, 5], read.Points.Select(point => point.Z));
-        Assert.Equal(0, (await ChangeAsync(stored, cart => cart.Home = new("Other St", "Lima"))).Home!.Floor);
         read = await ChangeAsync(stored, cart => cart.Home = null, cart => cart.Home = new("Main St", "Oslo"));
         Assert.Equal(0, read.Home!.Floor);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Without_a_declaration_a_replacement_is_refused_unless_they_have_their_initial_values(
+        bool isLeftToJsonNet)
+    {
+        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        _silo.Json.Codecs.Names.Add(MemberLog.BeginningOf(typeof(Newer.Card), ["Brand", "Holder"]));
+        Action<Older.Cart> signIn = cart => cart.Card = new("visa", "bob");
+
+        Newer.Card[] cards = [new("visa", "ann", "token"), new("visa", "ann", IsValid: false)];
+        foreach (Newer.Card card in cards)
+        {
+            var refusal = await Assert.ThrowsAsync<ArgumentException>(() => ChangeAsync(new() { Card = card }, signIn));
+            Assert.Matches(@"Older\.Card\.(Token|IsValid).*NewerMembers\.Keep.*NewerMembers\.Drop", refusal.Message);
+        }
+        Assert.Equal(new("visa", "bob"), (await ChangeAsync(new() { Card = new("visa", "ann") }, signIn)).Card);
+
+        _silo.Settings[ReplacementRules.Setting] = $"{typeof(Older.Card).FullName!.Replace('+', '.')}:Drop";
+        Assert.Equal(
+            new("visa", "bob"), (await ChangeAsync(new() { Card = new("visa", "ann", "token") }, signIn)).Card);
+    }
+
+    [Fact]
+    public async Task A_member_that_this_build_has_removed_goes_with_a_replaced_object()
+    {
+        _isRollback = false;
+
+        Newer.Cart read = await ChangeAsync(new() { Card = new("visa", "ann", "token"), Debt = 5 },
+            cart => cart.Card = new("visa", "bob"));
+
+        Assert.Equal((null, 5), (read.Card!.Token, read.Debt));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_new_parameter_has_its_default_but_one_that_Orleans_has_left_out_is_zero(bool isLeftToJsonNet)
+    {
+        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        const string Json = """{"Brand":"visa","Holder":"ann"}""";
+        Assert.False(new JsonSilo(cluster.Silo).Read<Newer.Card>(Json).IsValid);
+
+        _silo.Json.Codecs.Names.Add(MemberLog.BeginningOf(typeof(Newer.Card), ["Brand", "Holder"]));
+        await _silo.Json.Codecs.Names.SaveAsync(default);
+
+        Assert.True(_silo.Read<Newer.Card>(Json).IsValid);
+        Assert.False(_silo.Copy(new Newer.Card("visa", "ann", IsValid: false)).IsValid);
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -125,8 +174,8 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             cart => (cart.Home, cart.Places) = (cart.Places[0] with { City = "Pisa" }, cart.Places[1..]));
         Assert.Equal([1, 2, 3], read.Places.Prepend(read.Home!).Select(place => place.Floor));
 
-        read = await ChangeAsync(stored, cart => (cart.Home, cart.Places) = (new("B", "Pisa"), []));
-        Assert.Equal(0, read.Home!.Floor);
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => ChangeAsync(stored, cart => (cart.Home, cart.Places) = (new("B", "Pisa"), [])));
         read = await ChangeAsync(new Newer.Cart { Home = new("A", "Rome", 4) },
             cart => (cart.Home, cart.Places) = (null, [cart.Home! with { City = "Pisa" }]));
         Assert.Equal(4, read.Places[0].Floor);
@@ -208,15 +257,15 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     }
 
     [Fact]
-    public async Task A_write_is_refused_if_an_object_has_moved_to_a_place_that_would_lose_them()
+    public async Task An_object_keeps_them_in_a_place_where_the_text_gives_it_no_id()
     {
         string json = Convert(_silo.Write(new Newer.Cart { Lines = [new() { Discount = 2 }] }), "Newer", "Older");
         Older.Cart cart = (await _silo.Json.DeserializeAsync<Older.Cart>(new BinaryData(json), default, this))!;
         Older.Line line = cart.Lines[0];
 
         (cart.Lines, cart.Shelf) = ([], new() { Lines = [line] });
-        Assert.Contains("[RemovedMembers]", Assert.Throws<ArgumentException>(Write).Message);
-        Assert.Throws<ArgumentException>(Write);
+        Assert.Contains("\"Discount\":2", Write());
+
 
         (cart.Lines, cart.Shelf) = ([line], null);
         Assert.Contains("\"Discount\":2", Write());
@@ -252,6 +301,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
     /// <summary>The older build reads the state, and writes it after each change.</summary>
     private async Task<Newer.Cart> ChangeAsync(Newer.Cart stored, params Action<Older.Cart>[] changes)
     {
+        if (_isRollback) await RecordBuildsAsync();
         var holder = new object();
         string json = Convert(_silo.Write(stored), "Newer", "Older");
         Older.Cart cart = (await _silo.Json.DeserializeAsync<Older.Cart>(new BinaryData(json), default, holder))!;
@@ -263,6 +313,21 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             Assert.NotNull(JsonNode.Parse(json, documentOptions: new() { AllowDuplicateProperties = false }));
         }
         return _silo.Read<Newer.Cart>(Convert(json, "Older", "Newer"));
+    }
+
+    /// <summary>Stores the logs of the older classes, and then adds what the newer ones would.</summary>
+    private async Task RecordBuildsAsync()
+    {
+        StateCodecs codecs = _silo.Json.Codecs;
+        foreach (Type older in typeof(Older).GetNestedTypes())
+        {
+            ClassRow log = MemberLog.RowOf(codecs.Classes.ContractOf(older)!)!;
+            codecs.Names.Add(log);
+            if (typeof(Newer).GetNestedType(older.Name) is not { } type) continue;
+            var newer = (JsonObjectContract)codecs.Classes.ContractOf(type)!;
+            codecs.Names.Add(log.With(MemberLog.RowOf(newer)!).With(InitialValues.RowOf(newer, codecs.Json) ?? log));
+        }
+        await codecs.Names.SaveAsync(default);
     }
 
     /// <summary>Also converts the binary copies, and renews the checksums of <c>$exact</c>.</summary>
@@ -290,6 +355,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public List<Line> Lines { get; set; } = [];
             public Dictionary<string, Line> ByName { get; set; } = [];
             public Dictionary<(int, int), Line> ByPoint { get; set; } = [];
+            public Card? Card { get; set; }
             public Address? Home { get; set; }
             public List<Address> Places { get; set; } = [];
             public List<Point> Points { get; set; } = [];
@@ -303,7 +369,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             [JsonIgnore] public Line? LastRemoved { get; set; }
         }
 
-        /// <summary>Its items get no ids, so a write cannot tell which objects they are.</summary>
+        /// <summary>Its items get no ids in the stored text.</summary>
         public sealed class Shelf
         {
             [JsonProperty(ItemIsReference = false)] public List<Line> Lines { get; set; } = [];
@@ -314,6 +380,8 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public string? Sku { get; set; }
             public int Count { get; set; }
         }
+
+        public sealed record Card(string Brand, string Holder);
 
         public sealed record Address(string Street, string City);
 
@@ -349,6 +417,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public List<Line> Lines { get; set; } = [];
             public Dictionary<string, Line> ByName { get; set; } = [];
             public Dictionary<(int, int), Line> ByPoint { get; set; } = [];
+            public Card? Card { get; set; }
             public Address? Home { get; set; }
             public List<Address> Places { get; set; } = [];
             public List<Point> Points { get; set; } = [];
@@ -370,6 +439,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public string? Secret { get; set; }
         }
 
+        [WhenReplaced(NewerMembers.Drop)]
         public sealed class Line
         {
             public string? Sku { get; set; }
@@ -378,8 +448,12 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
             public Line? Twin { get; set; }
         }
 
+        public sealed record Card(string Brand, string Holder, string? Token = null, bool IsValid = true);
+
+        [WhenReplaced(NewerMembers.Keep)]
         public sealed record Address(string Street, string City, int Floor);
 
+        [WhenReplaced(NewerMembers.Keep)]
         public record struct Point(int X, int Y, int Z);
 
         public record struct Frame(Point From, Point To);
@@ -387,6 +461,7 @@ public sealed class UnknownMemberTests(SharedCluster cluster)
         [GenerateSerializer]
         public record struct Price(decimal Net, decimal Tax);
 
+        [WhenReplaced(NewerMembers.Keep)]
         [method: JsonConstructor]
         public record struct Size(int Width)
         {

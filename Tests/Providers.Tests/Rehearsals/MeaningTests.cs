@@ -98,14 +98,14 @@ public sealed class MeaningTests(RehearsalTests.Build build) : IClassFixture<Reh
     }
 
     [Fact]
-    public async Task A_key_that_follows_its_number_to_another_member_is_no_rename()
+    public async Task A_key_does_not_follow_its_number_to_another_member()
     {
         PutEnum(typeof(Status), "Draft=0 Held=1 Open=2 Paid=3");
         PutIds(typeof(Status), (1, "Held"), (2, "Open"));
         PutState(new("""{"Counts":{"Held":1}}"""));
         // The build remembers the names that it has looked up.
         using var own = new RehearsalTests.Build();
-        Assert.Equal("FINDING  Status.Held: changes its value (it reads as Open)", await RehearseAsync(own));
+        Assert.StartsWith("FINDING  Order.Counts: cannot be read", await RehearseAsync(own));
     }
 
     [Fact]

@@ -24,7 +24,9 @@ public sealed class TypeRowTests(SharedCluster cluster)
         await cluster.Silo.GetRequiredService<IGrainStorage>()
             .WriteStateAsync("s", GrainId.Create("staged", "1"), new GrainState<Staged>(new()));
         Assert.Equal([("First", "0"), ("Second", "1")], (await ReadAsync(service, typeof(Stage))).Present);
-        Assert.Equal([("Stages", $"System.String\n{typeof(Stage)}"), ("At", "System.DateTimeOffset")],
+        Assert.Equal(
+            [("Stages", $"System.String\n{typeof(Stage)}"), ("At", "System.DateTimeOffset"), ("Count", "System.Int32")],
+
             (await ReadAsync(service, typeof(Staged))).Present);
     }
 

@@ -126,8 +126,8 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
             new() { Life = TimeSpan.FromMilliseconds(1), Email = _name, Picture = new('p', 1_500_000) });
         await Wait.UntilAsync(async () => await Index("email").FindAsync(_name) is null);
         Assert.Equal(chunks, await Store.CountAsync(KeyRange.Prefix(ChunkSet.ChunkPrefix)));
-        Assert.Contains("has expired", await Grain("goes").Write(new()));
-        Assert.Null(await Grain("goes").Read());
+        await Wait.UntilAsync(async () => await Grain("goes").Read() is null);
+
         await WriteAsync("goes", new() { Email = _name });
 
         SiloStates states = fixture.Cluster.Silos.MaxBy(silo => silo.SiloAddress.Generation)!.ServiceProvider
@@ -164,7 +164,7 @@ public sealed class StateTests(StateCluster fixture) : IClassFixture<StateCluste
         Assert.Contains("unique index 'email'", await RunAsync($"state put {user} {Json($"{_name}b")}"));
         Assert.Equal("OK", await RunAsync($"state put {user} profile {Json($"{_name}c")}"));
         Assert.Equal("a", await KeysAsync(Index("email").FindAllAsync($"{_name}c")));
-        Assert.Contains("has changed", await Grain("a").Write(new()));
+        Assert.Equal($"{_name}c", (await Grain("a").Read())!.Email);
         Assert.Equal("OK", await RunAsync($"state del {user}"));
         Assert.Equal(
             ("(nil)", null), (await RunAsync($"state get {user}"), await Index("email").FindAsync($"{_name}c")));

@@ -50,6 +50,8 @@ internal sealed class RegionSilo : IServingHost, ILogger
 
     public Evidence? DirectoryEvidence { get; init; }
 
+    IEnumerable<Evidence> IServingHost.DirectoryEvidence => DirectoryEvidence is null ? [] : [DirectoryEvidence];
+
     /// <summary>Whether it was refused for evidence of other data.</summary>
     public bool AsksForWaiver => AsksForWaiverIn(State);
 

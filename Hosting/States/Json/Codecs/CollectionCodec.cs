@@ -54,6 +54,9 @@ internal abstract class CollectionCodec<T>(
     protected ICollection<T> Begin(StateReader reader, ValueHead head, object? existing, object? comparer)
     {
         if (!Grows) return new List<T>();
+        // A set may have become a list, which has no comparer.
+        if (comparer is not (null or DefaultComparer) && Type.GetConstructor([comparer.GetType()]) is null)
+            comparer = null;
         var items = (ICollection<T>)(comparer is not (null or DefaultComparer) ? Activator.CreateInstance(Type, comparer)!
             : comparer is null && existing is ICollection<T> ? existing
             : Activator.CreateInstance(Type)!);

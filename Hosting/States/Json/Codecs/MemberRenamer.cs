@@ -32,7 +32,28 @@ internal sealed class MemberRenamer(StateReader reader, bool readerResolves) : J
                 Reader.Names.LookUpId(Codecs.Classes.NamesOf(owner), facade);
         }
         Rename(stored, owner, members);
+        if (isConstructed) AddParameterDefaults(stored, owner, members);
         return NestedParts(stored, owner, members);
+    }
+
+    /// <summary>Json.NET would pass zero or null for a parameter that the object lacks.</summary>
+    private void AddParameterDefaults(
+        StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)
+    {
+        // With an application's own resolver, a write need not list the members that are zero or null.
+        if (Codecs.Json.Settings.ContractResolver is not StateContracts { IsUsual: true }) return;
+
+        bool hasDefaultsList = stored["$defaults"] is not null;
+        int end = stored.Parts is [.., var last] ? last.End : stored.Start + 1;
+        byte[] separator = stored.Parts is [] ? [] : [(byte)','];
+        foreach (JsonProperty missing in owner.Properties.Except(members.Keys))
+        {
+            if (missing.ValueProvider is not StateMember { ParameterDefault: { } value } member) continue;
+            if (!Reader.Names.TakesParameterDefault(Codecs.Classes.NamesOf(owner), member, hasDefaultsList)) continue;
+            byte[] json = Codecs.Json.Write(value, value.GetType(), converter: missing.Converter);
+            Replace(end, end, [.. separator, .. JsonOutput.Quote(missing.PropertyName!), (byte)':', .. json]);
+            separator = [(byte)','];
+        }
     }
 
     private void Rename(StoredValue stored, JsonObjectContract owner, Dictionary<JsonProperty, StoredMember> members)

@@ -96,6 +96,17 @@ internal sealed class NameMatcher(StateCodecs codecs, bool mayLoad = true)
         return isZero;
     }
 
+    /// <summary>Whether a member that a stored object lacks gets the default of its parameter.</summary>
+    /// <remarks>Orleans' own JSON and that of 0.2.0 leave zero and null out without listing them. So a missing member
+    /// was zero or null, unless the object has that list, or some build has lacked the member.</remarks>
+    public bool TakesParameterDefault(FormerNames names, StateMember member, bool hasDefaultsList)
+    {
+        if (member.ParameterDefault is null || !MemberIds.IsOwn(member.Property.DeclaringType!)) return false;
+        if (hasDefaultsList) return true;
+        if (names.Log is null) Need(names);
+        return names.Log?.WasAdded(member.Property.PropertyName!) == true;
+    }
+
     /// <summary>Tells a facade whether a build has stored its name with an id.</summary>
     public void LookUpId(FormerNames names, StateMember facade)
     {

@@ -20,6 +20,8 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     // Whether the object has names that may compete for a member, so that NameMatcher has found all its values.
     private bool _isMatched;
 
+    private bool _hasDefaultsList;
+
     public object Read(ref Utf8JsonReader json, object? existing)
     {
         _target = existing ?? codec.Maker.Begin();
@@ -54,6 +56,7 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     {
         json.Skip();
         if (json.TokenType != JsonTokenType.String) return;
+        _hasDefaultsList = true;
         if (json.ValueIsEscaped) Match();
         (int nulls, int next) = (json.ValueSpan.IndexOf(DefaultsMember.Utf8Nulls), 0);
         foreach (Range range in json.ValueSpan.Split((byte)','))
@@ -146,7 +149,12 @@ internal struct ObjectReader(ObjectCodec codec, StateReader reader, ValueHead he
     private void Construct()
     {
         foreach (MemberCodec member in _members.All)
-            if (member.Parameter >= 0 && TryReadSkipped(member)) _arguments![member.Parameter] = _found[member.Index].Value;
+        {
+            if (member.Parameter < 0) continue;
+            if (TryReadSkipped(member)) _arguments![member.Parameter] = _found[member.Index].Value;
+            else if (reader.Names.TakesParameterDefault(_members.Former, member.Access, _hasDefaultsList))
+                _arguments![member.Parameter] = member.Access.ParameterDefault;
+        }
         _target = codec.Maker.Construct(_target, _arguments!);
         _arguments = null;
         if (codec.Type.IsValueType) reader.Add(head, _target);

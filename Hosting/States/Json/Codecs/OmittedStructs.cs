@@ -65,6 +65,7 @@ internal sealed class OmittedStructs(StateCodecs codecs, int lastId)
             IdOffset = LastId,
         };
         StateNode node = graph.Parse(value, declared);
+        new NodeInstances(codecs, isRead: false).Attach(node, value);
         (LastId, IsInDoubt) = (graph.LastId, IsInDoubt || alone.IsInDoubt);
         return node;
     }

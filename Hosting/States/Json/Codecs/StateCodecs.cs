@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Newtonsoft.Json.Serialization;
 using Orleans.Serialization;
-using Orleans.Serialization.TypeSystem;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
 
 namespace Orleans.Raft.States;
@@ -15,11 +15,9 @@ internal sealed class StateCodecs
     private readonly ConcurrentDictionary<Type, Codec> _byType = new();
     private readonly ConcurrentDictionary<string, Codec> _byName = new();
     private readonly ConcurrentDictionary<Type, JsonConverter?> _converters = new();
-    private readonly TypeResolver _types;
 
     public StateCodecs(IServiceProvider services)
     {
-        _types = services.GetRequiredService<TypeResolver>();
         Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
         Json = new(services, Log, written => Classes!.Add(written));
         IsCompiled = Json.IsUsual;
@@ -27,6 +25,7 @@ internal sealed class StateCodecs
         Names = new(services, Log);
         Classes = new(Json.Settings, Names);
         Unknown = new(this);
+        Replacements = new(this, services.GetService<IConfiguration>());
     }
 
     /// <summary>False if the application's settings leave all states to Json.NET.</summary>
@@ -43,6 +42,8 @@ internal sealed class StateCodecs
     public StoredClasses Classes { get; }
 
     public UnknownMembers Unknown { get; }
+
+    public ReplacementRules Replacements { get; }
 
     public Codec Of(Type type) => _byType.GetOrAdd(type, static (type, codecs) => codecs.Create(type), this);
 
@@ -88,8 +89,7 @@ internal sealed class StateCodecs
             if ((Resolve(alias) ?? Json.Aliases.GetValueOrDefault(alias)) is { } type) Json.Aliases.TryAdd(name, type);
     }
 
-    public Type? Resolve(string name) =>
-        ApplicationCode.ResultOf(() => _types.TryResolveType(name, out Type? type) ? type : null);
+    public Type? Resolve(string name) => Json.Moved.Find(name);
 
     private Codec Create(Type type)
     {
@@ -98,6 +98,7 @@ internal sealed class StateCodecs
         // A converter for a struct does not apply to a nullable one.
         Type inner = Nullable.GetUnderlyingType(type) ?? type;
         Names.Types.AddEnum(inner);
+        if (inner.IsEnum) Classes.RecordUse(inner);
         if (type == typeof(byte[])) return new BytesCodec(this);
         if (inner == typeof(JsonElement)) return new JsonElementCodec(this);
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>))

@@ -18,6 +18,13 @@ internal sealed class StateNode
     /// <summary>The object that was read from the value, or written as it. Null if that is not known.</summary>
     public object? Live { get; set; }
 
+    /// <summary>The object, or a copy of the struct, that had the value's place at that read or write. Null if that is
+    /// not known. Unlike <see cref="Live"/>, it may be shared with other states.</summary>
+    public object? Instance { get; set; }
+
+    /// <summary>Tells the object from all others; null for a struct, and if the object is not known.</summary>
+    public object? Identity => Live ?? (Instance is ValueType ? null : Instance);
+
     public ExactValue? Exact { get; set; }
 
     /// <summary>The earlier list that is the same object as this one.</summary>
@@ -55,6 +62,28 @@ internal sealed class StateNode
 
     public bool HasUnknownBelow => Places.Values.Concat(Items).Any(inner => inner.HoldsUnknown);
 
+    /// <summary>The names of the members that this build lacks.</summary>
+    public IEnumerable<string> UnknownNames => Parts.Where(part => part.IsUnknown).Select(part => part.Member!)
+        .Union(UnknownDefaults.Select(member => member.Name));
+
+    /// <summary>The places and items, without the values that only show others.</summary>
+    public IEnumerable<StateNode> Children =>
+        Places.Where(place => Derived?.Contains(place.Key) != true).Select(place => place.Value).Concat(Items);
+
+    /// <summary>What a replacement of this object gets: only the given unknown members.</summary>
+    /// <param name="keepsCopy">Whether the object's binary copy stays too.</param>
+    public StateNode WithOnly(string[] unknown, bool keepsCopy)
+    {
+        var kept = new StateNode
+        {
+            Class = Class,
+            Exact = keepsCopy ? Exact : null,
+            UnknownDefaults = Array.FindAll(UnknownDefaults, member => unknown.Contains(member.Name)),
+        };
+        kept.Parts.AddRange(Parts.Where(part => part.IsUnknown && unknown.Contains(part.Member)));
+        return kept;
+    }
+
     /// <summary>Describes the values that this build knows, in the same way whichever build has stored them.</summary>
     /// <param name="levels">How deep it looks, because objects may form a cycle.</param>
     public static string ContentOf(StateNode? node, int levels = 3) => node switch
@@ -71,4 +100,10 @@ internal sealed class StateNode
 
 /// <param name="Name">Null for an item of an array.</param>
 /// <param name="IsUnknown">Whether it is a member that this build's class lacks.</param>
-internal readonly record struct NodePart(string? Name, StateNode Value, bool IsUnknown = false);
+internal readonly record struct NodePart(string? Name, StateNode Value, bool IsUnknown = false)
+{
+    /// <summary>The name of the member that the part belongs to.</summary>
+    public string? Member => Name?.StartsWith(MemberCodec.ExactPrefix, StringComparison.Ordinal) == true
+        ? Name[MemberCodec.ExactPrefix.Length..]
+        : Name;
+}

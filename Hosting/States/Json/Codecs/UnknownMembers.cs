@@ -7,9 +7,9 @@ namespace Orleans.Raft.States;
 /// <summary>Keeps the stored members that this build's classes lack, from a state's read to its writes. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The members stay with the object that they were read with, and those of the root also with the state's holder, such
-/// as a grain's <c>IGrainState</c>. Invariant: only holders and objects that a read has made are remembered. Any other
-/// object may be shared by the states of many grains.
+/// The members stay with the object that they were read with. The state's holder, such as a grain's <c>IGrainState</c>,
+/// remembers the whole state, so that a write sees which objects were replaced. Invariant: only holders and objects
+/// that a read has made are remembered. Any other object may be shared by the states of many grains.
 /// </remarks>
 internal sealed class UnknownMembers(StateCodecs codecs)
 {
@@ -79,7 +79,11 @@ internal sealed class UnknownMembers(StateCodecs codecs)
         try
         {
             StateNode root = graph.Parse(state, declared);
-            if (root.HoldsUnknown) _isUsed = true;
+            if (root.HoldsUnknown)
+            {
+                _isUsed = true;
+                new NodeInstances(codecs, isRead: true).Attach(root, state);
+            }
             foreach (StateNode node in graph.Nodes.Where(node => node.HoldsUnknown)) Set(node.Live, node);
             Set(holder, root);
         }
@@ -105,17 +109,18 @@ internal sealed class UnknownMembers(StateCodecs codecs)
         foreach (StateNode node in graph.Nodes.Where(node => node.Live is not null).OrderBy(node => node.Id == 0))
             nodes.TryAdd(node.Live!, node);
 
-        // If Json.NET has written the whole state, it has not told which object got which id.
-        bool isDetached = origin?.IsDetached == true || !codecs.IsCompiled;
+        new NodeInstances(codecs, isRead: false).Attach(root, written.State);
+        bool isDetached = origin?.IsDetached == true;
         var omitted = new OmittedStructs(codecs, graph.LastId);
-        var matcher = new NodeMatcher(nodes, live => OriginOf(live)?.Node, omitted, isDetached);
+        var matcher = new NodeMatcher(live => OriginOf(live)?.Node, omitted, codecs.Replacements, isDetached);
         matcher.MatchRoot(root, origin?.Node.Class == root.Class ? origin?.Node : null);
         RequireMatches(written.State!, matcher.Matches, nodes);
         WrittenState merged = written;
         if (root.HoldsUnknown)
         {
             var merger = new NodeMerger(codecs, nodes, omitted.LastId, ValueOf);
-            (byte[] json, ExactValue[] exact) = merger.Merge(root, matcher.Matches, isDetached);
+            // If Json.NET has written the whole state, it has not told which object got which id.
+            (byte[] json, ExactValue[] exact) = merger.Merge(root, matcher.Matches, isDetached || !codecs.IsCompiled);
             // A binary copy may part its value from the objects that it shares with the rest of the state.
             bool isInDoubt = written.IsInDoubt || omitted.IsInDoubt || merger.HasAddedCopy;
             merged = written with { Json = json, Exact = exact, IsInDoubt = isInDoubt, HasUnknown = true };

@@ -15,48 +15,94 @@ internal static class GeneratedIds
     /// <param name="level">Has no type arguments.</param>
     public static List<MemberId> Of(Type level)
     {
-        // An application may generate the code for the classes of a library.
-        MethodInfo? method = AppDomain.CurrentDomain.GetAssemblies()
-            .Where(other => other.IsDefined(typeof(TypeManifestProviderAttribute))).Prepend(level.Assembly)
-            .SelectMany(assembly => s_methods.GetValue(assembly, MethodsIn)[level]).FirstOrDefault();
-        (List<MemberId> found, int id, int constant, string? name) = ([], 0, 0, null);
+        if (FindMethod(level) is not { } method) return [];
+
+        List<MemberId> found = [];
+        int id = 0;
+        int distance = 0;
+        string? member = null;
         foreach ((OpCode code, int operand, MemberInfo? used) in MethodCode.Of(method))
         {
-            if (code.Name!.StartsWith("ldc.i4", StringComparison.Ordinal)) (constant, name) = (operand, null);
-            // With [OmitDefaultMemberValues], the constant is the id, and the code subtracts the one before.
-            if (code == OpCodes.Sub) id = 0;
-            if (used is null) continue;
-            if (used is MethodInfo { Name: "WriteEndBase" })
-                (found, id) = (found.ConvertAll(one => one with { IsParameter = true }), 0);
-            else if (used is MethodInfo { Name: "WriteField" }) found.Add(new(id += constant, name ?? ""));
-            else if (used.DeclaringType != method!.DeclaringType) name = NameOf(used);
-            else name = used.GetCustomAttribute<UnsafeAccessorAttribute>()?.Name;
+            bool loadsConstant = code.Name!.StartsWith("ldc.i4", StringComparison.Ordinal);
+            if (loadsConstant)
+            {
+                distance = operand;
+                member = null;
+            }
+            else if (code == OpCodes.Sub)
+            {
+                // With [OmitDefaultMemberValues], the constant is the id, and the code subtracts the one before.
+                id = 0;
+            }
+            else if (used is MethodInfo { Name: "WriteEndBase" })
+            {
+                found = found.ConvertAll(one => one with { IsParameter = true });
+                id = 0;
+            }
+            else if (used is MethodInfo { Name: "WriteField" })
+            {
+                id += distance;
+                // Older generators read a private field through a delegate. Such a field has its id in an attribute.
+                if (member is not null) found.Add(new(id, MemberIds.NameOf(member)));
+            }
+            else if (used is not null)
+            {
+                member = MemberReadBy(used, method.DeclaringType);
+            }
         }
-        // Older generators read a private field through a delegate. Such a field has its id in an attribute.
-        return [.. found.Select(one => one with { Name = MemberIds.NameOf(one.Name) }).Where(one => one.Name != "")];
-
-        static string? NameOf(MemberInfo used) =>
-            used is FieldInfo ? used.Name : used.Name.StartsWith("get_", StringComparison.Ordinal) ? used.Name[4..]
-                : null;
+        return found;
     }
 
     /// <summary>Whether Orleans gives an id to a property without an attribute, and that id cannot be read.</summary>
     /// <param name="level">Has no type arguments.</param>
     public static bool AreMissing(Type level)
     {
-        if (!MemberIds.IsOwn(level)
-            || level.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not { } mark) return false;
-        ParameterInfo[] parameters = !mark.IncludePrimaryConstructorParameters ? []
-            : Array.Find(level.GetMethods(StateContracts.Declared), method => method.Name == "Deconstruct"
-                && method.IsDefined(typeof(CompilerGeneratedAttribute)))?.GetParameters() ?? [];
+        if (!MemberIds.IsOwn(level)) return false;
+        if (level.GetCustomAttribute<GenerateSerializerAttribute>(inherit: false) is not { } mark) return false;
+
+        IEnumerable<string> properties = level.GetFields(StateContracts.Declared)
+            .Where(field => MemberIds.NameOf(field) != field.Name && !MemberIds.IsIgnored(field))
+            .Select(field => MemberIds.NameOf(field));
         // Orleans derives no id in a class that has an explicit one.
-        bool derivesIds = mark.GenerateFieldIds != GenerateFieldIds.None
-            && !level.GetMembers(StateContracts.Declared).Any(member => member.IsDefined(typeof(IdAttribute))
-                || (member as ConstructorInfo)?.GetParameters().Any(one => one.IsDefined(typeof(IdAttribute))) == true);
-        return level.GetFields(StateContracts.Declared).Any(field =>
-            MemberIds.NameOf(field) is var name && name != field.Name && !MemberIds.IsIgnored(field)
-            && (derivesIds || parameters.Any(one => one.Name == name))
-            && !MemberIds.Of(level).Any(one => one.Name == name));
+        bool derivesIds = mark.GenerateFieldIds != GenerateFieldIds.None && !HasExplicitId(level);
+        string[] parameters = mark.IncludePrimaryConstructorParameters ? RecordParametersOf(level) : [];
+        IEnumerable<string> numbered = derivesIds ? properties : properties.Intersect(parameters);
+        return numbered.Except(MemberIds.Of(level).Select(member => member.Name)).Any();
+    }
+
+    /// <summary>An application may generate the code for the classes of a library, so all assemblies are searched.
+    /// </summary>
+    private static MethodInfo? FindMethod(Type level) => AppDomain.CurrentDomain.GetAssemblies()
+        .Where(other => other.IsDefined(typeof(TypeManifestProviderAttribute)))
+        .Prepend(level.Assembly)
+        .SelectMany(assembly => s_methods.GetValue(assembly, MethodsIn)[level])
+        .FirstOrDefault();
+
+    /// <summary>The name of the field or property that an instruction reads; null if it reads none.</summary>
+    /// <param name="codec">The generated class, which reads private fields through accessors of its own.</param>
+    private static string? MemberReadBy(MemberInfo used, Type? codec)
+    {
+        const string Getter = "get_";
+        if (used.DeclaringType == codec) return used.GetCustomAttribute<UnsafeAccessorAttribute>()?.Name;
+        if (used is FieldInfo) return used.Name;
+        return used.Name.StartsWith(Getter, StringComparison.Ordinal) ? used.Name[Getter.Length..] : null;
+    }
+
+    private static bool HasExplicitId(Type level)
+    {
+        bool onMember = level.GetMembers(StateContracts.Declared).Any(one => one.IsDefined(typeof(IdAttribute)));
+        return onMember || level.GetConstructors(StateContracts.Declared)
+            .SelectMany(constructor => constructor.GetParameters())
+            .Any(parameter => parameter.IsDefined(typeof(IdAttribute)));
+    }
+
+    /// <summary>The compiler gives a record a method <c>Deconstruct</c> with the parameters of its declaration.
+    /// </summary>
+    private static string[] RecordParametersOf(Type level)
+    {
+        MethodInfo? deconstruct = Array.Find(level.GetMethods(StateContracts.Declared),
+            method => method.Name == "Deconstruct" && method.IsDefined(typeof(CompilerGeneratedAttribute)));
+        return Array.ConvertAll(deconstruct?.GetParameters() ?? [], parameter => parameter.Name!);
     }
 
     private static ILookup<Type, MethodInfo> MethodsIn(Assembly assembly)

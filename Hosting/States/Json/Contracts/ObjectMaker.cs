@@ -84,7 +84,7 @@ internal sealed partial class ObjectMaker
         return made;
     }
 
-    /// <param name="arguments">Null stands for a default, and for a member that the state lacks.</param>
+    /// <param name="arguments">Null stands for zero too.</param>
     /// <returns>The object, which is a new one for a struct.</returns>
     public object Construct(object begun, object?[] arguments)
     {
@@ -134,6 +134,11 @@ internal sealed partial class ObjectMaker
         ApplicationCode.ResultOf(() => member.Get(UsesParameters ? Invoke(Begin(), NewArguments()) : Begin())) is { } initial
             ? Comparers.OwnOf(initial)
             : null;
+
+    /// <summary>The object that a read makes if the stored one has no members. Null if the constructor throws.
+    /// </summary>
+    public object? TryMakeInitial() => ApplicationCode.ResultOf(() =>
+        UsesParameters ? Invoke(Begin(), [.. _parameters.Select(member => member?.ParameterDefault)]) : Begin());
 
     /// <summary>Whether a struct's constructor turns default arguments into a stored member that is not zero.</summary>
     public bool SetsInitialValues() => UsesParameters && ApplicationCode.ResultOf(() =>

@@ -79,6 +79,7 @@ internal sealed class StateContracts(IContractResolver resolver, JsonSerializerS
     private JsonContract Adapt(JsonContract contract)
     {
         NoteResolved?.Invoke(contract.UnderlyingType);
+        HotReload.Watch(contract.UnderlyingType);
         TolerateTwins(contract.OnDeserializingCallbacks, maySkip: false);
         TolerateTwins(contract.OnDeserializedCallbacks, maySkip: MemberIds.IsOwn(contract.UnderlyingType));
         if (contract is JsonObjectContract members) Complete(members);

@@ -15,7 +15,8 @@ internal sealed class StateMember : IValueProvider
     private readonly IValueProvider _inner;
     private readonly Action<object, object?>? _assign;
     private readonly bool _setterHasCode;
-    private readonly object? _zero;
+    private readonly Defaults _defaults;
+
     private readonly FieldInfo? _ownField;
     private readonly bool _showsUnstored;
 
@@ -54,9 +55,13 @@ internal sealed class StateMember : IValueProvider
             && !MemberIds.Of(_ownField.DeclaringType!).Any(one => one.Name == _ownField.Name);
         IsPlainCollection = !isConverted
             && (Type.IsArray || Type.Namespace is "System.Collections.Generic" or "System.Collections.Immutable");
+        // Only then does a write say when the member is zero or null.
+        if (CanAssign && IsWanted is null) ParameterDefault = ParameterDefaults.Of(contract, property);
         if (Type is not { IsValueType: true, IsByRefLike: false, ContainsGenericParameters: false }) return;
-        (_zero, Default) = (RuntimeHelpers.GetUninitializedObject(Type), Activator.CreateInstance(Type));
-        DefaultIsZero = Default is not null && Type.GetConstructor([]) is null;
+        object? made = Activator.CreateInstance(Type);
+        bool isZero = made is not null && Type.GetConstructor([]) is null;
+        _defaults = new(RuntimeHelpers.GetUninitializedObject(Type), made, isZero);
+
     }
 
     public JsonProperty Property { get; }
@@ -90,6 +95,9 @@ internal sealed class StateMember : IValueProvider
     /// <summary>Whether the member is a field, or has one of its name.</summary>
     public bool HasField => _ownField is not null;
 
+    /// <summary>That field; null if there is none.</summary>
+    public FieldInfo? OwnField => _ownField;
+
     /// <summary>Whether the member is a getter over a field that a read does not assign.</summary>
     public bool HasUnassignedField { get; }
 
@@ -110,11 +118,14 @@ internal sealed class StateMember : IValueProvider
     public bool IsPlainCollection { get; }
 
     /// <summary>The value that Json.NET leaves out: null, zero, or what a struct's constructor makes.</summary>
-    public object? Default { get; }
+    public object? Default => _defaults.Made;
 
-    public bool DefaultIsZero { get; }
+    public bool DefaultIsZero => _defaults.AreEqual;
 
-    public object? DefaultOf(bool isZero) => isZero ? _zero : Default;
+    /// <inheritdoc cref="ParameterDefaults.Of"/>
+    public object? ParameterDefault { get; }
+
+    public object? DefaultOf(bool isZero) => isZero ? _defaults.Zero : Default;
 
     public object? Get(object target) => Property.Readable ? _inner.GetValue(target) : null;
 
@@ -273,4 +284,7 @@ internal sealed class StateMember : IValueProvider
     private static bool OrleansBypasses(MethodInfo setter) => setter is not { IsVirtual: true, IsFinal: false }
         && (!(setter.IsPublic || setter.IsAssembly || setter.IsFamilyOrAssembly)
             || setter.ReturnParameter.GetRequiredCustomModifiers() is not []);
+
+    /// <summary>A struct's value without its constructor, and with it. Both are null for a class.</summary>
+    private readonly record struct Defaults(object? Zero, object? Made, bool AreEqual);
 }

@@ -31,6 +31,7 @@ internal sealed class JsonNet
     public JsonNet(IServiceProvider services, StateJsonLog log, Action<Type> noteWritten)
     {
         Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
+        Moved = new(services.GetRequiredService<TypeResolver>(), Aliases);
         (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
         _reads = Copy(services, reads: true, log.ConstructorThrows);
         ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
@@ -42,6 +43,8 @@ internal sealed class JsonNet
 
     /// <summary>The classes for the stored names that this build does not have.</summary>
     public ConcurrentDictionary<string, Type> Aliases { get; }
+
+    public MovedClasses Moved { get; }
 
     /// <summary>The settings for reading, with <see cref="JsonConvert.DefaultSettings"/> applied.</summary>
     public JsonSerializer Settings { get; }
@@ -161,9 +164,7 @@ internal sealed class JsonNet
             services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
         if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = MaxNesting;
         if (settings.SerializationBinder is { } binder)
-        {
-            settings.SerializationBinder = new MissingClassBinder(binder, services.GetRequiredService<TypeResolver>(), Aliases);
-        }
+            settings.SerializationBinder = new MissingClassBinder(binder, Moved);
         settings.ContractResolver =
             new StateContracts(settings.ContractResolver ?? new DefaultContractResolver(), settings, reads, warn);
         return settings;

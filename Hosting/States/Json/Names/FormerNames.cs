@@ -17,13 +17,21 @@ internal sealed class FormerNames
     private readonly ConcurrentDictionary<string, bool> _guessed = new();
     private readonly MemberNames _names;
     private readonly bool _takesAnyName;
+    private readonly ClassRow? _ownLog;
+    private readonly string[] _members;
     private volatile ClassRow[] _stored = [];
+    private volatile MemberLog? _log;
 
     public FormerNames(JsonContract contract, MemberNames names)
     {
         _names = names;
         names.WarnOfUnknownIds(contract.CreatedType);
         (Rows, _takesAnyName) = (ClassRow.Of(contract), contract is JsonObjectContract { ExtensionDataSetter: not null });
+        _ownLog = MemberLog.RowOf(contract);
+        _members = contract is JsonObjectContract members
+            ? [.. MemberLog.MembersOf(members).Select(member => member.PropertyName!)]
+            : [];
+        if (_ownLog is not null) names.Add(_ownLog);
         foreach (ClassRow row in Rows)
         {
             foreach ((int id, string name) in row.Names.Where(one => one.Id != ClassRow.OwnName && !IsKind(one.Name)))
@@ -48,26 +56,31 @@ internal sealed class FormerNames
 
     public bool IsLoaded => _stored.Length == Rows.Length;
 
+    /// <summary>Null until the rows are loaded, and for a type that is not one of the application's classes.</summary>
+    public MemberLog? Log => _log;
+
     /// <param name="isCurrent">Whether the rows were loaded after the state that has the name.</param>
     /// <param name="present">The name of the member that has the stored name's id; null if none has.</param>
     /// <returns>False if the rows must be loaded first.</returns>
     public bool TryFind(string name, bool isCurrent, out string? present)
     {
-        if (_settled.TryGetValue(name, out present) || Rows is [] || (_takesAnyName && _settled.Count >= MostLookups))
-            return true;
-        if (isCurrent) _settled.TryAdd(name, null);
+        if (_settled.TryGetValue(name, out present)) return true;
+        bool hasRows = Rows is not [] || _ownLog is not null;
+        if (!hasRows || (_takesAnyName && _settled.Count >= MostLookups)) return true;
+        if (isCurrent) present = _settled.GetOrAdd(name, FindRenamed(name));
         return isCurrent;
     }
 
     public async Task LoadAsync(CancellationToken token)
     {
+        if (_ownLog is not null) _log = new((await _names.ReadAsync(_ownLog, token)).With(_ownLog));
         ClassRow[] stored = _stored =
             await Together.AllAsync(Rows.Select(async own => (await _names.ReadAsync(own, token)).With(own)));
         foreach ((_, string name) in stored.SelectMany(row => row.Names))
         {
             _settled[name] = _names.TakesPositionsForIds
                 ? stored.Select(row => NameAtPositionOf(name, row)).FirstOrDefault(present => present is not null)
-                : Find(name, stored) ?? Guess(name, stored);
+                : FindRenamed(name) ?? Find(name, stored) ?? Guess(name, stored);
         }
     }
 
@@ -108,11 +121,43 @@ internal sealed class FormerNames
             && !IdsOf(present, row).Any() ? present : null;
     }
 
-    /// <summary>The position of a parameter does not count once its id is known.</summary>
-    private string? Find(string name, ClassRow[] stored) => stored
-        .SelectMany(row => IdsOf(name, row).Where(id => id >= 0 || !HasParameterId(name, stored)).TakeLast(1)
-            .Select(id => _byId.GetValueOrDefault((row.Class, id))))
-        .FirstOrDefault(present => present is not null);
+    /// <summary>Follows the <c>[RenamedFrom]</c> of any build.</summary>
+    private string? FindRenamed(string name) => _members.Contains(name)
+        ? null
+        : Array.Find(_members, member => _log?.AreOneMember(name, member) == true);
+
+    /// <summary>Follows a name's latest id. The position of a parameter does not count once its id is known.</summary>
+    private string? Find(string name, ClassRow[] stored)
+    {
+        foreach ((ClassRow own, ClassRow row) in Rows.Zip(stored))
+        {
+            if (IdsOf(name, row).Where(id => id >= 0 || !HasParameterId(name, stored)).ToArray() is not [.., int id])
+                continue;
+            string? present = _byId.GetValueOrDefault((row.Class, id)) ?? FindByPosition(id, own);
+            if (present is null) continue;
+            if (present == name || !own.ImplicitIds.Contains(id) || MayBeOneMember(name, present, own, row))
+                return present;
+        }
+        return null;
+    }
+
+    /// <summary>A position in a row of 0.5.0 counts like an id if the parameter's id is that position.</summary>
+    private string? FindByPosition(int position, ClassRow own)
+    {
+        string? parameter = _byId.GetValueOrDefault((own.Class + ClassRow.Parameters, -1 - position));
+        return parameter is not null && own.Positions.Contains((position, parameter)) ? parameter : null;
+    }
+
+    /// <summary>Whether two names of an implicit id stem from a rename. Releases up to 0.8.0 took them for one unless
+    /// a member had moved there. Now a silo starts only if its code says whether it renames or removes a member.
+    /// </summary>
+    private bool MayBeOneMember(string name, string present, ClassRow own, ClassRow row)
+    {
+        bool hasMoved = IdsOf(present, row).Count() > 1;
+        bool isRemoved = own.Removed.Any(removed => UnstoredMembers.IsSameName(removed, name))
+            || _log?.IsRemoved(name) == true || _log?.IsRemoved(present) == true;
+        return !hasMoved && !isRemoved;
+    }
 
     /// <summary>Follows a parameter that was replaced before 0.6.0, in a class whose ids are not its positions. A
     /// member that has moved to its position is another one.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
@@ -17,6 +18,10 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     /// <summary>True only as a deliberate bug: a record's parameter gets the value that had its position.</summary>
     public bool TakesPositionsForIds { get; set; }
 
+    /// <summary>For each <see cref="MemberLog"/> that the store lacks, what earlier builds would have written.
+    /// </summary>
+    public ConcurrentDictionary<string, ClassRow> LogBeginnings { get; } = new();
+
     /// <summary>The rows of enums and times, which are saved together with the names.</summary>
     public TypeRows Types { get; } = new(services, log);
 
@@ -25,8 +30,11 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     private PendingRows<ClassRow> Rows => field ?? LazyInitializer.EnsureInitialized(
         ref field, () => new(services.GetRequiredService<ProviderRuntime>(), SaveAsync));
 
-    public void Add(ClassRow row) => Rows.Add(row.Class,
-        known => (known?.With(row) ?? row) is var both && both.Names.Length != known?.Names.Length ? both : null);
+    public void Add(ClassRow row) => Rows.Add(row.Class, known =>
+    {
+        ClassRow both = known?.With(row) ?? row;
+        return both.Names.Length == known?.Names.Length ? null : both;
+    });
 
     public void WarnOfUnknownIds(Type type)
     {
@@ -81,17 +89,16 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     {
         try
         {
-            while (await ReadAsync(own.Class, consistency, token) is var (stored, version)
-                && stored.With(own).Names.Length > stored.Names.Length)
+            for (; ; consistency = default)
             {
-                foreach ((int id, string name) in own.Names.Where(one => !one.Name.StartsWith('$')).Except(stored.Names))
-                    if (stored.Names.Any(one => one.Name == name && one.Id != id)) log.ReusesName(own.Class, name);
-                byte[] key = KeyOf(own.Class);
+                (ClassRow stored, long version) = await ReadAsync(own.Class, consistency, token);
+                ClassRow added = own.WithoutTakenIds(stored);
+                if (!added.Names.Except(stored.Names).Any()) return;
+
+                WarnOfReusedNames(added, stored);
                 // A class that gets an alias takes its names along, because it may be renamed next.
-                byte[] row =
-                    (own.OtherClasses is [] ? stored : stored.With(await ReadAsync(own, token))).With(own).Encode();
-                if (await Store.TryPutAsync(key, row, version, token)) return;
-                consistency = default;
+                if (own.OtherClasses is not []) stored = stored.With(await ReadAsync(own, token));
+                if (await Store.TryPutAsync(KeyOf(own.Class), stored.With(added).Encode(), version, token)) return;
             }
         }
         catch (InvalidDataException failure)
@@ -100,18 +107,26 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
         }
     }
 
+    private void WarnOfReusedNames(ClassRow own, ClassRow stored)
+    {
+        if (own.Class.EndsWith(MemberLog.Suffix, StringComparison.Ordinal)) return;
+        foreach ((int id, string name) in own.Names.Where(one => !one.Name.StartsWith('$')).Except(stored.Names))
+            if (stored.Names.Any(one => one.Name == name && one.Id != id)) log.ReusesName(own.Class, name);
+    }
+
     private async Task<(ClassRow Row, long Version)> ReadAsync(
         string name, Consistency consistency, CancellationToken token)
     {
         byte[] key = KeyOf(name);
+        ClassRow absent = LogBeginnings.GetValueOrDefault(name) ?? new(name, []);
         if (Rehearsed is not null)
         {
             byte[]? saved = Rehearsed.GetValueOrDefault(ProviderKeys.Describe(key));
-            return (saved is null ? new(name, []) : ClassRow.Decode(name, key, saved), 0);
+            return (saved is null ? absent : ClassRow.Decode(name, key, saved), 0);
         }
         return await Store.ReadAsync(key, new ReadOptions(Consistency: consistency), token) is { } row
             ? (ClassRow.Decode(name, key, row.Value), row.Version)
-            : (new ClassRow(name, []), 0);
+            : (absent, 0);
     }
 
     private byte[] KeyOf(string name) =>

@@ -8,7 +8,7 @@ namespace Orleans.Raft.States;
 
 /// <summary>
 /// What a state's stored values mean, where the values themselves do not show it. An enum's row has the number of each
-/// name. A class's row has the types inside each member that holds enums or times. A start and a rehearsal read them.
+/// name. A class's row has the types inside each member. A start and a rehearsal read them.
 /// </summary>
 /// <param name="Type">The type's alias, or else its full name. It is in the row's key.</param>
 /// <param name="Present">What the latest build says, and what earlier builds say without contradicting it.</param>
@@ -32,6 +32,9 @@ internal sealed record TypeRow(string Type, bool IsEnum, (string Name, string Va
         : type.IsGenericType && !type.IsEnum ? type.GenericTypeArguments.SelectMany(LeavesOf)
         : [type];
 
+    /// <summary>What a class's row has for a member of this type.</summary>
+    public static string ValueOf(Type type) => string.Join(Separator, LeavesOf(type).Select(leaf => NamesOf(leaf)[0]));
+
     public static bool IsOwnEnum(Type type) => type.IsEnum && MemberIds.IsOwn(type);
 
     public static Int128 NumberOf(object value) => (Int128)Convert.ToDecimal(value, CultureInfo.InvariantCulture);
@@ -47,13 +50,11 @@ internal sealed record TypeRow(string Type, bool IsEnum, (string Name, string Va
     public static IEnumerable<TypeRow> OfClass(JsonObjectContract contract)
     {
         JsonProperty[] members = [.. contract.Properties.Where(member =>
-            member is { Ignored: false, PropertyType: { } type, DeclaringType: { } }
-            && LeavesOf(type).Any(NeedsRow))];
+            member is { Ignored: false, PropertyType: { }, DeclaringType: { }, ValueProvider: StateMember })];
         IEnumerable<TypeRow> classes =
             from member in members
             where !member.DeclaringType!.IsGenericType && MemberIds.IsOwn(member.DeclaringType)
-            let leaves = LeavesOf(member.PropertyType!).Select(leaf => NamesOf(leaf)[0])
-            group (member.PropertyName!, string.Join(Separator, leaves)) by member.DeclaringType! into level
+            group (member.PropertyName!, ValueOf(member.PropertyType!)) by member.DeclaringType! into level
             select new TypeRow(NamesOf(level.Key)[0], IsEnum: false, [.. level], []);
         return members.SelectMany(member => LeavesOf(member.PropertyType!)).Where(IsOwnEnum).Distinct().Select(OfEnum)
             .Concat(classes);
@@ -91,7 +92,8 @@ internal sealed record TypeRow(string Type, bool IsEnum, (string Name, string Va
         return this with { Present = present, Former = [.. Former.Union(Present).Except(present)] };
     }
 
-    public static bool NeedsRow(Type leaf) =>
+    /// <summary>Whether a stored value does not show all of its meaning.</summary>
+    public static bool IsEnumOrTime(Type leaf) =>
         IsOwnEnum(leaf) || leaf == typeof(DateTime) || leaf == typeof(DateTimeOffset);
 
     private static (string, string)[] ReadPairs(BinaryReader reader) =>

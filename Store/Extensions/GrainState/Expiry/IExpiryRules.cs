@@ -17,4 +17,9 @@ internal interface IExpiryRules
 
     /// <summary>Tells the other provider of a move out about a change; false if another silo must do that.</summary>
     Task<bool> TryMirrorAsync(StateAddress address, CancellationToken token);
+
+    /// <summary>Runs before a state is removed, because a long id of its grain is removed with it.</summary>
+    /// <returns>Tells the grain's activation that the state is gone.</returns>
+    Task<Action> PrepareNoticeAsync(StateAddress address, CancellationToken token) =>
+        Task.FromResult<Action>(() => { });
 }

@@ -85,13 +85,24 @@ internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
         var version = new RecordVersion(head.Version, RecordHead.Decode(address.RowKey, head.Value).Chunks is not null);
         // During a move out, the state stays in the queue until the other provider has lost it too.
         bool mirrors = await rows.Store.GetAsync(address.Kind.Move.Mirrors, default, token) is not null;
-        await rows.ChangeAsync(address, version, new StateChange(null, Expiring)
+        var removal = new StateChange(null, Expiring)
         {
             IsExpiry = true,
             KeepsRow = deadline.KeepsRow || mirrors,
             Also = mirrors
                 ? new WritePlan().Put(queued.Key, queued.Value, Reason.Move)
                 : new WritePlan().RequireAbsent(address.Kind.Move.Mirrors, Reason.Move),
-        }, token);
+        };
+        Action tellGrain = await rules.PrepareNoticeAsync(address, token);
+        // A write that ends without an answer may have been applied too.
+        bool mayBeRemoved = true;
+        try
+        {
+            mayBeRemoved = (await rows.ChangeAsync(address, version, removal, token)).Applied;
+        }
+        finally
+        {
+            if (mayBeRemoved) tellGrain();
+        }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class Release : TypeResolver
 {
     private const string Prelude = """
         using System; using System.Collections.Generic; using System.Collections.Immutable;
-        using Newtonsoft.Json; using Orleans;
+        using Newtonsoft.Json; using Orleans; using Orleans.Raft.Grains.Interfaces;
         public static class Code
         {
             public static Func<Type, int, object> Draw;
@@ -43,12 +43,12 @@ internal sealed class Release : TypeResolver
         }
         """;
 
-    private static readonly MetadataReference[] References =
+    public static readonly MetadataReference[] References =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Regex.IsMatch(Path.GetFileNameWithoutExtension(path),
                 @"^(System\.(Private\.(CoreLib|Uri)|Runtime(\.Serialization\.Primitives)?|Memory"
-                + @"|Collections.*|Net\.Primitives)|Newtonsoft\.Json|Orleans\.Raft\.Grains\.Interfaces"
+                + @"|Collections.*|Net\.Primitives|Text\.Json)|Newtonsoft\.Json|Orleans\.Raft\.Grains\.Interfaces"
                 + @"|Orleans\.Serialization(\.Abstractions)?|Microsoft\.Extensions\.(Options|DependencyInjection\.Abstractions))$"))
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
@@ -59,7 +59,7 @@ internal sealed class Release : TypeResolver
     /// <param name="name">Names the assembly and the service. All releases of an application have the same.</param>
     public Release(string name, IEnumerable<string> sources, IServiceProvider silo)
     {
-        _assembly = Compile(name, Prelude + string.Concat(sources));
+        _assembly = Compile(name, Prelude + string.Concat(sources), References);
         ResolveType("Code").GetField("Draw")!
             .SetValue(null, (Type type, int seed) => new Values(new Random(seed), shares: false).Draw(type));
         Type manifest = typeof(IConfigureOptions<TypeManifestOptions>);
@@ -77,12 +77,13 @@ internal sealed class Release : TypeResolver
 
     public JsonSilo Silo { get; }
 
-    public JsonSilo NewSilo(Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null) =>
+    /// <param name="service">Null for the one that is named like the assembly.</param>
+    public JsonSilo NewSilo(Action<Newtonsoft.Json.JsonSerializerSettings>? configure = null, string? service = null) =>
         new(_services, settings =>
         {
             settings.SerializationBinder = new Binder(this);
             configure?.Invoke(settings);
-        }, _assembly.GetName().Name);
+        }, service ?? _assembly.GetName().Name);
 
     public override Type ResolveType(string name) => TryResolveType(name, out Type? type) ? type : throw new TypeLoadException(name);
 
@@ -90,10 +91,11 @@ internal sealed class Release : TypeResolver
         assembly => assembly.Name == _assembly.GetName().Name ? _assembly : Assembly.Load(assembly),
         (assembly, part, _) => (assembly ?? _assembly).GetType(part) ?? Type.GetType(part))!) is not null;
 
-    private static Assembly Compile(string name, string source)
+    /// <summary>Compiles a source with Orleans' generator, and loads it beside any other of that name.</summary>
+    public static Assembly Compile(string name, string source, IEnumerable<MetadataReference> references)
     {
         var options = CSharpParseOptions.Default.WithFeatures([new("run-nullable-analysis", "never")]);
-        var compilation = CSharpCompilation.Create(name, [CSharpSyntaxTree.ParseText(source, options)], References,
+        var compilation = CSharpCompilation.Create(name, [CSharpSyntaxTree.ParseText(source, options)], references,
             new(OutputKind.DynamicallyLinkedLibrary, concurrentBuild: false, warningLevel: 0));
         object generator = Assembly.LoadFrom(Path.Combine(AppContext.BaseDirectory, "Orleans.CodeGenerator.dll"))
             .CreateInstance("Orleans.CodeGenerator.OrleansSerializationSourceGenerator")!;

@@ -104,7 +104,9 @@ public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper ou
         {
             stored.Add(await one.WriteAsync(values.Draw(GeneratedClassTests.TypeOf(pair, first))));
             state = await other.ReadAsync(stored[0]);
-            foreach (FieldInfo field in MemberIds.FieldsOf(pair.Root is null ? state!.GetType() : typeof(object)))
+            // A changed struct is a new object, which gets the unknown members only by a declaration.
+            bool mayChange = pair.Root is null && state is not ValueType;
+            foreach (FieldInfo field in MemberIds.FieldsOf(mayChange ? state!.GetType() : typeof(object)))
                 if (Lacks(first, field)) field.SetValue(state, values.Draw(field.FieldType));
             await one.ReadAsync(await BuildOf(second).WriteAsync(state, dropsUnknown: true));
             await BuildOf(first).WriteAsync(await one.ReadAsync(stored[0]), dropsUnknown: true);

@@ -14,14 +14,16 @@ public sealed class TypeCheckTests(SharedCluster cluster)
 {
     private const string Limit = "[Id(1)] public int Limit { get; set; }";
     private const string Bonus = "[Id(1)] public int Bonus { get; set; }";
+    private const string Shapes = "[GenerateSerializer] public abstract class Shape; [Id(1)] public Shape It;";
 
     private readonly string _service = $"Types{Guid.NewGuid():N}";
     private readonly Dictionary<string, Release> _releases = [];
+    private StoredFormat _format = StoredFormat.Json;
 
     [Fact]
     public async Task An_enum_may_grow_shrink_and_be_renamed_and_every_such_build_may_come_back()
     {
-        string[] builds = [Enum("Open, Paid"), Enum("Open, Paid, Held"), Enum("Open, Settled")];
+        string[] builds = [Enum("Open, Paid"), Enum("Open, Paid, Held"), Enum("Open, [RenamedFrom(\"Paid\")] Settled")];
         foreach (string build in builds) Assert.Null(await StartAsync(build));
         // No stored number depends on the name that was given up.
         Assert.Null(await StartAsync(Enum("Open, Settled, Paid = 7")));
@@ -44,16 +46,17 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         Assert.Null(await StartAsync(inserted));
         Assert.Contains("Status.Draft", await StartAsync(Enum("None, Draft, Open, Paid"), accepted));
         // A silo of the old build that still runs stores its own numbers again.
-        await SiloOf(old, null).Json.Codecs.Names.SaveAllAsync(default);
+        StateCodecs running = SiloOf(old, null).Json.Codecs;
+        running.Classes.Add(RootOf(old).Type);
+        await running.Names.SaveAllAsync(default);
         Assert.Contains("Status.Open", await StartAsync(old, accepted));
     }
 
     [Fact]
     public async Task An_enum_that_is_stored_by_name_may_get_other_numbers_unless_a_build_has_stored_them()
     {
-        // A first write stores the enum's row before the build is recorded.
-        Assert.Null(await StartAsync(NamedEnum("Open, Paid"), writesFirst: true));
-        Assert.Null(await StartAsync(NamedEnum("Draft, Open, Paid"), writesFirst: true));
+        Assert.Null(await StartAsync(NamedEnum("Open, Paid")));
+        Assert.Null(await StartAsync(NamedEnum("Draft, Open, Paid")));
         Assert.Null(await StartAsync(NamedEnum("None, Draft, Open, Paid")));
         Assert.Null(await StartAsync(Enum("None, Draft, Open, Paid")));
 
@@ -114,6 +117,16 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     [InlineData("public DateTimeOffset At;", "public DateTime At;", "State.At: it was a DateTimeOffset")]
     [InlineData("public enum A { X, Y } public A It;", "public enum B { Y, X } public B It;", "State.It: it was a")]
     [InlineData("public enum A { X, Y } public A It;", "public enum B { X, Y } public B It;", null)]
+    [InlineData("public decimal It;", "public long It;", "State.It: it was stored as a System.Decimal")]
+    [InlineData("public int It;", "public List<int> It;", "State.It: its stored values have another type")]
+    [InlineData("public List<int> It;", "public HashSet<long> It;", null)]
+    [InlineData("public class A { } public A It;", "public class B { } public B It;", "[Alias(\"State+A\")]")]
+    [InlineData("public class A { } public A It;", "[Alias(\"State+A\")] public class B { } public B It;", null)]
+    [InlineData("public int Balance;", "public int Total;", "give it [RenamedFrom(\"Balance\")]")]
+    [InlineData("public int Balance;", "[RenamedFrom(\"Balance\")] public int Total;", null)]
+    [InlineData(Limit, "[Id(2)] public int Bonus { get; set; }", null)]
+    [InlineData(Shapes + "[GenerateSerializer] public class Circle : Shape;",
+        Shapes + "[GenerateSerializer] public class Ring : Shape;", "give it [Alias(\"State+Circle\")]")]
     [InlineData("public enum A { X, Y } public Dictionary<A, int> It;",
         "public enum A { Y, X } public Dictionary<A, int> It;", null)]
     public async Task A_change_of_a_member_is_refused_if_values_would_get_another_meaning(
@@ -139,7 +152,65 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         Assert.Equal(state, after.Read<object>(before.Write(before.Read<object>(after.Write(state)))));
 
         Assert.Null(await StartAsync(Record("int A")));
-        Assert.Contains("State.C: it would get the values", await StartAsync(Record("int A, int C")));
+        Assert.Contains("State.C: it has the position of", await StartAsync(Record("int A, int C")));
+    }
+
+    [Fact]
+    public async Task One_refusal_names_all_changes_with_the_lines_to_add()
+    {
+        const string Role = "public enum Role { Guest, Banned }";
+        await StartAsync(Record("int Debt, Role Role") + Role);
+
+        string? refusal = await StartAsync(Record("int Credit, Role Role") + Role.Replace("Banned", "Admin"));
+
+        Assert.All(["RenamedFrom(\"Debt\")", "RemovedMembers(\"Debt\")", "RenamedFrom(\"Banned\")",
+            "RemovedMembers(\"Banned\")", "AcceptChanges="], line => Assert.Contains(line, refusal));
+    }
+
+    [Fact]
+    public async Task A_type_without_values_may_change_until_the_first_build_writes_one()
+    {
+        (string old, string inserted) = (Enum("Open, Paid"), Enum("Draft, Open, Paid"));
+        foreach (string build in (string[])[old, inserted, old]) Assert.Null(await StartAsync(build, writes: false));
+        TypeCheck running = CheckOf(old);
+        await running.RecordAsync(default);
+
+        Assert.Null(await StartAsync(inserted));
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => running.RequireReadableAsync(RootOf(old), default));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => running.RequireWritableAsync(RootOf(old), default));
+        Assert.Contains("Status.Open", await StartAsync(old));
+    }
+
+    [Theory, InlineData("Binary"), InlineData("Text")]
+    public async Task A_build_that_would_erase_a_member_starts_only_if_its_code_or_the_setting_gives_that_up(
+        string format)
+    {
+        _format = System.Enum.Parse<StoredFormat>(format);
+        (string old, string next) = (Class(""), Class(Limit));
+        foreach (string build in (string[])[old, next]) Assert.Null(await StartAsync(build));
+
+        string? refusal = await StartAsync(old);
+
+        Assert.Contains("State.Limit: another build has stored it", refusal);
+        Assert.Null(await StartAsync(old, Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+        Assert.Null(await StartAsync(old));
+    }
+
+    [Fact]
+    public async Task A_class_is_read_from_another_assembly_and_a_collection_as_another_one()
+    {
+        string source = Class("[Id(1)] public List<Item> Items = [new()];") + "[GenerateSerializer] public class Item;";
+        JsonSilo old = SiloOf(source, null);
+        string stored = old.Write(Activator.CreateInstance(RootOf(source).Type));
+        var renamed = new Release($"Renamed{_service}", [source.Replace("List<", "HashSet<")], cluster.Silo);
+        JsonSilo next = renamed.NewSilo();
+        next.Json.Codecs.Json.Aliases["State"] = renamed.ResolveType("State");
+        next.Json.Codecs.Json.Aliases["Item"] = renamed.ResolveType("Item");
+
+        object? read = await next.Json.DeserializeAsync<object>(new BinaryData(stored), default);
+
+        Assert.Matches($@"HashSet`1\[\[Item, Renamed{_service}\]\].*""\$type"":""Item, Renamed", next.Write(read));
     }
 
     [Fact]
@@ -195,22 +266,14 @@ public sealed class TypeCheckTests(SharedCluster cluster)
             _releases[source] = release = new Release(_service, [source], cluster.Silo);
         JsonSilo silo = release.NewSilo();
         silo.Settings[TypeComparison.Setting] = accepted;
-        silo.Json.Codecs.Classes.Add(release.ResolveType("State"));
         return silo;
     }
 
+    /// <param name="writes">Whether the build then writes a state.</param>
     /// <returns>Why the build is refused; null if it serves.</returns>
-    private async Task<string?> StartAsync(string source, string? accepted = null, bool writesFirst = false)
+    private async Task<string?> StartAsync(string source, string? accepted = null, bool writes = true)
     {
-        var check = new TypeCheck(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance)
-        {
-            FindTypes = (codecs, _) =>
-            {
-                var types = new DeclaredTypes(codecs, marked: []);
-                types.Add(_releases[source].ResolveType("State"));
-                return types;
-            },
-        };
+        TypeCheck check = CheckOf(source, accepted);
         try
         {
             await check.CheckStartAsync(default);
@@ -219,13 +282,13 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         {
             return refusal.Message;
         }
-        if (writesFirst)
-        {
-            JsonSilo writer = SiloOf(source, accepted);
-            writer.Json.Codecs.Names.Types.AddEnum(_releases[source].ResolveType("Status"));
-            await writer.Json.Codecs.Names.SaveAsync(default);
-        }
         await check.RecordAsync(default);
+        if (writes) await check.RequireWritableAsync(RootOf(source), default);
         return null;
     }
+
+    private StoredRoot RootOf(string source) => new(_releases[source].ResolveType("State"), _format, IsRewritten: true);
+
+    private TypeCheck CheckOf(string source, string? accepted = null) =>
+        new(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance) { Roots = [RootOf(source)] };
 }
