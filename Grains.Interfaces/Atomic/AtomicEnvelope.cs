@@ -63,7 +63,7 @@ internal sealed class AtomicEnvelope : RequestBase
     /// <summary>Makes the response that tells the caller an attempt's outcome.</summary>
     public Response Answer(Response outcome, bool isStored)
     {
-        // A caller of 0.8.0 knows neither way to say that an outcome is stored.
+        // A caller of 0.8.0 knows neither StoredReply nor AtomicVerdict.Stored.
         bool saysStored = isStored && InvocationId is not null;
         if (outcome.Exception is not { } failure) return saysStored ? new StoredReply(outcome) : outcome;
         Mark(failure, saysStored ? AtomicVerdict.Stored : AtomicVerdict.Final);

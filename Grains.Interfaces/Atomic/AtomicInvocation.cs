@@ -3,7 +3,9 @@ using System.Runtime.ExceptionServices;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>One atomic call in its caller's process. It sends attempts until the answer of one settles the call.</summary>
+/// <summary>
+/// One atomic call in its caller's process. It sends attempts until the answer of one settles the call.
+/// </summary>
 /// <remarks>
 /// Invariant: an outcome that is not stored settles the call only if its attempt is the only one. Otherwise another
 /// attempt could still commit.
@@ -62,7 +64,9 @@ internal sealed class AtomicInvocation(
 
     private static TimeSpan Doubled(TimeSpan time, TimeSpan max) => 2 * time < max ? 2 * time : max;
 
-    /// <summary>Whether no grain has answered, or the store has not while the grain was activated.</summary>
+    /// <summary>
+    /// Whether no grain has answered, or the grain could not be activated because the store did not answer.
+    /// </summary>
     private static bool IsTransient(Exception? failure)
     {
         if (failure is null) return false;

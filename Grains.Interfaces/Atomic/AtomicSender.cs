@@ -26,7 +26,9 @@ internal sealed class AtomicSender
         SilentCalls = new SilentCalls(runtimes.Unfiltered);
     }
 
-    /// <summary>Runs none of the application's filters, which have seen the call once and must not see each attempt.</summary>
+    /// <summary>
+    /// Runs none of the application's filters, which have seen the call once and must not see each attempt.
+    /// </summary>
     public IGrainReferenceRuntime Runtime { get; }
 
     public DeepCopier Copier { get; }

@@ -22,7 +22,9 @@ internal sealed class CallName
 
     private CallName(string text) => _text = text;
 
-    /// <exception cref="InvalidOperationException">The call has come too late for its name, and must not be sent.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The call has come too late for its name, and must not be sent.
+    /// </exception>
     public string Text => this == s_missed ? throw new InvalidOperationException(CameTooLate) : _text;
 
     public static T OfferTo<T>(Func<T> function, string text)

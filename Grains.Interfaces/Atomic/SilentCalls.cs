@@ -2,7 +2,9 @@ using Orleans.CodeGeneration;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Finds out whether the atomic calls that have no answer yet still wait for their grains. Thread-safe.</summary>
+/// <summary>
+/// Finds out whether the atomic calls that have no answer yet still wait for their grains. Thread-safe.
+/// </summary>
 /// <remarks>
 /// A client is not told when a silo behind its gateway dies, so it must ask. A repeat would be no good question: it
 /// would wait behind all later calls, and make a long queue longer. One inquiry covers all calls of a grain, because
@@ -17,7 +19,9 @@ internal sealed class SilentCalls(IGrainReferenceRuntime runtime)
 
     private readonly Lock _lock = new();
 
-    /// <summary>Invariant: a grain has an entry exactly while <see cref="InquireUntilNoneAsync"/> runs for it.</summary>
+    /// <summary>
+    /// Invariant: a grain has an entry exactly while <see cref="InquireUntilNoneAsync"/> runs for it.
+    /// </summary>
     private readonly Dictionary<GrainId, HashSet<Watch>> _watches = [];
 
     /// <summary>Asks about a call until the result is disposed of.</summary>
@@ -66,8 +70,8 @@ internal sealed class SilentCalls(IGrainReferenceRuntime runtime)
         HashSet<string> missing = inquiry.Exception?.InnerException switch
         {
             MissingCallsException answer => [.. answer.InvocationIds],
-            // Later inquiries have been sent meanwhile.
-            TimeoutException => [],
+            // A later inquiry will tell. Repeats would add to an overload.
+            TimeoutException or GatewayTooBusyException or LimitExceededException => [],
             // The grain cannot be reached, or its silo cannot tell. A repeat is always safe.
             _ => [.. asked],
         };

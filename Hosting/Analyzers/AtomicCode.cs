@@ -5,8 +5,9 @@ namespace Orleans.Raft.Analyzers;
 
 /// <summary>Tells which code of one type runs only inside an atomic call.</summary>
 /// <remarks>
-/// That is an atomic method, a function that is passed to <c>RunAtomicAsync</c>, and a private method or a local function
-/// that only such code calls. Any other lambda could run later, as a timer's does, unless LINQ or a collection gets it.
+/// That is an atomic method, a function that is passed to <c>RunAtomicAsync</c>, and a private method or a local
+/// function that only such code calls. Any other lambda could run later, as a timer's does, unless LINQ or a collection
+/// gets it.
 /// </remarks>
 /// <param name="uses">All that the type's code makes of its own methods.</param>
 internal sealed class AtomicCode(INamedTypeSymbol type, MethodUse[] uses)
@@ -16,10 +17,12 @@ internal sealed class AtomicCode(INamedTypeSymbol type, MethodUse[] uses)
     /// <summary>Whether the use reaches an atomic method without a message.</summary>
     public bool IsDirectCall(MethodUse use)
     {
-        if (use.Receiver?.Type is not INamedTypeSymbol { TypeKind: TypeKind.Class } receiver) return false;
+        if (use.Receiver?.Type is not INamedTypeSymbol receiver) return false;
+        // A value of an interface's type is a grain reference, except for "this" in a default implementation.
+        if (receiver.TypeKind == TypeKind.Interface)
+            return use.Receiver is IInstanceReferenceOperation && HasAttribute(use.Method);
         // A test's stand-in for a grain implements the interface too.
-        bool isGrain = use.Receiver is IInstanceReferenceOperation
-            || receiver.AllInterfaces.Any(contract => contract.ToDisplayString() == "Orleans.IGrainBase");
+        bool isGrain = receiver.AllInterfaces.Any(contract => contract.ToDisplayString() == "Orleans.IGrainBase");
         return isGrain && (HasAttribute(use.Method) || IsAtomicIn(receiver, use.Method));
     }
 
@@ -39,8 +42,8 @@ internal sealed class AtomicCode(INamedTypeSymbol type, MethodUse[] uses)
 
     /// <summary>The method that gets a lambda or a method group as its argument; null if none does.</summary>
     private static IMethodSymbol? FindTaker(IOperation function) =>
-        function.Parent is IDelegateCreationOperation { Parent: IArgumentOperation { Parent: IInvocationOperation call } }
-            ? call.TargetMethod
+        function.Parent is IDelegateCreationOperation { Parent: IArgumentOperation argument }
+            ? (argument.Parent as IInvocationOperation)?.TargetMethod
             : null;
 
     private static bool OpensAtomicCall(IMethodSymbol? taker) =>
@@ -60,7 +63,7 @@ internal sealed class AtomicCode(INamedTypeSymbol type, MethodUse[] uses)
             if (isDelegate && !RunsInPlace(FindTaker(outer))) return false;
         }
         if (use.Member is not IMethodSymbol method) return false;
-        if (IsAtomicIn(type, method)) return true;
+        if (HasAttribute(method) || IsAtomicIn(type, method)) return true;
         bool isHelper = method is { DeclaredAccessibility: Accessibility.Private, MethodKind: MethodKind.Ordinary };
         return isHelper && IsCalledOnlyInside(method, callers);
     }

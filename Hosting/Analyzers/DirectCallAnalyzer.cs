@@ -15,7 +15,8 @@ internal sealed class DirectCallAnalyzer : DiagnosticAnalyzer
     private static readonly DiagnosticDescriptor s_rule = new(
         "ORLEANSRAFT001",
         "An atomic method is called directly from code that is not atomic",
-        "Nothing would store or undo the changes of this direct call of {0}. Write this.RunAtomicAsync(() => {0}(...)).",
+        "Nothing would store or undo the changes of this direct call of {0}. "
+            + "Write this.RunAtomicAsync(async () => await {0}(...)).",
         "Reliability",
         DiagnosticSeverity.Error,
         isEnabledByDefault: true);

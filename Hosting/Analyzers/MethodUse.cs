@@ -28,7 +28,9 @@ internal sealed class MethodUse(IOperation operation, ISymbol member)
         }
     }
 
-    /// <summary>False for the methods of libraries, and for a unit test's calls of a grain in another assembly.</summary>
+    /// <summary>
+    /// False for the methods of libraries, and for a unit test's calls of a grain in another assembly.
+    /// </summary>
     public bool MayBeOfOwnCode(INamedTypeSymbol type) => Receiver is IInstanceReferenceOperation
         || SymbolEqualityComparer.Default.Equals(Method.ContainingAssembly, type.ContainingAssembly);
 }

@@ -7,7 +7,9 @@ using Orleans.Runtime.Messaging;
 
 namespace Orleans.Raft.Common;
 
-/// <summary>Tells an outage, which says nothing about an event or a call, from a refusal of that event or call.</summary>
+/// <summary>
+/// Tells an outage, which says nothing about an event or a call, from a refusal of that event or call.
+/// </summary>
 internal static class Outages
 {
     /// <summary>Exceptions of libraries that this package does not reference, or their base classes.</summary>

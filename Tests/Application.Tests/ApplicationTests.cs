@@ -31,7 +31,8 @@ public sealed class ApplicationTests : IAsyncLifetime
 
         // The slow features are rare, so chance alone would need thousands of seeds.
         for (int further = 0; further < MaxFurtherApplications && _swarm.Pairs.Unmet is not []; further++)
-            await _swarm.RunAsync([_swarm.Pairs.PickBest(Draw(Effort.Seed + count + (further * Candidates), Candidates))]);
+            await _swarm.RunAsync(
+                [_swarm.Pairs.PickBest(Draw(Effort.Seed + count + (further * Candidates), Candidates))]);
         Assert.Empty(_swarm.Pairs.Unmet);
     }
 

@@ -17,7 +17,9 @@ internal sealed class AtomicRun
 {
     private const int Callers = 3, CallsEach = 12;
 
-    /// <summary>The outcomes that are not a place in the list. A call that changes nothing subtracts the length that it saw.</summary>
+    /// <summary>
+    /// The outcomes that are not a place in the list. A call that changes nothing subtracts the length that it saw.
+    /// </summary>
     private const int Threw = -1, Outage = -2, Unchanged = -3;
 
     private static readonly StateAddress s_state = new(new("app", "Default", "account", "s"), "1");
@@ -124,12 +126,14 @@ internal sealed class AtomicRun
                 ? CallIdentity.Named(s_state.Path, $"{call}", invocation, new(1, []), isRepeat, s_timeout)
                 : CallIdentity.Generated(s_state.Path, invocation, slot, isRepeat, s_timeout);
             attempts.Add(DeliverAsync(call, identity));
-            await Task.WhenAny(attempts[^1], Task.Delay(TimeSpan.FromMilliseconds(_random.Next(50, 1500)), _cluster.Time));
+            await Task.WhenAny(
+                attempts[^1], Task.Delay(TimeSpan.FromMilliseconds(_random.Next(50, 1500)), _cluster.Time));
             foreach (Task<AttemptResult<int>?> answered in attempts.FindAll(attempt => attempt.IsCompleted))
             {
                 attempts.Remove(answered);
                 bool isReplyLost = _random.Next(5) == 0;
-                if (await answered is { } answer && !isReplyLost && (answer.IsStored || !isRepeat)) return answer.Outcome;
+                if (await answered is { } answer && !isReplyLost && (answer.IsStored || !isRepeat))
+                    return answer.Outcome;
             }
         }
     }
@@ -177,7 +181,8 @@ internal sealed class AtomicRun
         foreach (int call in list)
             Assert.True(_outcomes[call] >= 0, $"seed {_seed}: call {call} has taken effect although its caller was told otherwise");
         foreach ((int call, int outcome) in _outcomes.Where(outcome => outcome.Value <= Unchanged))
-            Assert.True(Unchanged - outcome >= _lengthsBefore[call], $"seed {_seed}: call {call} has seen a state that was out of date");
+            Assert.True(Unchanged - outcome >= _lengthsBefore[call],
+                $"seed {_seed}: call {call} has seen a state that was out of date");
         Assert.NotEmpty(list);
     }
 
@@ -240,7 +245,8 @@ internal sealed class AtomicRun
 
         protected override void Retire() => activation.IsRetired = true;
 
-        protected override Exception NewConflict() => new ConflictException("Another attempt or activation has written.");
+        protected override Exception NewConflict() =>
+            new ConflictException("Another attempt or activation has written.");
 
         protected override int OutcomeOf(Exception failure) => IsOutage(failure) ? Outage : Threw;
 
@@ -254,6 +260,7 @@ internal sealed class AtomicRun
 
         /// <summary>A process that has died answers nobody, whatever its calls throw.</summary>
         protected override bool IsUnsettled(Exception failure) =>
-            failure is ConflictException or ObjectDisposedException or OperationCanceledException || IsStoreSilent(failure);
+            failure is ConflictException or ObjectDisposedException or OperationCanceledException
+                || IsStoreSilent(failure);
     }
 }

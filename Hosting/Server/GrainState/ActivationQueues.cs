@@ -15,7 +15,8 @@ internal sealed class ActivationQueues : IAtomicQueues
     private static readonly OrleansTie s_lock = new(Activation, "Lock _lock", Repeats);
     private static readonly OrleansTie s_waiting = new(Activation, "List`1 _waitingRequests", Repeats);
     private static readonly OrleansTie s_running = new(Activation, "Dictionary`2 _runningRequests", Repeats);
-    private static readonly OrleansTie s_body = new("Orleans.Runtime.Message, Orleans.Core", "Object BodyObject", Repeats);
+    private static readonly OrleansTie s_body =
+        new("Orleans.Runtime.Message, Orleans.Core", "Object BodyObject", Repeats);
 
     public static OrleansTie[] Ties { get; } = [s_lock, s_waiting, s_running, s_body];
 

@@ -149,7 +149,8 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
             // Stateless workers do not migrate, and their shared context has no lifecycle.
             (configurator = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy) == "StatelessWorkerPlacement"
                 ? null
-                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type && AtomicClasses.IsAtomic(type))) is not null;
+                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type
+                    && AtomicClasses.IsAtomic(type))) is not null;
     }
 
     private sealed class Configurator(bool isAtomic) : IConfigureGrainContext

@@ -67,6 +67,9 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
         if (!IsAtomic(grain)) return null;
         if (Array.Find(s_refusedOnClass, attribute => grain.IsDefined(attribute, inherit: true)) is { } refused)
             return $"it has {Named(refused)}, so its calls run beside each other";
+        // The extension that calls such a handler has [AlwaysInterleave].
+        if (grain.GetInterface("IDurableJobHandler") is not null)
+            return "it handles durable jobs, which run beside its calls. Let another grain handle them";
         if (FindOtherStorage(grain) is { } other)
             return $"its {other.Name} may keep a journal or a transactional state, which cannot join the commit";
         return MethodsOf(grain).Select(FindProblem)
@@ -81,7 +84,9 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
         .SelectMany(contract => contract.GetInterfaces().Append(contract)).Distinct()
         .SelectMany(contract => contract.GetMethods());
 
-    /// <summary>Finds a base class or an injected part by which Orleans may store data past the grain storage.</summary>
+    /// <summary>
+    /// Finds a base class or an injected part by which Orleans may store data past the grain storage.
+    /// </summary>
     private static Type? FindOtherStorage(Type grain) => MemberIds.Levels(grain)
         .Concat(grain.GetConstructors().SelectMany(one => one.GetParameters()).Select(one => one.ParameterType))
         .FirstOrDefault(MayStoreData);
@@ -98,7 +103,7 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
     private static string? FindDirectCall(Type grain) =>
         DirectCalls.Find(grain, MethodsOf(grain).Where(IsAtomic)) is var (caller, called)
             ? $"{caller.Name} calls {called.Name} directly, so nothing would store or undo its changes. Write "
-                + $"this.RunAtomicAsync(() => {called.Name}(...)) there"
+                + $"this.RunAtomicAsync(async () => await {called.Name}(...)) there"
             : null;
 
     private static bool IsAtomic(MethodInfo method) => method.IsDefined(typeof(AtomicAttribute));
@@ -111,8 +116,8 @@ internal sealed class AtomicClasses(IServiceCollection registered, IServiceProvi
             return $"{method.Name} has [AlwaysInterleave], so it would see changes that are not stored yet";
         if (MemberIds.DefinitionOf(method.ReturnType) == typeof(IAsyncEnumerable<>))
         {
-            return $"{method.Name} returns an IAsyncEnumerable. Its code continues between the grain's calls, and would "
-                + "see changes that are not stored yet. Return pages, or publish the values to a stream";
+            return $"{method.Name} returns an IAsyncEnumerable. Its code continues between the grain's calls, "
+                + "and would see changes that are not stored yet. Return pages, or publish the values to a stream";
         }
         if (!IsAtomic(method)) return null;
         if (Array.Find(s_refusedOnMethod, attribute => method.IsDefined(attribute)) is { } refused)

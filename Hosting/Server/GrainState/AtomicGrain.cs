@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Serialization.Invocation;
 using Orleans.Storage;
@@ -21,7 +22,9 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     /// <summary>The attempt of the open call; null until that call is identified.</summary>
     private GrainAttempt? _attempt;
 
-    /// <summary>Whether the states came along from a build without atomic methods, so that none is known here.</summary>
+    /// <summary>
+    /// Whether the states came along from a build without atomic methods, so that none is known here.
+    /// </summary>
     public bool LacksStates { get; set; }
 
     /// <summary>Whether a call is under way, whose commit takes whatever is staged.</summary>
@@ -115,7 +118,8 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     public bool Defer(object holder, bool clears)
     {
         // Orleans passes a clear on only in a later turn, by which time its method may have thrown.
-        bool isOfFailedMethod = AtomicCall.Current.Value is GrainAttempt { IsUndone: true } undone && undone.Grain == this;
+        bool isOfFailedMethod =
+            AtomicCall.Current.Value is GrainAttempt { IsUndone: true } undone && undone.Grain == this;
         if (clears && isOfFailedMethod)
             throw new InvalidOperationException("The atomic method has failed, so its clear was not stored.");
         if (!IsRunning) return false;
@@ -160,11 +164,13 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         _place ??= await FindPlaceAsync();
         TimeSpan timeout = envelope.Timeout < AtomicSender.MaxTimeout ? envelope.Timeout : AtomicSender.MaxTimeout;
-        if (envelope.Slot is { } slot) return CallIdentity.Generated(_place, envelope.Id, slot, envelope.IsRepeat, timeout);
+        if (envelope.Slot is { } slot)
+            return CallIdentity.Generated(_place, envelope.Id, slot, envelope.IsRepeat, timeout);
         IServiceProvider services = grain.ActivationServices;
-        var arguments = new NamedArguments(
-            new CallFingerprint(services.GetRequiredService<Serializer>()).Of(envelope.Call),
-            FormerFingerprint.Of(envelope.Call, services));
+        UInt128 hash = new CallFingerprint(services.GetRequiredService<Serializer>()).Of(envelope.Call);
+        // If 0.8.0 cannot hash the arguments, it has refused such calls, and has neither stored nor compared a hash.
+        byte[] formerHash = ApplicationCode.ResultOf(() => FormerFingerprint.Of(envelope.Call, services)) ?? [];
+        var arguments = new NamedArguments(hash, formerHash);
         return CallIdentity.Named(_place, envelope.Id, envelope.InvocationId, arguments, envelope.IsRepeat, timeout);
     }
 

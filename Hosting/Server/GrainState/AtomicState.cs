@@ -42,7 +42,7 @@ internal abstract class AtomicState
     /// <summary>Whether the store has the state as the activation has last read or written it.</summary>
     public abstract Task<bool> IsCurrentAsync();
 
-    /// <summary>Makes a commit that does not write the state require the same.</summary>
+    /// <summary>Makes a commit that does not write the state require that version, as a condition.</summary>
     public abstract ValueTask RequireVersionAsync(WritePlan plan);
 
     /// <summary>Frees what was remembered for the call.</summary>

@@ -4,7 +4,9 @@ using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Finds code of a grain class that calls one of its atomic methods directly, and is not atomic itself.</summary>
+/// <summary>
+/// Finds code of a grain class that calls one of its atomic methods directly, and is not atomic itself.
+/// </summary>
 /// <remarks>
 /// Nothing would store or undo such a call. The package's analyser reports it while the class is compiled. This check
 /// is for builds without that analyser, such as those with a project reference. It cannot tell which function is
@@ -60,12 +62,14 @@ internal sealed class DirectCalls
     private MethodInfo? FindCalledBy(MethodInfo method)
     {
         if (!_seen.Add((method.Module, method.MetadataToken))) return null;
-        MethodInfo[] used = Array.FindAll(ListUsedBy(method), one => IsOfClass(one.DeclaringType) || OpensAtomicCall(one));
+        MethodInfo[] used =
+            Array.FindAll(ListUsedBy(method), one => IsOfClass(one.DeclaringType) || OpensAtomicCall(one));
         if (Array.Exists(used, OpensAtomicCall)) return null;
         return Array.Find(used, IsAtomic) ?? used.Select(FindCalledBy).FirstOrDefault(called => called is not null);
     }
 
-    private bool IsAtomic(MethodInfo method) => Array.Exists(_atomic, method.GetBaseDefinition().HasSameMetadataDefinitionAs);
+    private bool IsAtomic(MethodInfo method) =>
+        Array.Exists(_atomic, method.GetBaseDefinition().HasSameMetadataDefinitionAs);
 
     /// <summary>The compiler puts lambdas into nested classes.</summary>
     private bool IsOfClass(Type? type) =>

@@ -37,7 +37,8 @@ internal sealed class GrainAttempt(
     protected override bool HasChanges => _changed.Count > 0 || grain.Writes.HasStaged;
 
     /// <summary>Whether another activation, or this one a little later, may not meet this failure.</summary>
-    public static bool MayPassLater(Exception failure) => failure is InconsistentStateException || IsStoreSilent(failure);
+    public static bool MayPassLater(Exception failure) =>
+        failure is InconsistentStateException || IsStoreSilent(failure);
 
     protected override async Task<Response> RunAsync()
     {
@@ -105,11 +106,18 @@ internal sealed class GrainAttempt(
 
     protected override Response OutcomeOf(Exception failure) => Response.FromException(failure);
 
-    /// <summary>A caller of 0.8.0, which sends no invocation id, could not deserialize the exception's own class.</summary>
+    /// <summary>
+    /// A caller of 0.8.0, which sends no invocation id, could not deserialize the exception's own class.
+    /// </summary>
     protected override Response OutcomeOfReusedName() => OutcomeOf(
-        envelope?.InvocationId is null ? new ArgumentException(NameIsReused) : new CallNameReusedException(NameIsReused));
+        envelope?.InvocationId is null
+            ? new ArgumentException(NameIsReused)
+            : new CallNameReusedException(NameIsReused));
 
-    /// <summary>More bytes follow the outcome of a named call, so that outcome is never empty.</summary>
+    /// <summary>
+    /// A call without a result needs no bytes, unless it is named. A named call's receipt has more bytes behind its
+    /// outcome, which 0.8.0 would otherwise take for the outcome.
+    /// </summary>
     protected override byte[] Encode(Response outcome) =>
         outcome == Response.Completed && envelope is { Slot: not null } ? [] : grain.Replies.SerializeToArray(outcome);
 

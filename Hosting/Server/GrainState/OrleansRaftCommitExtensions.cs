@@ -63,12 +63,12 @@ public static class OrleansRaftCommitExtensions
 
     /// <summary>
     /// Runs the grain's own code as an atomic method runs: when it returns, its changes and all that it has staged are
-    /// stored in one commit, and if it throws, the states are put back. Use it in timers, reminders and stream handlers,
-    /// and to call an atomic method directly. Inside an atomic call, the work joins that call.
+    /// stored in one commit, and if it throws, the states are put back. Use it in timers, reminders and stream
+    /// handlers, and to call an atomic method directly. Inside an atomic call, the work joins that call.
     /// </summary>
     /// <remarks>
-    /// Nobody repeats the work. If its commit fails with a conflict or an unknown outcome, this throws, and the grain is
-    /// deactivated.
+    /// Nobody repeats the work. If its commit fails with a conflict or an unknown outcome, this throws, and the grain
+    /// is deactivated.
     /// </remarks>
     /// <exception cref="InvalidOperationException">
     /// The grain has neither an atomic method nor <c>[Atomic]</c> on its class, or the caller runs outside its turns.

@@ -18,8 +18,9 @@ internal readonly record struct Need(string What, Access Access);
 internal sealed record CallRule(Need Need, Func<IInvokable, Need>? OfArguments);
 
 /// <summary>
-/// Finds the access that a client's call needs. A method of the store declares it with <see cref="StoreCallAttribute"/>.
-/// All other calls to the store or to Orleans need an administrator, unless they are listed here.
+/// Finds the access that a client's call needs. A method of the store declares it with
+/// <see cref="StoreCallAttribute"/>. All other calls to the store or to Orleans need an administrator, unless they are
+/// listed here.
 /// </summary>
 internal static class CallRules
 {

@@ -1021,9 +1021,13 @@ internal enum FaultPoint
     /// <summary>A repeat that throws stores nothing. Breaks: a call that has thrown never takes effect.</summary>
     ExceptionFencesNothing,
 
-    /// <summary>An atomic call without changes reads no versions. Breaks: every outcome rests on the stored states.</summary>
+    /// <summary>
+    /// An atomic call without changes reads no versions. Breaks: every outcome rests on the stored states.
+    /// </summary>
     AtomicCallTrustsActivation,
 
-    /// <summary>An open name admits every attempt. Breaks: a call that has ended in an outage never takes effect.</summary>
+    /// <summary>
+    /// An open name admits every attempt. Breaks: a call that has ended in an outage never takes effect.
+    /// </summary>
     OpenNameAdmitsLateAttempt,
 }

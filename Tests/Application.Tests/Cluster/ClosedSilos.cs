@@ -35,7 +35,8 @@ internal sealed class ClosedSilos : IFatalErrorHandler, IAsyncDisposable
     private string Seeds => string.Join(',', _seedPorts.Select(port => $"127.0.0.1:{port}"));
 
     /// <param name="caller">One of <see cref="Features.Callers"/>, or <see cref="Feature.ReadToken"/>.</param>
-    public IServiceProvider ServicesOf(Feature caller) => caller == Feature.SiloCaller ? Silo : _clients[caller].Services;
+    public IServiceProvider ServicesOf(Feature caller) =>
+        caller == Feature.SiloCaller ? Silo : _clients[caller].Services;
 
     public async Task StartAsync()
     {
@@ -103,7 +104,8 @@ internal sealed class ClosedSilos : IFatalErrorHandler, IAsyncDisposable
     {
         silo.AddOrleansRaftGrainStorage(Names.PointStorage);
         silo.AddOrleansRaftStreams(Names.Streams, options => options.Queues = 2);
-        silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = ScriptedGrain<Ledger>.ReminderPeriod);
+        silo.Configure<ReminderOptions>(options =>
+            options.MinimumReminderPeriod = ScriptedGrain<Ledger>.ReminderPeriod);
         foreach (LedgerClass ledger in LedgerClass.All) ledger.AddRules(silo);
         silo.Services.AddSingleton(Observed);
         silo.AddIncomingGrainCallFilter(LoseReplyAsync);

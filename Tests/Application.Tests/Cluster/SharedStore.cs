@@ -6,7 +6,9 @@ using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Application.Tests;
 
-/// <summary>The conditions of the cluster that all applications meet together: its groups, its disks and its silos.</summary>
+/// <summary>
+/// The conditions of the cluster that all applications meet together: its groups, its disks and its silos.
+/// </summary>
 internal sealed class SharedStore(ClosedSilos silos)
 {
     /// <summary>How many applications run side by side, so that their waits overlap.</summary>
@@ -63,7 +65,8 @@ internal sealed class SharedStore(ClosedSilos silos)
     /// <summary>A node whose disk fills sends this notice, and the leaders refuse writes by it.</summary>
     private void TellLeaders(SpaceState state)
     {
-        StoreNode[] nodes = [.. silos.AllSilos.SelectMany(silo => silo.Get<SiloNodes>().Hosted).Select(one => one.Store!)];
+        StoreNode[] nodes =
+            [.. silos.AllSilos.SelectMany(silo => silo.Get<SiloNodes>().Hosted).Select(one => one.Store!)];
         foreach (StoreNode leader in nodes)
             foreach (StoreNode full in nodes)
                 leader.Space.Shortages.Note(full.Name, state, now: leader.Now + Wait.Deadline);

@@ -36,11 +36,14 @@ internal sealed class Auditor(ClosedSilos silos, LedgerClass ledger, string pref
     public async Task CompareEventsAsync(Account account)
     {
         IEnumerable<string> delivered = silos.Observed.EventsOf(account.Key);
-        await Wait.UntilAsync($"the event {account.Events[^1]} has arrived", () => delivered.Contains(account.Events[^1]));
+        await Wait.UntilAsync($"the event {account.Events[^1]} has arrived", () =>
+            delivered.Contains(account.Events[^1]));
         Same(string.Join(' ', account.Events), string.Join(' ', delivered.Distinct()), $"the events of {account.Key}");
     }
 
-    /// <remarks>The account's last change must have removed a small state with a balance that it never had before.</remarks>
+    /// <remarks>
+    /// The account's last change must have removed a small state with a balance that it never had before.
+    /// </remarks>
     public async Task CompareFeedAsync(Account account)
     {
         IEnumerable<FeedItem> feed = silos.Observed.FeedOf(account.Key).DistinctBy(item => item.Version);
@@ -50,7 +53,8 @@ internal sealed class Auditor(ClosedSilos silos, LedgerClass ledger, string pref
         FeedItem[] items = [.. feed];
         Assert.Equal(items.OrderBy(item => item.Version), items);
         // The event of a large state has a later state, if that was stored before the event's delivery.
-        Predicate<Facts?> isExact = state => state is not { TextLength: > 500_000 } || !items.Any(item => item.IsStateNewer);
+        Predicate<Facts?> isExact = state =>
+            state is not { TextLength: > 500_000 } || !items.Any(item => item.IsStateNewer);
         Same(Changes(account.Versions.FindAll(isExact)),
             Changes(items.Where(item => !item.IsStateNewer && isExact(item.State)).Select(item => item.State)),
             $"the feed of {account.Key}");
@@ -88,7 +92,8 @@ internal sealed class Auditor(ClosedSilos silos, LedgerClass ledger, string pref
     {
         IEnumerable<string> expected = accounts.Where(account => account.Stored.Ledger is { } facts && matches(facts))
             .Select(account => $"{account.Key}={account.Stored.Ledger}");
-        Same(string.Join(' ', expected.Order()), string.Join(' ', found.Select(one => $"{one.Key}={one.Value}").Order()), what);
+        Same(string.Join(' ', expected.Order()),
+            string.Join(' ', found.Select(one => $"{one.Key}={one.Value}").Order()), what);
     }
 
     private static async Task<long> ReadNumberAsync(IServiceProvider reader, string key) =>

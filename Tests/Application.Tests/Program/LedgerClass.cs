@@ -57,7 +57,8 @@ internal sealed class LedgerClass<T> : LedgerClass where T : Ledger, new()
     public override void AddRules(ISiloBuilder silo)
     {
         if (Rules.HasFlag(Rules.Index))
-            silo.AddStateIndex<T>("tag", state => state.Tag).AddStateIndex<T>("email", state => state.Email, unique: true);
+            silo.AddStateIndex<T>("tag", state => state.Tag)
+                .AddStateIndex<T>("email", state => state.Email, unique: true);
         if (Rules.HasFlag(Rules.Expiry)) silo.AddStateExpiry<T>(state => state.Life);
         if (Rules.HasFlag(Rules.History)) silo.AddStateHistory<T>(TimeSpan.FromDays(1));
         if (Rules.HasFlag(Rules.Feed)) silo.AddStateFeed<T>(Names.Streams, Names.Feed);
@@ -90,11 +91,13 @@ internal sealed class LedgerClass<T> : LedgerClass where T : Ledger, new()
 
     public override async Task<Facts?[]> ReadHistoryAsync(IGrainStates states, GrainId grain) =>
         await states.ListVersionsAsync<T>(grain, StateName)
-            .Select(version => version.IsCleared ? null : Facts.Of(version.State!)).Reverse().ToArrayAsync();
+            .Select(version => FactsOf(version.State)).Reverse().ToArrayAsync();
 
     public override FeedItem? TryRead(object feedEvent) => feedEvent is StateChanged<T> change
-        ? new($"{change.Id.Key}", change.Version, change.State is { } state ? Facts.Of(state) : null, change.IsStateNewer)
+        ? new($"{change.Id.Key}", change.Version, FactsOf(change.State), change.IsStateNewer)
         : null;
+
+    private static Facts? FactsOf(T? state) => state is null ? null : Facts.Of(state);
 
     private static IGrainStorage StorageOf(IServiceProvider silo) =>
         silo.GetRequiredKeyedService<IGrainStorage>("Default");

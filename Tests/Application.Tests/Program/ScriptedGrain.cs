@@ -90,7 +90,8 @@ internal sealed class ScriptedGrain<TLedger>(
 
     public async Task Unsubscribe(string script)
     {
-        foreach (StreamSubscriptionHandle<string> handle in await StreamOf("scripts", script).GetAllSubscriptionHandles())
+        IAsyncStream<string> stream = StreamOf("scripts", script);
+        foreach (StreamSubscriptionHandle<string> handle in await stream.GetAllSubscriptionHandles())
             await handle.UnsubscribeAsync();
     }
 

@@ -3,7 +3,9 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Application.Tests;
 
-/// <summary>Plays one account's steps, each with at most one fault, and compares their outcomes with the model.</summary>
+/// <summary>
+/// Plays one account's steps, each with at most one fault, and compares their outcomes with the model.
+/// </summary>
 internal sealed class AccountPlayer(
     ClosedSilos silos, LedgerClass ledger, Account account, Switches switches, string prefix, Action<string> log)
 {
@@ -75,7 +77,8 @@ internal sealed class AccountPlayer(
         _caller.Prepare(step.Script);
         await _caller.GrainOf(step.Caller).Ping();
         // An ordinary method learns only of changes to the states that it writes.
-        await ChangeFromOutsideAsync(changesPoints: step.Way != Feature.PlainCalls && switches.Draw(Feature.SecondState));
+        bool changesPoints = step.Way != Feature.PlainCalls && switches.Draw(Feature.SecondState);
+        await ChangeFromOutsideAsync(changesPoints);
 
         Outcome outcome = await _caller.CallAsync(step);
         bool isRepeatedByCaller = step.Way is Feature.AtomicCalls or Feature.NamedCalls;
@@ -150,13 +153,14 @@ internal sealed class AccountPlayer(
         ScriptRun[] runs = [holder, .. steps.Skip(1).Select(step => _caller.Prepare(step.Script))];
         int inquiries = silos.Observed.Inquiries.GetValueOrDefault(account.Id);
         Task<Outcome>[] calls = [held, .. steps.Skip(1).Select(step => _caller.CallAsync(step))];
-        await Wait.UntilAsync(() => silos.Observed.Inquiries.GetValueOrDefault(account.Id) > inquiries || held.IsCompleted);
+        await Wait.UntilAsync(() =>
+            silos.Observed.Inquiries.GetValueOrDefault(account.Id) > inquiries || held.IsCompleted);
         gate.SetResult();
 
         // Deposits raise the balance, so it tells their order. A call that changes nothing follows its deposit.
-        IEnumerable<(Step Step, Outcome Outcome)> ended = steps.Zip(await Task.WhenAll(calls));
-        foreach ((Step step, Outcome outcome) in ended.OrderBy(one => (one.Outcome.Reply?.Balance, -one.Step.Script.Amount)))
-            RequireModel(step, outcome);
+        IEnumerable<(Step, Outcome)> inOrder = steps.Zip(await Task.WhenAll(calls))
+            .OrderBy(ended => ended.Second.Reply?.Balance).ThenByDescending(ended => ended.First.Script.Amount);
+        foreach ((Step step, Outcome outcome) in inOrder) RequireModel(step, outcome);
         Assert.All(runs, run => Assert.Equal(1, run.Starts));
     }
 
@@ -185,7 +189,7 @@ internal sealed class AccountPlayer(
     {
         Feature way = switches.DrawOne(ways);
         Script script = draw(way);
-        // Every step lets its first run get as far as the tally.
+        // The method calls the tally before it meets any fault or refusal, so that call always counts.
         if (script.CallsTally) account.Tally++;
         if (way == Feature.NamedCalls) script = script with { Memo = new() { ["pen"] = 10.50m, ["ink"] = 2 } };
         return new Step(script, way, switches.DrawOne(Features.Callers));
@@ -198,7 +202,8 @@ internal sealed class AccountPlayer(
         return outcome;
     }
 
-    private void RequireModel(Step step, Outcome outcome) => Auditor.Same(account.Apply(step.Script), outcome, $"{step}");
+    private void RequireModel(Step step, Outcome outcome) =>
+        Auditor.Same(account.Apply(step.Script), outcome, $"{step}");
 
     private static void Require(Ending ending, Outcome outcome, Step step) =>
         Auditor.Same(new Outcome(ending), outcome, $"{step}");

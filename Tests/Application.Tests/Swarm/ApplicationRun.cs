@@ -89,7 +89,8 @@ internal sealed class ApplicationRun
     private async Task PlayRoundAsync()
     {
         Task playing = Task.WhenAll(_players.Select(player => player.PlayAsync()));
-        await Task.WhenAll([playing, .. Enumerable.Range(0, Bystanders).Select(number => StandByAsync(number, playing))]);
+        await Task.WhenAll(
+            [playing, .. Enumerable.Range(0, Bystanders).Select(number => StandByAsync(number, playing))]);
         await _auditor.CompareRowsAsync(Accounts, DrawReader());
     }
 

@@ -23,7 +23,8 @@ internal sealed class Pairs
     public Application PickBest(IEnumerable<Application> candidates)
     {
         (Feature First, Feature Second)[] unmet = Unmet;
-        return candidates.MaxBy(one => unmet.Count(pair => one.On.Contains(pair.First) && one.On.Contains(pair.Second)))!;
+        return candidates.MaxBy(one =>
+            unmet.Count(pair => one.On.Contains(pair.First) && one.On.Contains(pair.Second)))!;
     }
 
     private static IEnumerable<(Feature, Feature)> Of(IEnumerable<Feature> features) =>

@@ -7,9 +7,6 @@ namespace Orleans.Raft.Application.Tests;
 /// <param name="Way">One of <see cref="Features.Ways"/>.</param>
 internal sealed record Step(Script Script, Feature Way, Feature Caller)
 {
-    /// <summary>The name of a named call.</summary>
-    public string Name { get; init; } = Script.Id;
-
     public override string ToString() => $"{Way} from {Caller}: {Script}";
 }
 
@@ -38,7 +35,7 @@ internal sealed class ScriptCaller(ClosedSilos silos, LedgerClass ledger, string
         {
             Feature.PlainCalls => grain.RunPlain(step.Script, token),
             Feature.AtomicCalls => grain.RunAtomic(step.Script, token),
-            Feature.NamedCalls => AtomicCall.Named(step.Name, () => grain.RunAtomic(step.Script, token)),
+            Feature.NamedCalls => AtomicCall.Named(step.Script.Id, () => grain.RunAtomic(step.Script, token)),
             Feature.TimerHandlers => AwaitHandlerAsync(step.Script.Id, grain.StartTimer),
             Feature.ReminderHandlers => AwaitHandlerAsync(step.Script.Id, grain.StartReminder),
             Feature.StreamHandlers => PublishAsync(grain, step.Script.Id),

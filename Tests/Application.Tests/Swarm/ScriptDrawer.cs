@@ -23,10 +23,14 @@ internal sealed class ScriptDrawer(Switches switches, Account account, string pr
         if (!isPlain && switches.Draw(Feature.InnerCalls)) script = script with { CallsTally = true };
         if (switches.Draw(Feature.Exceptions, 0.2)) return script with { Amount = -account.Stored.Balance - 1 };
         if (switches.Draw(Feature.UniqueIndex, 0.15)) return script with { Email = Names.TakenEmailOf(prefix) };
-        return switches.Draw(Feature.Bounds) ? script with { Tickets = Random.Next(1, Stored.InitialStock / 2) } : script;
+        return switches.Draw(Feature.Bounds)
+            ? script with { Tickets = Random.Next(1, Stored.InitialStock / 2) }
+            : script;
     }
 
-    /// <summary>An ordinary method may refuse a call for a state that is out of date, so it only gets deposits.</summary>
+    /// <summary>
+    /// An ordinary method may refuse a call for a state that is out of date, so it only gets deposits.
+    /// </summary>
     public Script ForOutdated(Feature way)
     {
         if (way == Feature.PlainCalls) return Deposit(way);
@@ -60,7 +64,9 @@ internal sealed class ScriptDrawer(Switches switches, Account account, string pr
         RemovesReminder = Random.Next(3) == 0,
     };
 
-    /// <summary>Most scripts keep the size, so that their write can be a patch. A state has about 300 further bytes.</summary>
+    /// <summary>
+    /// Most scripts keep the size, so that their write can be a patch. A state has about 300 further bytes.
+    /// </summary>
     private int? DrawTextLength()
     {
         int jitter = Random.Next(-500, 100);

@@ -12,7 +12,9 @@ internal sealed record Application(int Seed, ImmutableSortedSet<Feature> On)
         return new(seed, [.. Features.All.Where(feature => random.NextDouble() < Features.ChanceOf(feature))]);
     }
 
-    /// <summary>The numbers of <see cref="Random"/> are alike for neighbouring seeds, so the seed is hashed first.</summary>
+    /// <summary>
+    /// The numbers of <see cref="Random"/> are alike for neighbouring seeds, so the seed is hashed first.
+    /// </summary>
     public static Random NewRandom(int seed, int stream) =>
         new((int)XxHash32.HashToUInt32(BitConverter.GetBytes(seed), stream));
 

@@ -43,7 +43,8 @@ public sealed class MalformedCallTests
         Task[] calls = Run(call =>
         {
             if (call != 5) return _client.GetTextAsync("count");
-            Assert.True(_client.Queue.TryAdmit(new GroupId(1), malformed.Kind, malformed.Encoded, _client.Options, false));
+            Assert.True(
+                _client.Queue.TryAdmit(new GroupId(1), malformed.Kind, malformed.Encoded, _client.Options, false));
             _client.Queue.Enqueue(new GroupId(1), malformed);
             return malformed.Task;
         });

@@ -242,7 +242,9 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
         return role >= (isRead ? Access.Read : isWrite ? Access.Data : Access.Administration);
     }
 
-    /// <summary>The name in a request has a generic method's type parameters, and the method's own name does not.</summary>
+    /// <summary>
+    /// The name in a request has a generic method's type parameters, and the method's own name does not.
+    /// </summary>
     private static string NameOf(IInvokable call) => $"{call.GetInterfaceType().Name}.{call.GetMethod().Name}";
 
     private static IEnumerable<string> Methods(string contract, string names) =>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.DurableJobs;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -53,6 +54,7 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     [InlineData(typeof(PeekingByInheritance), "Peek has [AlwaysInterleave]")]
     [InlineData(typeof(Following), "Follow returns an IAsyncEnumerable")]
     [InlineData(typeof(MarkedReentrant), "it has [Reentrant]")]
+    [InlineData(typeof(JobHandler), "it handles durable jobs")]
     [InlineData(typeof(Durable), "a journal")]
     [InlineData(typeof(Forgetting), "Forget has both [Atomic] and [OneWay]")]
     [InlineData(typeof(Misplaced), "Move the attribute to the grain interface")]
@@ -133,10 +135,12 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     {
         var receipt = CallReceipt.Decode(default, Convert.FromBase64String("AQEHAggJ"));
         Assert.Equal([[7], [8, 9]], [receipt.Fingerprint, receipt.Outcome]);
-        var named = CallReceipt.Decode(default, Convert.FromHexString($"010107180809{"05".PadRight(32, '0')}016E616D6531"));
+        var named =
+            CallReceipt.Decode(default, Convert.FromHexString($"010107180809{"05".PadRight(32, '0')}016E616D6531"));
         Assert.Equal((new NameUse(5, IsOpen: true), "0809"), (named.Name, Convert.ToHexString(named.Outcome)));
         Assert.Equal("~orleans/grains/s/p/t/n/4f7/k/named/a%2fb",
-            ProviderKeys.Describe(CallIdentity.Named(RecordedFormatTests.State.Path, "a/b", null, default, false, default).OwnKey));
+            ProviderKeys.Describe(
+                CallIdentity.Named(RecordedFormatTests.State.Path, "a/b", null, default, false, default).OwnKey));
         Assert.Equal(RecordedFormatTests.State.Kind, ReceiptPlaces.Decode(default, "\u0001\u0018~orleans/grains/s/p/t/n/"u8.ToArray()));
     }
 
@@ -164,6 +168,11 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
     public abstract class Following : Good, IFollowing
     {
         public abstract IAsyncEnumerable<int> Follow();
+    }
+
+    public abstract class JobHandler : Good, IDurableJobHandler
+    {
+        public abstract Task ExecuteJobAsync(IJobRunContext context, CancellationToken cancellationToken);
     }
 
     [Atomic, Reentrant]

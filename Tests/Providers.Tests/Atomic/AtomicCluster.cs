@@ -82,7 +82,8 @@ public sealed class AtomicCluster : IAsyncLifetime, IAtomicQueues
     public async Task<VersionedValue[]> ReadReceiptsAsync(IAddressable grain)
     {
         IKeyValueStore store = Store.ForProviders();
-        return await store.ScanAsync(KeyRange.Prefix(PathOf(grain) + "/"), new ScanOptions { Family = CallReceipt.Family })
+        return await store.ScanAsync(
+            KeyRange.Prefix(PathOf(grain) + "/"), new ScanOptions { Family = CallReceipt.Family })
             .Select(async (row, token) => (await store.ReadAsync(row.Key, new ReadOptions(CallReceipt.Family), token))!).ToArrayAsync();
     }
 

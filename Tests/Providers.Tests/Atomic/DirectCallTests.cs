@@ -35,20 +35,25 @@ public sealed class DirectCallTests
         Assert.Equal((true, true), await CheckAsync(members));
 
     [Theory]
-    [InlineData($"public override Task Close() {{ this.RegisterGrainTimer(() => Withdraw(1), {Timer}); return Withdraw(1); }}")]
+    [InlineData(
+        $"public override Task Close() {{ this.RegisterGrainTimer(() => Withdraw(1), {Timer}); return Withdraw(1); }}")]
     [InlineData("public async Task Plain() { await this.RunAtomicAsync(() => Withdraw(1)); await Withdraw(1); }")]
     [InlineData("public Task Plain() => ((IAccount)this).Withdraw(1);")]
+    [InlineData("public interface IFees : IAccount { Task Charge() => Withdraw(1); }")]
     [InlineData("public static class Other { public static Task Charge(Account account) => account.Withdraw(1); }")]
     public async Task The_compiler_also_refuses_what_the_start_cannot_see(string members) =>
         Assert.Equal((true, false), await CheckAsync(members));
 
     [Theory]
     [InlineData("public override Task Close() => Withdraw(1);")]
-    [InlineData("public override async Task Close() { await base.Close(); await Task.WhenAll(new[] { 1 }.Select(Withdraw)); }")]
-    [InlineData("public override Task Close() => Helper(2); private Task Helper(int n) => n > 0 ? Helper(n - 1) : Withdraw(1);")]
+    [InlineData(
+        "public override async Task Close() { await base.Close(); await Task.WhenAll(new[] { 1 }.Select(Withdraw)); }")]
+    [InlineData("public override Task Close() => Help(2); Task Help(int n) => n > 0 ? Help(n - 1) : Withdraw(1);")]
     [InlineData("public Task Plain() => this.RunAtomicAsync(Close);")]
-    [InlineData("public Task Plain() => this.RunAtomicAsync(Helper); private async Task Helper() => await Withdraw(1);")]
-    [InlineData($"public void Plain() => this.RegisterGrainTimer(() => this.RunAtomicAsync(() => Withdraw(1)), {Timer});")]
+    [InlineData(
+        "public Task Plain() => this.RunAtomicAsync(Helper); private async Task Helper() => await Withdraw(1);")]
+    [InlineData(
+        $"public void Plain() => this.RegisterGrainTimer(() => this.RunAtomicAsync(() => Withdraw(1)), {Timer});")]
     [InlineData("public Task Plain() => GrainFactory.GetGrain<IAccount>(\"other\").Withdraw(1);")]
     [InlineData("public Task Plain() => this.AsReference<IAccount>().Withdraw(1);")]
     public async Task Atomic_code_may_call_an_atomic_method_directly(string members) =>
@@ -87,7 +92,8 @@ public sealed class DirectCallTests
 
         image.Position = 0;
         Type grain = new AssemblyLoadContext("Accounts").LoadFromStream(image).GetType("Account")!;
-        var atomic = grain.GetInterface("IAccount")!.GetMethods().Where(one => one.IsDefined(typeof(AtomicAttribute), false));
+        var atomic =
+            grain.GetInterface("IAccount")!.GetMethods().Where(one => one.IsDefined(typeof(AtomicAttribute), false));
         return (refusals.Length == 1, DirectCalls.Find(grain, atomic) is not null);
     }
 }

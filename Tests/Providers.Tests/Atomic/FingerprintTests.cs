@@ -41,7 +41,8 @@ public sealed class FingerprintTests(AtomicCluster cluster)
         AssertEqual(keys.ToHashSet(), Enumerable.Reverse(keys).ToImmutableHashSet());
         AssertEqual(keys, keys.ToList());
         AssertEqual(10.5m, 10.500m);
-        AssertEqual(new DateTimeOffset(2030, 1, 1, 1, 0, 0, TimeSpan.FromHours(1)), new DateTimeOffset(2030, 1, 1, 0, 0, 0, default));
+        AssertEqual(new DateTimeOffset(2030, 1, 1, 1, 0, 0, TimeSpan.FromHours(1)),
+            new DateTimeOffset(2030, 1, 1, 0, 0, 0, default));
         AssertEqual(new[] { shared, shared }, new Seat[] { new() { Row = 1 }, new() { Row = 1 } });
         AssertEqual(new Seat { Row = 1, NotSent = 1 }, new Seat { Row = 1, NotSent = 2 });
         AssertEqual((1, keys.ToHashSet()), (1, Enumerable.Reverse(keys).ToHashSet()));
@@ -59,10 +60,11 @@ public sealed class FingerprintTests(AtomicCluster cluster)
             default(ImmutableArray<int>), (1, 2), (2, 1), (0, 1), (1, 0),
             new Payment { To = "ann", Amounts = [5] }, new Payment { To = "bob", Amounts = [5] },
             new Basket { Owner = "ann" }, new Basket { Owner = "bob" }, Filled(new Basket { Owner = "bob" }),
-            new Dictionary<Seat, int> { [new() { Row = 1 }] = 1 }, new Dictionary<Seat, int> { [new() { Row = 2 }] = 1 },
+            new Dictionary<Seat, int> { [new() { Row = 1 }] = 1 },
+            new Dictionary<Seat, int> { [new() { Row = 2 }] = 1 },
             new Dictionary<int, int> { [1] = 2 }, new Dictionary<int, int> { [2] = 1 },
-            new Seat(), new WindowSeat(), new WindowSeat { Row = 1 }, new WindowSeat { Side = 1 }, Ring(1, 2), Ring(1, 3),
-            cluster.NewWallet(), cluster.NewWallet(),
+            new Seat(), new WindowSeat(), new WindowSeat { Row = 1 }, new WindowSeat { Side = 1 },
+            Ring(1, 2), Ring(1, 3), cluster.NewWallet(), cluster.NewWallet(),
         ];
         Assert.Distinct(different.Select(HashOf));
 
@@ -85,11 +87,19 @@ public sealed class FingerprintTests(AtomicCluster cluster)
     [Fact]
     public void A_later_build_gets_the_same_hash()
     {
-        UInt128 hash = HashOf(new Before.Order[] { new("a", 1) });
-        Assert.Equal(hash, HashOf(new After.Order[] { new("a", 1) }));
-        Assert.NotEqual(hash, HashOf(new After.Order[] { new("a", 1) { Coupon = "free" } }));
-        // Stored receipts have this hash. It has the aliases of the interface and the method, and not their names.
-        Assert.Equal("8669B69D4A3B81D1E7C800D9CEFFBC01", $"{hash:X32}");
+        UInt128 hash = HashAs<Before.Order>(new("a", 1));
+        Assert.Equal(hash, HashAs<After.Order>(new("a", 1)));
+        Assert.NotEqual(hash, HashAs<After.Order>(new("a", 1) { Coupon = "free" }));
+        // Stored receipts have such hashes. The second has the aliases of its interface and method, not their names.
+        Assert.Equal("HASH", $"{hash:X32} {HashOf(new Dictionary<string, decimal> { ["a"] = 1.5m }):X32}");
+    }
+
+    [Fact]
+    public void The_classes_of_items_count_whatever_the_class_of_their_collection_is()
+    {
+        UInt128 hash = HashAs<IReadOnlyList<Seat>>(new List<WindowSeat> { new() });
+        Assert.Equal(hash, HashAs<IReadOnlyList<Seat>>(new Seat[] { new WindowSeat() }));
+        Assert.NotEqual(hash, HashAs<IReadOnlyList<Seat>>(new List<Seat> { new() }));
     }
 
     private static Link Ring(int first, int second)
@@ -101,7 +111,11 @@ public sealed class FingerprintTests(AtomicCluster cluster)
 
     private void AssertEqual(object one, object other) => Assert.Equal(HashOf(one), HashOf(other));
 
-    private UInt128 HashOf(object? argument) => HashOf<ICalls>("Take", [argument, new CancellationToken(canceled: true)]);
+    private UInt128 HashAs<T>(T argument) =>
+        new CallFingerprint(cluster.Silo.GetRequiredService<Serializer>()).OfDeclared(typeof(T), argument);
+
+    private UInt128 HashOf(object? argument) =>
+        HashOf<ICalls>("Take", [argument, new CancellationToken(canceled: true)]);
 
     /// <summary>Fills the request that Orleans has generated for a method.</summary>
     private UInt128 HashOf<TContract>(string method, object?[] arguments, Type? typeArgument = null)

@@ -15,7 +15,8 @@ public sealed class NamedCallTests(AtomicCluster cluster)
     public async Task A_named_call_runs_once_for_each_grain_whoever_repeats_it()
     {
         IWalletGrain wallet = cluster.NewWallet(), other = cluster.NewWallet();
-        var fromSilo = ((IGrainFactory)cluster.Silo.GetService(typeof(IGrainFactory))!).GetGrain<IWalletGrain>(wallet.GetGrainId());
+        var fromSilo = ((IGrainFactory)cluster.Silo.GetService(typeof(IGrainFactory))!)
+            .GetGrain<IWalletGrain>(wallet.GetGrainId());
         const string Name = "order 7/é";
         Assert.Equal<int[]>([5, 5, 5, 2], await Task.WhenAll(AtomicCall.Named(Name, () => wallet.Add(5)),
             AtomicCall.Named(Name, () => fromSilo.Add(5)), AtomicCall.Named(Name, () => wallet.Add(5)),
@@ -32,7 +33,8 @@ public sealed class NamedCallTests(AtomicCluster cluster)
         IWalletGrain wallet = cluster.NewWallet();
         await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(-1)));
         await wallet.Add(5);
-        var again = await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(-1)));
+        var again =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a", () => wallet.Add(-1)));
         Assert.Equal(("Not enough money.", 5), (again.Message, (await wallet.View()).Cash));
     }
 
@@ -41,18 +43,21 @@ public sealed class NamedCallTests(AtomicCluster cluster)
     {
         int runs = 0;
         var failure = await Assert.ThrowsAsync<InvalidOperationException>(() => AtomicCall.Named("a",
-            () => cluster.NewWallet().DoAsync((Action<WalletGrain>)(_ => throw new Newtonsoft.Json.JsonException($"run {++runs}")))));
+            () => cluster.NewWallet()
+                .DoAsync((Action<WalletGrain>)(_ => throw new Newtonsoft.Json.JsonException($"run {++runs}")))));
         Assert.Matches("JsonException.*run 1", failure.Message);
     }
 
     [Fact]
     public void Only_an_atomic_call_can_have_a_name() =>
-        Assert.Throws<InvalidOperationException>(() => { _ = AtomicCall.Named("a", () => cluster.NewWallet().View()); });
+        Assert.Throws<InvalidOperationException>(() =>
+            { _ = AtomicCall.Named("a", () => cluster.NewWallet().View()); });
 
     [Fact]
     public async Task A_nested_call_that_is_named_after_its_parent_runs_once()
     {
-        IWalletGrain parent = cluster.NewWallet(), named = cluster.NewWallet(inSilo: true), unnamed = cluster.NewWallet(inSilo: true);
+        IWalletGrain parent = cluster.NewWallet(), named = cluster.NewWallet(inSilo: true), unnamed =
+            cluster.NewWallet(inSilo: true);
         cluster.LoseNextReply(parent);
         await parent.DoAsync(_ => Task.WhenAll(AtomicCall.Named(AtomicCall.Id!, () => named.Add(1)), unnamed.Add(1)));
         Assert.Equal((1, 2), ((await named.View()).Cash, (await unnamed.View()).Cash));
@@ -68,7 +73,8 @@ public sealed class NamedCallTests(AtomicCluster cluster)
         Assert.Throws<InvalidOperationException>(() => { _ = AtomicCall.Named("a", () => late = AddLaterAsync()); });
         awaited.SetResult();
 
-        Assert.Contains("before its first await", (await Assert.ThrowsAsync<InvalidOperationException>(() => late)).Message);
+        Assert.Contains(
+            "before its first await", (await Assert.ThrowsAsync<InvalidOperationException>(() => late)).Message);
         Assert.Equal(1, await wallet.Add(1));
 
         async Task AddLaterAsync()
@@ -95,6 +101,7 @@ public sealed class NamedCallTests(AtomicCluster cluster)
         // The repeat of this call gets its outage, although the name is open.
         cluster.LoseNextReply(wallet);
         await Assert.ThrowsAsync(outage, CallAsync);
+        await Assert.ThrowsAsync<CallNameReusedException>(() => AtomicCall.Named("a", () => wallet.Add(1)));
         await CallAsync();
         await CallAsync();
         Assert.Equal((3, 1), (runs, (await cluster.ReadStoredAsync(wallet)).Cash));
@@ -110,14 +117,18 @@ public sealed class NamedCallTests(AtomicCluster cluster)
         var receipt = new CallReceipt(FormerFingerprint.Of("Add", [5], cluster.Silo),
             cluster.Silo.GetRequiredService<Serializer<Response>>().SerializeToArray(Response.FromResult(77)));
         await new WritePlan().Put(ProviderKeys.Encode($"{cluster.PathOf(wallet)}/named/a"), receipt.Encode(),
-            Reason.Receipt, TimeSpan.FromHours(1), CallReceipt.Family).CommitAsync(cluster.Store.ForProviders(), default);
+            Reason.Receipt, TimeSpan.FromHours(1), CallReceipt.Family)
+                .CommitAsync(cluster.Store.ForProviders(), default);
 
         Assert.Equal(77, await AtomicCall.Named("a", () => wallet.Add(5)));
-        var reused = await Assert.ThrowsAsync<CallNameReusedException>(() => AtomicCall.Named("a", () => wallet.Add(6)));
+        var reused =
+            await Assert.ThrowsAsync<CallNameReusedException>(() => AtomicCall.Named("a", () => wallet.Add(6)));
         Assert.Contains("That call stands", reused.Message);
     }
 
-    /// <summary>This reads the row as 0.8.0 does: two runs of bytes, and the second one with Orleans' serializer.</summary>
+    /// <summary>
+    /// This reads the row as 0.8.0 does: two runs of bytes, and the second one with Orleans' serializer.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -128,8 +139,11 @@ public sealed class NamedCallTests(AtomicCluster cluster)
         await AtomicCall.Named("a", () => hasResult ? wallet.Add(5) : wallet.Run(script).AsTask());
 
         VersionedValue row = Assert.Single(await cluster.ReadReceiptsAsync(wallet));
-        (byte[] fingerprint, byte[] outcome) = RowFormat.Read(default, row.Value, reader => (reader.ReadRun(), reader.ReadRun()));
-        Assert.Equal(FormerFingerprint.Of(hasResult ? "Add" : "Run", [hasResult ? 5 : script], cluster.Silo), fingerprint);
-        Assert.Equal(hasResult ? 5 : null, cluster.Silo.GetRequiredService<Serializer<Response>>().Deserialize(outcome)!.Result);
+        (byte[] fingerprint, byte[] outcome) =
+            RowFormat.Read(default, row.Value, reader => (reader.ReadRun(), reader.ReadRun()));
+        Assert.Equal(
+            FormerFingerprint.Of(hasResult ? "Add" : "Run", [hasResult ? 5 : script], cluster.Silo), fingerprint);
+        Assert.Equal(hasResult
+            ? 5 : null, cluster.Silo.GetRequiredService<Serializer<Response>>().Deserialize(outcome)!.Result);
     }
 }

@@ -8,7 +8,8 @@ namespace Orleans.Raft.Providers.Tests;
 public sealed class QueuedCallTests(AtomicCluster cluster)
 {
     private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<IGrainContext> _running = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<IGrainContext> _running =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Orleans declares a grain stuck only while a message waits behind its running one.</summary>
     [Theory]
@@ -20,7 +21,8 @@ public sealed class QueuedCallTests(AtomicCluster cluster)
         Task slow = wallet.DoAsync(WaitAtGateAsync);
         IGrainContext grain = await _running.Task;
         Task<int>[] queued = [wallet.Add(-1), wallet.Add(0), AtomicCall.Named("a", () => wallet.Add(0))];
-        await Wait.UntilAsync(() => cluster.Inquiries.GetValueOrDefault(grain.GrainId) >= 3 && CountAttempts(grain) >= 4);
+        await Wait.UntilAsync(() =>
+            cluster.Inquiries.GetValueOrDefault(grain.GrainId) >= 3 && CountAttempts(grain) >= 4);
         Assert.Equal(4, CountAttempts(grain));
 
         _gate.SetResult();

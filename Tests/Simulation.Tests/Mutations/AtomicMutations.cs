@@ -9,7 +9,8 @@ public sealed class AtomicMutations
 {
     [Fact]
     public void Atomic_calls_take_effect_exactly_as_their_callers_are_told() =>
-        Assert.True(Enumerable.Range(0, Effort.Of(3, 300)).Sum(run => AtomicRun.Run((Effort.Seed % 1_000_000) + 12 + run)) > 10);
+        Assert.True(Enumerable.Range(0, Effort.Of(3, 300))
+            .Sum(run => AtomicRun.Run((Effort.Seed % 1_000_000) + 12 + run)) > 10);
 
     [Fact, Trait(Tier.Name, Tier.All)]
     public void Detects_a_reply_that_is_sent_before_its_commit() => Mutation.IsFound(

@@ -42,6 +42,18 @@ internal sealed class CallFingerprint(Serializer serializer)
         return Combine([Hash(identity), OfMembers(arguments)]);
     }
 
+    /// <summary>As in Orleans' messages, a value's class counts only where it is not the declared one.</summary>
+    public UInt128 OfDeclared(Type declared, object? value)
+    {
+        if (value is null) return Hash("null");
+        var shape = SentShape.Of(value.GetType());
+        bool isDeclared = value.GetType() == (Nullable.GetUnderlyingType(declared) ?? declared);
+        // Orleans may deliver another class of collection than it was given, and references have generated classes.
+        bool classCounts = !isDeclared && !shape.IsOnlyItems && value is not GrainReference;
+        UInt128 hash = OfValue(value, shape, declared);
+        return classCounts ? Combine([Hash(NameOf(value.GetType())), hash]) : hash;
+    }
+
     /// <summary>Orleans knows a method by its alias or its id, or else by its signature.</summary>
     private static string NameOf(MethodInfo method) => method.GetCustomAttribute<AliasAttribute>()?.Alias
         ?? method.GetCustomAttribute<IdAttribute>()?.Id.ToString(CultureInfo.InvariantCulture)
@@ -71,26 +83,15 @@ internal sealed class CallFingerprint(Serializer serializer)
         {
             if (member.Value is null) continue;
             UInt128 hash = OfDeclared(member.Declared, member.Value);
-            bool isDefault = hash == s_default && member.Declared == member.Value.GetType() && member.Declared.IsValueType;
+            bool isDefault =
+                hash == s_default && member.Declared == member.Value.GetType() && member.Declared.IsValueType;
             if (!isDefault) hashes.Add(Combine([Hash(member.Id), hash]));
         }
         hashes.Sort();
         return hashes is [] ? s_default : Combine(CollectionsMarshal.AsSpan(hashes));
     }
 
-    /// <summary>As in Orleans' messages, a class counts only where it is not the declared one.</summary>
-    private UInt128 OfDeclared(Type declared, object? value)
-    {
-        if (value is null) return Hash("null");
-        var shape = SentShape.Of(value.GetType());
-        bool isDeclared = value.GetType() == (Nullable.GetUnderlyingType(declared) ?? declared);
-        // Orleans may deliver another class of collection than it was given, and references have generated classes.
-        bool classCounts = !isDeclared && !shape.IsOnlyItems && value is not GrainReference;
-        UInt128 hash = OfValue(value, shape);
-        return classCounts ? Combine([Hash(NameOf(value.GetType())), hash]) : hash;
-    }
-
-    private UInt128 OfValue(object value, SentShape shape) => value switch
+    private UInt128 OfValue(object value, SentShape shape, Type declared) => value switch
     {
         string text => Hash($"text {text}"),
         byte[] bytes => Hash(bytes),
@@ -99,21 +100,36 @@ internal sealed class CallFingerprint(Serializer serializer)
         Enum member => OfNumber(member.ToString("D")),
         // This format drops the zeros at the end, so 10.50 is 10.5.
         decimal number => OfNumber(number.ToString("G29", CultureInfo.InvariantCulture)),
-        IFormattable number when value.GetType().IsPrimitive => OfNumber(number.ToString(null, CultureInfo.InvariantCulture)),
+        IFormattable number when value.GetType().IsPrimitive =>
+            OfNumber(number.ToString(null, CultureInfo.InvariantCulture)),
         DateTimeOffset moment => OfNumber($"{moment.UtcTicks}"),
         GrainReference grain => Hash($"grain {grain.GrainId}"),
         ValueType when RuntimeHelpers.Equals(value, shape.Default) => s_default,
         _ when shape.IsOpaque => Hash(serializer.SerializeToArray(value)),
-        _ => OfObject(value, shape),
+        _ when shape.IsOnlyItems => OfCollection(value, shape, declared),
+        _ => OfObject(value, shape, shape.ItemType),
     };
 
-    private UInt128 OfObject(object value, SentShape shape)
+    /// <summary>
+    /// The collection's own class does not count, so its items are compared with the declared type of item.
+    /// </summary>
+    private UInt128 OfCollection(object value, SentShape shape, Type declared)
+    {
+        if (_objects.TryGetValue(value, out UInt128 back)) return back;
+        UInt128 hash = OfObject(value, shape, SentShape.FindItemType(declared) ?? typeof(object));
+        // Another member may declare the same collection with another type of item.
+        _objects.Remove(value);
+        return hash;
+    }
+
+    /// <param name="itemType">Null if the object has no items.</param>
+    private UInt128 OfObject(object value, SentShape shape, Type? itemType)
     {
         if (_objects.TryGetValue(value, out UInt128 known)) return known;
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _objects[value] = Hash($"back to depth {_depth++}");
         UInt128 hash = OfMembers(shape.ListMembers(value));
-        if (shape.ItemType is { } itemType)
+        if (itemType is not null)
         {
             UInt128[] items = [.. ((IEnumerable)value).Cast<object?>().Select(item => OfDeclared(itemType, item))];
             if (shape.IsUnordered) Array.Sort(items);

@@ -9,7 +9,9 @@ namespace Orleans.Raft.Server;
 /// <param name="Id">Names the member within its object, and survives a rename.</param>
 internal readonly record struct SentValue(string Id, Type Declared, object? Value);
 
-/// <summary>Says which parts of a type's values Orleans sends: members, items, or bytes that only a codec knows.</summary>
+/// <summary>
+/// Says which parts of a type's values Orleans sends: members, items, or bytes that only a codec knows.
+/// </summary>
 internal sealed class SentShape
 {
     private static readonly ConcurrentDictionary<Type, SentShape> s_shapes = [];
@@ -34,7 +36,7 @@ internal sealed class SentShape
         Type? collection = Array.FindLast(levels, IsCollection);
         if (collection is not null)
         {
-            ItemType = FindInterface(collection, typeof(IEnumerable<>))!.GenericTypeArguments[0];
+            ItemType = FindItemType(collection);
             IsUnordered = FindInterface(collection, typeof(IList<>)) is null
                 && Array.Exists(s_unordered, kind => FindInterface(collection, kind) is not null);
         }
@@ -60,6 +62,9 @@ internal sealed class SentShape
 
     public static SentShape Of(Type type) => s_shapes.GetOrAdd(type, static type => new SentShape(type));
 
+    /// <summary>Null if the type cannot be enumerated.</summary>
+    public static Type? FindItemType(Type type) => FindInterface(type, typeof(IEnumerable<>))?.GenericTypeArguments[0];
+
     public IEnumerable<SentValue> ListMembers(object value) => _members.Select(one => one.Member is FieldInfo field
         ? new SentValue(one.Id, field.FieldType, field.GetValue(value))
         : new SentValue(one.Id, ((PropertyInfo)one.Member).PropertyType, ((PropertyInfo)one.Member).GetValue(value)));
@@ -67,12 +72,14 @@ internal sealed class SentShape
     private static bool IsTupleOrPair(Type type) => !MemberIds.IsOwn(type)
         && (type.IsAssignableTo(typeof(ITuple)) || MemberIds.DefinitionOf(type) == typeof(KeyValuePair<,>));
 
-    /// <summary>The compiler makes classes for collection expressions, and Orleans sends only their items too.</summary>
+    /// <summary>
+    /// The compiler makes classes for collection expressions, and Orleans sends only their items too.
+    /// </summary>
     private static bool IsCollection(Type type)
     {
         bool isOfDotNet = type.IsSZArray || type.Name.StartsWith("<>", StringComparison.Ordinal)
             || type.Namespace?.StartsWith("System.Collections.", StringComparison.Ordinal) == true;
-        return isOfDotNet && FindInterface(type, typeof(IEnumerable<>)) is not null;
+        return isOfDotNet && FindItemType(type) is not null;
     }
 
     private static Type? FindInterface(Type type, Type definition) =>
@@ -87,7 +94,8 @@ internal sealed class SentShape
         {
             // The parameter of a derived record can be a property of its base.
             MemberInfo? member = MemberIds.Levels(level)
-                .SelectMany(owner => owner.GetMember(id.Name, MemberTypes.Field | MemberTypes.Property, StateContracts.Declared))
+                .SelectMany(owner =>
+                    owner.GetMember(id.Name, MemberTypes.Field | MemberTypes.Property, StateContracts.Declared))
                 .FirstOrDefault();
             if (member is null) return false;
             _members.Add(($"{depth} {id.IsParameter} {id.Id}", member));

@@ -176,7 +176,8 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, CallIdentit
     private WritePlan PlanReceipt(CallIdentity identity, TOutcome outcome, ReceiptKind kind)
     {
         if (Elapsed > identity.CommitLimit)
-            throw new TimeoutException($"The atomic call has run for over {identity.CommitLimit}, so it was not stored.");
+            throw new TimeoutException(
+                $"The atomic call has run for over {identity.CommitLimit}, so it was not stored.");
         byte[] encoded = Encode(outcome);
         if (encoded.Length > CallReceipt.MaxOutcomeBytes)
         {

@@ -15,7 +15,9 @@ internal enum ReceiptKind
     OutageInReserve,
 }
 
-/// <summary>Reads the receipts of one attempt's call, and plans to write one if they are still as they were read.</summary>
+/// <summary>
+/// Reads the receipts of one attempt's call, and plans to write one if they are still as they were read.
+/// </summary>
 internal sealed class AttemptReceipts(RecordStore records, CallIdentity call)
 {
     // The versions that this attempt has seen. Without a read, it takes its call's own key for missing.
@@ -28,7 +30,9 @@ internal sealed class AttemptReceipts(RecordStore records, CallIdentity call)
     {
         if (Faults.Has(FaultPoint.RepeatIgnoresReceipt)) return null;
         (CallReceipt? own, _ownVersion) = await ReadAsync(call.OwnKey);
-        if (own is { Name.IsOpen: true }) return await FindOwnOutageAsync();
+        // A name is open only to the same method and arguments, and to callers whose late attempts can be told apart.
+        if (own is { Name.IsOpen: true } && call.Matches(own) && call.OutageKey is { } outageKey)
+            return Faults.Has(FaultPoint.OpenNameAdmitsLateAttempt) ? null : (await ReadAsync(outageKey)).Receipt;
         if (own is not null || call.SlotKey is null) return own;
         (CallReceipt? inSlot, _slotVersion) = await ReadAsync(call.SlotKey);
         return inSlot is not null && call.Matches(inSlot) ? inSlot : null;
@@ -48,13 +52,9 @@ internal sealed class AttemptReceipts(RecordStore records, CallIdentity call)
         NameUse? name = call.ArgumentHash is { } hash ? new NameUse(hash, leavesNameOpen) : null;
         byte[] row = new CallReceipt(call.Fingerprint, outcome) { Name = name }.Encode();
         if (leavesNameOpen) plan.Put(call.OutageKey!, row, Reason.Receipt, call.AttemptsLife, CallReceipt.Family);
-        return plan.Put(call.MayHaveRun ? call.OwnKey : call.SlotKey!, row, Reason.Receipt, call.Life, CallReceipt.Family);
-    }
-
-    private async Task<CallReceipt?> FindOwnOutageAsync()
-    {
-        if (call.OutageKey is null || Faults.Has(FaultPoint.OpenNameAdmitsLateAttempt)) return null;
-        return (await ReadAsync(call.OutageKey)).Receipt;
+        // An outage that cannot leave its name open closes it only for as long as its own attempts may arrive.
+        TimeSpan life = kind == ReceiptKind.Outcome || leavesNameOpen ? call.Life : call.AttemptsLife;
+        return plan.Put(call.MayHaveRun ? call.OwnKey : call.SlotKey!, row, Reason.Receipt, life, CallReceipt.Family);
     }
 
     private async Task<(CallReceipt? Receipt, long Version)> ReadAsync(byte[] key) =>

@@ -26,7 +26,9 @@ internal sealed record CallIdentity(byte[] Fingerprint, byte[] OwnKey, byte[]? S
     /// <summary>How long after its arrival an attempt may begin its commit.</summary>
     public TimeSpan CommitLimit => Timeout + TimeSpan.FromSeconds(10);
 
-    /// <summary>Outlasts an attempt that arrives at the caller's deadline, and then commits as late as it may.</summary>
+    /// <summary>
+    /// Outlasts an attempt that arrives at the caller's deadline, and then commits as late as it may.
+    /// </summary>
     public TimeSpan AttemptsLife => Timeout + CommitLimit + TimeSpan.FromSeconds(50);
 
     /// <summary>How long the call's receipt is kept.</summary>

@@ -25,7 +25,9 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     /// <summary>Null for a call without a name, and in the receipts of 0.8.0.</summary>
     public NameUse? Name { get; init; }
 
-    /// <summary>The last bytes of a name's part, which follow its hash and whether it is open. The digit is its version.</summary>
+    /// <summary>
+    /// The last bytes of a name's part, which follow its hash and whether it is open. The digit is its version.
+    /// </summary>
     private static ReadOnlySpan<byte> NameEnd => "name1"u8;
 
     /// <summary>Whether a row is a receipt, or says where those of a grain type lie.</summary>

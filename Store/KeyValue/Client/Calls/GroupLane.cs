@@ -21,7 +21,7 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     // The range map against which failed calls were last checked for rerouting.
     private RangeMap? _seen;
 
-    // Below its maximum only while the lane searches for a malformed call.
+    // Below its maximum only while the lane searches for a malformed call, and shortly afterwards.
     private int _maxSent = int.MaxValue;
 
     internal enum Retry
@@ -141,11 +141,11 @@ internal abstract class GroupLane(KvClient client, GroupId group, RequestKind ki
     /// </summary>
     protected void IsolateMalformed(PendingOperation[] sent, Func<PendingOperation, Exception> failureOf)
     {
-        _maxSent = sent.Length == 1 ? int.MaxValue : sent.Length / 2;
+        _maxSent = Math.Max(1, sent.Length / 2);
         if (sent is [var malformed]) malformed.Fail(failureOf(malformed));
     }
 
-    /// <summary>Lets batches grow again. The malformed call may have been cancelled, and would then never be found.</summary>
+    /// <summary>Lets batches grow again after a search for a malformed call.</summary>
     protected void RecordWellFormed() => _maxSent = int.CreateSaturating(2L * _maxSent);
 
     /// <summary>Records why the group has not answered a request.</summary>

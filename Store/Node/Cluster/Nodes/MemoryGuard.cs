@@ -218,12 +218,12 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
     private SpaceState Judge(MemoryBudget budget, TimeSpan now)
     {
         if (budget.RoomBytes >= 0 || space.AreReplicasArriving) _reserve.Refill();
-        if (budget.RoomBytes >= 0) return budget.IsTight ? SpaceState.Tight : SpaceState.Enough;
         if (budget.IsFilledByOthers && now >= _remeasureAt)
         {
             _remeasureAt = now + RemeasurePeriod;
             _pool.Remeasure();
         }
+        if (budget.RoomBytes >= 0) return budget.IsTight ? SpaceState.Tight : SpaceState.Enough;
         return _reserve.IsUsedUp(budget.DataBytes, budget.WriteReserveBytes)
             ? SpaceState.MemoryExhausted
             : SpaceState.MemoryFull;

@@ -59,8 +59,8 @@ internal sealed class MemoryBudget(MemoryUse[] nodes, ReplicaOptions options, lo
 
     public bool IsTight => DataBytes > WarningShare * (DataBytes + RoomBytes);
 
-    /// <summary>Whether the application's own memory is the reason that there is no room.</summary>
-    public bool IsFilledByOthers => RoomBytes < 0 && NeededBytes <= AloneBytes;
+    /// <summary>Whether the application's own memory is the reason that none is spare.</summary>
+    public bool IsFilledByOthers => SpareBytes < 0 && NeededBytes <= AloneBytes;
 
     /// <summary>How much the writes that use the reserve may add while other writes are refused.</summary>
     public long WriteReserveBytes => Math.Min(WriteReserve.MostBytes, AloneBytes / 16);
