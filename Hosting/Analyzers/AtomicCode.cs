@@ -15,7 +15,7 @@ internal sealed class AtomicCode(INamedTypeSymbol type, MethodUse[] uses)
     private const string Attribute = "Orleans.Raft.Grains.Interfaces.AtomicAttribute";
 
     /// <summary>Whether the use reaches an atomic method without a message.</summary>
-    public bool IsDirectCall(MethodUse use)
+    public static bool IsDirectCall(MethodUse use)
     {
         if (use.Receiver?.Type is not INamedTypeSymbol receiver) return false;
         // A value of an interface's type is a grain reference, except for "this" in a default implementation.

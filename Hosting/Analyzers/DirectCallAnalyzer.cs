@@ -44,7 +44,7 @@ internal sealed class DirectCallAnalyzer : DiagnosticAnalyzer
         start.RegisterSymbolEndAction(end =>
         {
             var code = new AtomicCode(type, [.. uses]);
-            foreach (MethodUse use in uses.Where(use => code.IsDirectCall(use) && !code.Contains(use)))
+            foreach (MethodUse use in uses.Where(AtomicCode.IsDirectCall).Where(use => !code.Contains(use)))
                 end.ReportDiagnostic(Diagnostic.Create(s_rule, use.Operation.Syntax.GetLocation(), use.Method.Name));
         });
     }

@@ -57,8 +57,8 @@ internal sealed class ScriptedGrain<TLedger>(
         catch (Exception)
         {
             // The manual's way to drop the changes of a failed call.
-            await ledger.ReadStateAsync();
-            await points.ReadStateAsync();
+            await ledger.ReadStateAsync(CancellationToken.None);
+            await points.ReadStateAsync(CancellationToken.None);
             throw;
         }
     }
@@ -108,8 +108,8 @@ internal sealed class ScriptedGrain<TLedger>(
             await AtomicCall.Named($"{AtomicCall.Id}/tally", () => GrainFactory.GetGrain<ITally>(Key).Add());
         await run.MeetFaultsAsync(token);
         if (ledger.State.Balance < 0) throw new InvalidOperationException(Names.NotEnough);
-        if (script.Clears) await ledger.ClearStateAsync();
-        else if (script is { Writes: true, Points: 0 }) await ledger.WriteStateAsync();
+        if (script.Clears) await ledger.ClearStateAsync(CancellationToken.None);
+        else if (script is { Writes: true, Points: 0 }) await ledger.WriteStateAsync(CancellationToken.None);
         else if (script.Writes) await this.WriteStatesAsync(ledger, points);
         return new Reply(ledger.State.Balance, points.State.Value);
     }

@@ -172,7 +172,7 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
 
     public abstract class JobHandler : Good, IDurableJobHandler
     {
-        public abstract Task ExecuteJobAsync(IJobRunContext context, CancellationToken cancellationToken);
+        public abstract Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken);
     }
 
     [Atomic, Reentrant]

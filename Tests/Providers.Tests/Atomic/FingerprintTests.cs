@@ -91,7 +91,8 @@ public sealed class FingerprintTests(AtomicCluster cluster)
         Assert.Equal(hash, HashAs<After.Order>(new("a", 1)));
         Assert.NotEqual(hash, HashAs<After.Order>(new("a", 1) { Coupon = "free" }));
         // Stored receipts have such hashes. The second has the aliases of its interface and method, not their names.
-        Assert.Equal("HASH", $"{hash:X32} {HashOf(new Dictionary<string, decimal> { ["a"] = 1.5m }):X32}");
+        Assert.Equal("58572D9B1E2427A3838D0D512A1EEEBD", $"{hash:X32}");
+        Assert.Equal("HASH", $"{HashOf(new Dictionary<string, decimal> { ["a"] = 1.5m }):X32}");
     }
 
     [Fact]
