@@ -92,7 +92,8 @@ public sealed class FingerprintTests(AtomicCluster cluster)
         Assert.NotEqual(hash, HashAs<After.Order>(new("a", 1) { Coupon = "free" }));
         // Stored receipts have such hashes. The second has the aliases of its interface and method, not their names.
         Assert.Equal("58572D9B1E2427A3838D0D512A1EEEBD", $"{hash:X32}");
-        Assert.Equal("HASH", $"{HashOf(new Dictionary<string, decimal> { ["a"] = 1.5m }):X32}");
+        UInt128 ofDictionary = HashOf(new Dictionary<string, decimal> { ["a"] = 1.5m });
+        Assert.Equal("1C617DA530183B7437E49F4BCD532B23", $"{ofDictionary:X32}");
     }
 
     [Fact]
