@@ -39,8 +39,8 @@ public sealed partial class ApplicationTests
     [InlineData("""{"$defaults":"Count","Count":7}""", """{"Count":7}""", "True 7 1 n 1")]
     [InlineData("""{"Note":null,"Limit":null,"Wait":"00:00:00"}""",
         """{"Note":null,"Limit":null,"Wait":"00:00:00","$defaults":"Note,Limit,Wait"}""", "True 5   0")]
-    [InlineData("""{"Parts":[{"Count":0}],"Sums":{"Count":0},"Gone":9007199254740993}""",
-        """{"Parts":[{"Count":0,"$defaults":"Count"}],"Sums":{"Count":0},"Gone":9007199254740993}""", "True 5 1 n 1")]
+    [InlineData("""{"Parts":[{"Count":0}],"Sums":{"Count":0},"Id":9007199254740993}""",
+        """{"Parts":[{"Count":0,"$defaults":"Count"}],"Sums":{"Count":0},"Id":9007199254740993}""", "True 5 1 n 1")]
     public async Task An_edited_value_wins_over_the_list_of_defaults(string edited, string stored, string read)
     {
         const string State = "/raft/v1/state?type=ledger&key=7";
@@ -155,6 +155,9 @@ public sealed class Ledger
 
     [Id(10)]
     public Fee Fee { get; set; } = new() { Amount = 5 };
+
+    [Id(11)]
+    public long Id { get; set; }
 }
 
 [GenerateSerializer]

@@ -172,7 +172,8 @@ internal sealed class ShellLinesTarget : FuzzTarget
         string unforeseen = string.Join('\n', log.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !line.StartsWith("Note: ", StringComparison.Ordinal) && line != FuzzStore.Formats));
         if (unforeseen.Length > 0) throw new FindingException($"an unexpected error: {unforeseen}");
-        return new Reading(code == 0, output.ToArray());
+        // With 3, a condition did not hold, which is a result and no error.
+        return new Reading(code is 0 or 3, output.ToArray());
     }
 
     public override void Check(byte[] input, Reading reading)
