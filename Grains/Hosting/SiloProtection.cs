@@ -31,13 +31,12 @@ internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func
         return listening.FirstOrDefault(address => address is not null && !IPAddress.IsLoopback(address));
     }
 
-    /// <param name="setting">The name under which the silo should get its secret.</param>
     /// <param name="first">What else the silo needs, as a sentence with a space after it.</param>
-    public static OrleansConfigurationException RefuseOpen(IPAddress address, string setting, string first = "") => new(
+    public static OrleansConfigurationException RefuseOpen(IPAddress address, string first = "") => new(
         $"This silo would listen on {address} without a secret, so anybody who reaches it could read and change all "
         + $"data. {first}Make a secret with '{SecretSetting.Recipe}', and give it to every silo in the environment "
-        + $"variable {setting}, or in a file that {setting}File names. If a service mesh or your own UseTls protects "
-        + $"the ports, set {setting}=none. See docs/operate/security.md.");
+        + "variable OrleansRaft__Secret, or in a file that OrleansRaft__SecretFile names. If a service mesh or your "
+        + "own UseTls protects the ports, set OrleansRaft__Secret=none. See docs/operate/security.md.");
 }
 
 /// <summary>
@@ -79,7 +78,7 @@ internal sealed class ProtectionReport(
             throw new OrleansConfigurationException(
                 $"{ignored.Path} is set, but AddOrleansRaft alone does not apply it. {Advice}");
         if (IsBare && SiloProtection.FindOpenAddress(endpoints.Value) is { } address)
-            throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret", $"{Advice} ");
+            throw SiloProtection.RefuseOpen(address, $"{Advice} ");
         if (IsBare && !OwnAccountConnections.IsPossible) AccountCheck.RefuseWithoutMiddleware();
     }
 

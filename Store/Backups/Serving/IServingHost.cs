@@ -21,7 +21,7 @@ internal interface IServingHost : ILogEvents
 
     bool StoresData { get; }
 
-    /// <summary>What speaks against beginning a store in this silo's directory; null if nothing does.</summary>
+    /// <summary>What speaks against beginning a store in this silo's directory.</summary>
     IEnumerable<Evidence> DirectoryEvidence { get; }
 
     Task<Observation.Surveyed> SurveyAsync();

@@ -208,7 +208,7 @@ public sealed class ChartUpgradeTests : IDisposable
     {
         await _release.ApplyAsync();
         _release.Silos!.Metadata.Annotations = null;
-        await _release.AssertRefusedAsync(Image, "the chart and the silos of 0.7.0 first");
+        await _release.AssertRefusedAsync(Image, "the chart and the silos of 0.7.0 first, and then to 0.8.0");
     }
 
     /// <summary>The chart of 0.7.0 made pods with certificates, and without the secret.</summary>

@@ -41,7 +41,7 @@ internal static class SecurityServices
             SiloProtection.FindOpenAddress(services.GetRequiredService<IOptions<EndpointOptions>>().Value);
         IExposureMemory? memory = services.GetService<IExposureMemory>();
         if (address is not null && (options.Secret ?? options.SecretFile) is null && !options.UsesTls)
-            throw SiloProtection.RefuseOpen(address, "OrleansRaft__Secret");
+            throw SiloProtection.RefuseOpen(address);
         var security = new SiloSecurity(options,
             services.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category), address is null,
             memory?.LastExposure);

@@ -163,7 +163,9 @@ internal sealed class StateLayout(
         {
             const string Cause = "This service may still have grain states under the keys of version 0.2.0.";
             throw _known == LayoutStage.Old
-                ? new UpgradeNeededException($"{Cause} Its silos convert them once all run version 0.7.0 or later.")
+                ? new UpgradeNeededException(
+                    $"{Cause} Its silos convert them once all run "
+                    + $"version {FeatureLevel.Of(FeatureLevel.Floor).Program} or later.")
                 : new UnavailableException($"{Cause} Its silos are converting them. Try again.");
         }
         while (_known != LayoutStage.Moved)

@@ -9,7 +9,7 @@ no cluster, and so gets none of these checks.
 {{- $facts := .metadata.annotations | default dict }}
 {{- if eq .metadata.name $name }}
 {{- if not (hasKey $facts "orleans-raft/chart") }}
-{{- fail "This release has the chart of 0.6.0. Upgrade it to the chart and the silos of 0.7.0 first." }}
+{{- fail "This release has the chart of 0.6.0. Upgrade it to the chart and the silos of 0.7.0 first, and then to 0.8.0." }}
 {{- end }}
 {{- include "raft.checkSilos" (dict "root" $root "live" .) }}
 {{- include "raft.checkSecurity" (dict "root" $root "live" .) }}
