@@ -50,6 +50,7 @@ public static class OrleansRaftSiloBuilderExtensions
         services.AddSingleton<SlotHost>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SiloNodes>());
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(s => s.GetRequiredService<SlotHost>());
+        services.TryAddSingleton<ManifestArrival>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, GrainTypeCheck>();
         services.AddTransient<SlotTableStore>();
         services.AddSingleton<SiloStore>().AddSingleton<GatewayIsolation>();

@@ -32,7 +32,10 @@ internal sealed class GrainTypeCheck(IServiceProvider services) : ILifecyclePart
         // Orleans began to fetch the manifests several stages ago. Only a silo with a clash waits for late ones, so
         // that a silo which does not answer delays no other start.
         if (s_grains.Any(grain => ClassOf(own, grain.Type) != grain.Class))
-            await ManifestArrival.TryWaitAsync(services, all => silos.Active.Values.All(all.Silos.ContainsKey), token);
+        {
+            await services.GetRequiredService<ManifestArrival>()
+                .TryWaitAsync(all => silos.Active.Values.All(all.Silos.ContainsKey), token);
+        }
         foreach ((SiloAddress silo, GrainManifest other) in manifests.Current.Silos)
         {
             foreach ((GrainType type, string storeClass) in s_grains)

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
@@ -6,22 +5,21 @@ using Orleans.Metadata;
 namespace Orleans.Raft.Grains;
 
 /// <summary>Lets a silo that starts wait for the manifests of others, which Orleans fetches in the background.</summary>
-internal static class ManifestArrival
+internal sealed class ManifestArrival(
+    IClusterManifestProvider manifests, IClusterMembershipService membership,
+    IOptions<ClusterMembershipOptions> options)
 {
     private static readonly TimeSpan LeastTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Checks the condition again whenever a manifest arrives, or the membership changes.</summary>
     /// <returns>False if the time is up. After a crash of all silos, the membership names some that never answer.</returns>
-    public static async Task<bool> TryWaitAsync(
-        IServiceProvider services, Func<ClusterManifest, bool> isEnough, CancellationToken token)
+    public async Task<bool> TryWaitAsync(Func<ClusterManifest, bool> isEnough, CancellationToken token)
     {
-        var manifests = services.GetRequiredService<IClusterManifestProvider>();
         if (isEnough(manifests.Current)) return true;
-        TimeSpan probe = services.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout;
+        TimeSpan probe = options.Value.ProbeTimeout;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(token);
         limit.CancelAfter(probe > LeastTimeout ? probe : LeastTimeout);
-        Task[] watches = [WatchAsync(manifests.Updates),
-            WatchAsync(services.GetRequiredService<IClusterMembershipService>().MembershipUpdates)];
+        Task[] watches = [WatchAsync(manifests.Updates), WatchAsync(membership.MembershipUpdates)];
         await Task.WhenAny(watches);
         await limit.CancelAsync();
         await Task.WhenAll(watches);

@@ -39,9 +39,10 @@ public static class OrleansRaftEventStoreExtensions
             services.GetStore(), new GrainKeys("events", services.GetCluster().ServiceId, name),
             services.GetOptionsByName<OrleansRaftEventStoreOptions>(name), services.GetRequiredService<ProviderRuntime>(),
             services.GetRequiredService<TypeResolver>(), ActivatorUtilities.CreateInstance<SnapshotLog>(services),
-            new MovedStates(ElsewhereRow.Events + name, services)));
+            ActivatorUtilities.CreateInstance<MovedStates>(services, ElsewhereRow.Events + name)));
         builder.Services.AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Events + name));
-        builder.Services.AddSingleton<RehearsedRows>(services => trials => new EventRows(services, name, trials));
+        builder.Services.AddSingleton<RehearsedRows>(
+            services => trials => ActivatorUtilities.CreateInstance<EventRows>(services, name, trials));
         return builder;
     }
 

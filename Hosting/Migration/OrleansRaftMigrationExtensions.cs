@@ -64,7 +64,8 @@ public static class OrleansRaftMigrationExtensions
         services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(
             provider, name, provider.GetRequiredKeyedService<MoveStages>(name)));
-        services.AddSingleton<Job>(provider => new MoveWatch(provider, name));
+        services.AddKeyedSingleton(name, (provider, _) => ActivatorUtilities.CreateInstance<MoveWatch>(provider, name));
+        services.AddSingleton<Job>(provider => provider.GetRequiredKeyedService<MoveWatch>(name));
         ServiceDescriptor? states = WrapStorage(services, name), reminders = name == Default ? WrapReminders(services) : null;
         services.AddSingleton<IGrainPropertiesProvider>(new MoveManifest(name, services, states, reminders));
         if (name != Default) return builder;

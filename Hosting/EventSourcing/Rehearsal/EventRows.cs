@@ -1,7 +1,6 @@
 using System.Globalization;
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.States;
 using Orleans.Serialization.TypeSystem;
@@ -10,9 +9,10 @@ namespace Orleans.Raft.EventSourcing;
 
 /// <summary>The events and snapshots of one event store, for a rehearsal. A grain's rows come in this order: its head,
 /// its events, its snapshot, and the snapshot's shape.</summary>
-internal sealed class EventRows(IServiceProvider services, string provider, StateTrials trials) : IRehearsedRows
+internal sealed class EventRows(string provider, StateTrials trials, GrainClasses grains, TypeResolver types,
+    IOptions<ClusterOptions> cluster, IOptionsMonitor<OrleansRaftEventStoreOptions> storeOptions) : IRehearsedRows
 {
-    private readonly string _prefix = ProviderKeys.Prefix("events", services.GetCluster().ServiceId, provider);
+    private readonly string _prefix = ProviderKeys.Prefix("events", cluster.Value.ServiceId, provider);
     private readonly Dictionary<string, Classes?> _classes = [];
     private (string Grain, LogHead Head) _log = ("", LogHead.Empty);
     private bool _hasFirstEvent;
@@ -60,13 +60,13 @@ internal sealed class EventRows(IServiceProvider services, string provider, Stat
 
     private Classes? FindClasses(string grainType)
     {
-        if (trials.FindGrainType(grainType) is not { } type || DeclaredState.FindClass(type, services) is not { } grain
+        if (trials.FindGrainType(grainType) is not { } type || grains.Find(type) is not { } grain
             || MemberIds.Levels(grain)
             .FirstOrDefault(level => level is { Namespace: "Orleans.EventSourcing", GenericTypeArguments.Length: 2 })
                 is not { GenericTypeArguments: [var state, var events] }) return null;
-        var options = services.GetOptionsByName<OrleansRaftEventStoreOptions>(provider);
+        OrleansRaftEventStoreOptions options = storeOptions.Get(provider);
         return new(trials.Of(events, options, hasRules: false), trials.Of(state, options, hasRules: false),
-            new(grain, state, services.GetRequiredService<TypeResolver>()));
+            new(grain, state, types));
     }
 
     private sealed record Classes(StateTrial Events, StateTrial States, SnapshotShapes Shapes);

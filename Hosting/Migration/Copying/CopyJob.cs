@@ -46,7 +46,7 @@ internal sealed class CopyJob(
         Pause = 5 * ShortPause;
         // This silo stays ready after a complete copy, because the silo that makes the next one may stop for good.
         if (!await stages.IsCopyDueAsync(token)) return;
-        if (await MoveWatch.NoteOutsidersAsync(services, name, token))
+        if (await services.GetRequiredKeyedService<MoveWatch>(name).NoteOutsidersAsync(token))
             throw new JobWaitsException($"{await stages.Rows.DescribeOutsidersAsync(token)}");
         var turns = new JobTurns(stages.Store, "moves");
         await turns.TryAloneAsync($"{stages.Keys.Service} {stages.Keys.Provider}", async holding =>

@@ -22,6 +22,10 @@ public sealed class GrainStateMove
     internal GrainStateMove(IServiceProvider services, string name) =>
         (_services, _name, _stages) = (services, name, services.GetRequiredKeyedService<MoveStages>(name));
 
+    private GrainClasses Grains => _services.GetRequiredService<GrainClasses>();
+
+    private MoveWatch Watch => _services.GetRequiredKeyedService<MoveWatch>(_name);
+
     private DateTimeOffset Now => _services.GetRequiredService<ProviderRuntime>().Now;
 
     /// <summary>Whether all silos have taken part in the move, so that it has begun.</summary>
@@ -54,7 +58,7 @@ public sealed class GrainStateMove
         await _stages.NoteComparedAsync(isComplete: false, cancellationToken);
         await _stages.Rows.WriteAccountAsync(new CopyReport().ToAccount("copying", Now), cancellationToken);
         await _stages.Store.DeleteAsync(_stages.Keys.Outsiders, cancellationToken: cancellationToken);
-        await MoveWatch.NoteOutsidersAsync(_services, _name, cancellationToken);
+        await Watch.NoteOutsidersAsync(cancellationToken);
         CopyReport report;
         try
         {
@@ -76,7 +80,7 @@ public sealed class GrainStateMove
     /// move since that copy began.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken = default)
     {
-        await MoveWatch.NoteOutsidersAsync(_services, _name, cancellationToken);
+        await Watch.NoteOutsidersAsync(cancellationToken);
         if (await _stages.Rows.TryFinishAsync(cancellationToken)) return;
         throw new InvalidOperationException(await _stages.Rows.DescribeOutsidersAsync(cancellationToken)
             ?? $"The migration of '{_name}' needs a complete CopyInAsync first.");
@@ -167,7 +171,7 @@ public sealed class GrainStateMove
     {
         var tally = new CopyTally();
         var owners = new RowOwners(
-            _name, options, _stages.Direction == MoveDirection.In ? DeclaredState.FindGeneric(_services) : null);
+            _name, options, _stages.Direction == MoveDirection.In ? Grains.FindGenericStates() : null);
         var states = _services.GetRequiredService<SiloStates>();
         var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options,
             storage.Other);

@@ -1,6 +1,5 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Storage;
@@ -35,10 +34,10 @@ internal abstract class KnownState
     public static KnownState[] FindAll(
         IServiceProvider services, IEnumerable<(Type Grain, Type State, string Name)> more, string provider)
     {
-        var types = services.GetRequiredService<GrainTypeResolver>();
+        var grains = services.GetRequiredService<GrainClasses>();
         return [.. more
-            .Select(one => new DeclaredState(one.Grain, types.GetGrainType(one.Grain), one.State, one.Name, provider))
-            .Concat(DeclaredState.FindAll(services))
+            .Select(one => new DeclaredState(one.Grain, grains.TypeOf(one.Grain), one.State, one.Name, provider))
+            .Concat(grains.FindStates())
             .DistinctBy(declared => (declared.GrainClass, declared.Name, declared.Provider)).Select(declared =>
             {
                 var state = (KnownState)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(declared.StateClass))!;

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
@@ -17,14 +16,15 @@ internal sealed record MovedPart(string Description, string Provider, byte[] Lef
 /// Guards the last step of a move out. Once a silo runs with only the other provider, the store's data may be older
 /// than that provider's. The remaining silos must then neither serve nor mirror it.
 /// </summary>
-internal sealed class MoveExit(IServiceProvider services, string name, MoveStages stages, MovedPart part)
+internal sealed class MoveExit(string name, MoveStages stages, MovedPart part, Late<ManifestArrival> arrival,
+    Late<IClusterMembershipService> membership, Late<IClusterManifestProvider> manifests)
 {
     /// <summary>The last manifest in which all silos have used the store.</summary>
     private volatile ClusterManifest? _checked;
 
-    private IClusterMembershipService Membership => services.GetRequiredService<IClusterMembershipService>();
+    private IClusterMembershipService Membership => membership.Value;
 
-    private IClusterManifestProvider Manifests => services.GetRequiredService<IClusterManifestProvider>();
+    private IClusterManifestProvider Manifests => manifests.Value;
 
     public async Task RequireStoreIsCurrentAsync(CancellationToken token)
     {
@@ -60,7 +60,7 @@ internal sealed class MoveExit(IServiceProvider services, string name, MoveStage
             if (!await stages.MirrorsAsync(token) || await stages.Rows.HasAsync(stages.Keys.PartialOut, token))
                 return false;
             // A new silo can write to the other provider before its manifest has arrived here.
-            if (!await ManifestArrival.TryWaitAsync(services, IsConclusive, token))
+            if (!await arrival.Value.TryWaitAsync(IsConclusive, token))
                 throw new UnavailableException($"The silo {unknown.Name} has not said yet where it keeps "
                     + $"{part.Description}, so the data in the store may be out of date. Try again when that silo "
                     + "answers or has left the cluster.");

@@ -47,10 +47,10 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
 
-    public MoveExit Exit => field ??= new(services, name, this, new($"the grain storage '{name}'", name, Keys.Left,
+    public MoveExit Exit => field ??= NewExit(new($"the grain storage '{name}'", name, Keys.Left,
         new(MoveStage.Finished, HasStates: true, HasReminders: false), MovesStates));
 
-    public MoveExit ReminderExit => field ??= new(services, name, this, new("the reminders", ElsewhereRow.Reminders,
+    public MoveExit ReminderExit => field ??= NewExit(new("the reminders", ElsewhereRow.Reminders,
         Keys.LeftReminders, new(MoveStage.Finished, HasStates: false, HasReminders: true), MovesReminders));
 
     public async Task<MoveStage> ReadAsync(CancellationToken token)
@@ -159,4 +159,6 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         }
         return await ReadAsync(token);
     }
+
+    private MoveExit NewExit(MovedPart part) => ActivatorUtilities.CreateInstance<MoveExit>(services, name, this, part);
 }

@@ -39,25 +39,26 @@ internal sealed class MoveManifest(string name, IServiceCollection registered, S
 /// Notes the silos that run without a move that has begun, or without its states or its reminders. A silo that has the store
 /// refuses to start like that, but one that ran before or lacks the store writes to the other provider.
 /// </summary>
-internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"watch-{name}", TimeSpan.FromSeconds(1))
+internal sealed class MoveWatch(string name, Named<MoveStages> moves, Late<IClusterManifestProvider> manifests,
+    Late<IClusterMembershipService> membership) : Job($"watch-{name}", TimeSpan.FromSeconds(1))
 {
     public override async Task RunAsync(CancellationToken token)
     {
-        var stages = services.GetRequiredKeyedService<MoveStages>(name);
+        MoveStages stages = moves[name];
         if (stages.Direction == MoveDirection.Out)
         {
             await stages.Exit.NoteAsync(token);
             await stages.ReminderExit.NoteAsync(token);
             return;
         }
-        await NoteOutsidersAsync(services, name, token);
+        await NoteOutsidersAsync(token);
         HasEnded = stages.IsKnownFinished;
     }
 
     /// <returns>Whether such a silo runs now.</returns>
-    public static async Task<bool> NoteOutsidersAsync(IServiceProvider services, string name, CancellationToken token)
+    public async Task<bool> NoteOutsidersAsync(CancellationToken token)
     {
-        var stages = services.GetRequiredKeyedService<MoveStages>(name);
+        MoveStages stages = moves[name];
         if (await stages.ReadAsync(token) != MoveStage.Moving) return false;
         // Read the stage first, so that a silo that left before the migration began is not reported.
         if (Find(await stages.Rows.FindAsync(token)) is not [_, ..] silos
@@ -67,8 +68,8 @@ internal sealed class MoveWatch(IServiceProvider services, string name) : Job($"
 
         string[] Find(FoundMove? move)
         {
-            ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
-            return [.. services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            ClusterManifest cluster = manifests.Value.Current;
+            return [.. membership.Value.CurrentSnapshot.Members.Values
                 .Where(silo => silo.Status != SiloStatus.Dead
                     && cluster.Silos.TryGetValue(silo.SiloAddress, out GrainManifest? manifest)
                     && !MoveManifest.TakesPart(manifest, name, move))

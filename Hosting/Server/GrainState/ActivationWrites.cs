@@ -143,13 +143,13 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     }
 
     /// <summary>Orleans hands a migrated activation's data only to participants that exist before the grain does.</summary>
-    public sealed class Provider(IServiceProvider services) : IConfigureGrainContextProvider
+    public sealed class Provider(GrainClasses grains) : IConfigureGrainContextProvider
     {
         public bool TryGetConfigurator(GrainType grainType, GrainProperties properties, [NotNullWhen(true)] out IConfigureGrainContext? configurator) =>
             // Stateless workers do not migrate, and their shared context has no lifecycle.
             (configurator = properties.Properties.GetValueOrDefault(WellKnownGrainTypeProperties.PlacementStrategy) == "StatelessWorkerPlacement"
                 ? null
-                : new Configurator(DeclaredState.FindClass(grainType, services) is { } type
+                : new Configurator(grains.Find(grainType) is { } type
                     && AtomicClasses.IsAtomic(type))) is not null;
     }
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
@@ -7,9 +6,10 @@ namespace Orleans.Raft.Server;
 /// Stores this build's types and kinds of data, with which later builds are compared. A silo waits for that before it
 /// first writes a state, a reminder or an event, so its build is known however early it is killed. Thread-safe.
 /// </summary>
-internal sealed class BuildRecord(IServiceProvider services)
+internal sealed class BuildRecord(
+    ProviderRuntime runtime, Late<ISiloVerdict> verdict, Late<ITypeCheck> types, Late<DeclaredKinds> kinds)
 {
-    private readonly OnceEach<bool> _storing = new(services.GetRequiredService<ProviderRuntime>());
+    private readonly OnceEach<bool> _storing = new(runtime);
     private volatile bool _isStored;
 
     public bool IsStored => _isStored;
@@ -22,9 +22,9 @@ internal sealed class BuildRecord(IServiceProvider services)
 
     private async Task StoreAsync()
     {
-        if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(default);
-        if (services.GetService<ITypeCheck>() is { } types) await types.RecordAsync(default);
-        await services.GetRequiredService<DeclaredKinds>().RecordAsync(default);
+        if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(default);
+        if (types.OrNull is { } check) await check.RecordAsync(default);
+        await kinds.Value.RecordAsync(default);
         _isStored = true;
     }
 }

@@ -6,17 +6,17 @@ using Orleans.Transactions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Refuses listings and queries that can never find a state, as the grain classes of this silo show.</summary>
-internal sealed class EmptyAnswers(SiloStates states, IServiceProvider services)
+internal sealed class EmptyAnswers(SiloStates states, GrainClasses grains)
 {
     private ILookup<Type, DeclaredState> Declared =>
-        field ??= DeclaredState.FindAll(services).ToLookup(state => state.StateClass);
+        field ??= grains.FindStates().ToLookup(state => state.StateClass);
 
     /// <summary>Checks a listing that has found no state.</summary>
     /// <exception cref="InvalidOperationException">The grain has other states, and none like this.</exception>
     public async Task RequireDeclaredAsync(StateKind kind, CancellationToken token)
     {
         if (ProviderKeys.BytesOf(kind.Type) is not [_, ..] type) return;
-        DeclaredState[] own = [.. DeclaredState.FindOf(new GrainType(type), services)];
+        DeclaredState[] own = [.. grains.FindStates(new GrainType(type))];
         if (own.Length == 0 || Array.Exists(own, state => KindOf(state) == kind && !IsTransactional(state))) return;
         bool hasName = Array.Exists(own, state => KindOf(state).Name == kind.Name);
         if (!hasName && MakesStates(own[0].GrainClass)) return;

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -10,7 +9,7 @@ namespace Orleans.Raft.Server;
 /// state begins empty.
 /// </summary>
 /// <param name="provider">The asking provider, named as in <see cref="SiloProvider"/>.</param>
-internal sealed class MovedStates(string provider, IServiceProvider services)
+internal sealed class MovedStates(string provider, Late<ISiloVerdict> verdict, Late<SiloStates> siloStates)
 {
     // Storages and moves come only with a deployment, so this is read once.
     private (string Name, bool HasMove)[]? _storages;
@@ -34,8 +33,8 @@ internal sealed class MovedStates(string provider, IServiceProvider services)
     public async Task RequireNoneAsync(
         StateRecord state, string call, Predicate<ReadOnlyMemory<byte>> mayBeSuchState, CancellationToken token)
     {
-        if (services.GetService<ISiloVerdict>() is { } silo) await silo.RequireAcceptedAsync(token);
-        SiloStates states = services.GetRequiredService<SiloStates>();
+        if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(token);
+        SiloStates states = siloStates.Value;
         foreach ((string storage, bool hasMove) in _storages ??= await FindProtectedAsync(states, token))
         {
             StateAddress address = states.AddressOf(storage, state);
@@ -55,7 +54,7 @@ internal sealed class MovedStates(string provider, IServiceProvider services)
     private async Task<(string, bool)[]> FindProtectedAsync(SiloStates states, CancellationToken token)
     {
         await states.Moves.RequireNoOtherAsync(provider, token);
-        MoveGuard guard = OtherProviders.NewGuard(services);
+        MoveGuard guard = states.NewMoveGuard();
         List<(string, bool)> storages = [];
         foreach (string storage in await ListStoragesAsync(states, token))
         {

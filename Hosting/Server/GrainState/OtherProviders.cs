@@ -50,6 +50,9 @@ internal sealed class OtherProviders(IServiceCollection registered, IServiceProv
     public static string HowToBeginEmpty(string name) => $"To do without them, add '{name}' to the setting "
         + $"{OrleansRaftSiloOptions.Section}:{nameof(OrleansRaftSiloOptions.BeginEmpty)}.";
 
+    public MoveGuard NewGuard() => NewGuard(services);
+
+    /// <summary>A host that has the providers but no store of its own has no instance of this class.</summary>
     public static MoveGuard NewGuard(IServiceProvider services) => new(
         services.GetService<RecordStore>() ?? new RecordStore(services.GetStore()), services.GetCluster().ServiceId,
         services.GetService<OtherProviders>()?.BeginningEmpty ?? []);

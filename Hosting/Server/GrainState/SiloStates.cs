@@ -34,7 +34,7 @@ internal sealed class SiloStates(
 
     public IEnumerable<StateRules> AllRules => _rules.Values;
 
-    public StateClasses Classes => field ??= new(this, services);
+    public StateClasses Classes => field ??= ActivatorUtilities.CreateInstance<StateClasses>(services, this);
 
     public ClassNames Names => field ??= new(this, services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
 
@@ -48,7 +48,7 @@ internal sealed class SiloStates(
         () => ActivatorUtilities.CreateInstance<RecorderRegistrar>(services, this));
 
     public UnfinishedMoves Moves => field ??= new(
-        this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), OtherProviders.NewGuard(services));
+        this, services.GetService<OtherProviders>(), services.GetService<ISiloVerdict>(), NewMoveGuard());
 
     public BuildRecord Build => field ??= services.GetRequiredService<BuildRecord>();
 
@@ -58,6 +58,8 @@ internal sealed class SiloStates(
 
     public string[] Storages =>
         field ??= [.. services.GetKeyedServices<GrainStorageName>(KeyedService.AnyKey).Select(storage => storage.Name)];
+
+    public MoveGuard NewMoveGuard() => OtherProviders.NewGuard(services);
 
     public SiloExpiryRules NewExpiryRules() => ActivatorUtilities.CreateInstance<SiloExpiryRules>(services, this);
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -7,11 +6,12 @@ using Orleans.Raft.States;
 namespace Orleans.Raft.Server;
 
 /// <summary>Finds the class of a kind of states, which its keys do not show.</summary>
-internal sealed class StateClasses(SiloStates states, IServiceProvider services)
+internal sealed class StateClasses(SiloStates states, GrainClasses grains, Late<IClusterManifestProvider> manifests,
+    Late<IClusterMembershipService> membership, Late<GrainClassMap> classes)
 {
     private const int AtOnce = 256;
 
-    private (StateKind Kind, Type Class)[] Declared => field ??= [.. DeclaredState.FindAll(services)
+    private (StateKind Kind, Type Class)[] Declared => field ??= [.. grains.FindStates()
         .Select(state => (Kind: states.KindOf(state.Provider, state.GrainType, state.Name), state.StateClass))
         .Where(state => states.OptionsOf(state.Kind) is not null)];
 
@@ -49,7 +49,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
     public IEnumerable<GrainType> GrainTypesOf(Type stateClass) => Declared.Where(state => state.Class == stateClass)
         .Select(state => ProviderKeys.BytesOf(state.Kind.Type)).OfType<byte[]>().Select(type => new GrainType(type));
 
-    public bool HasGrainType(GrainType type) => services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out _);
+    public bool HasGrainType(GrainType type) => classes.Value.TryGetGrainClass(type, out _);
 
     /// <summary>Whether it is certain that no active silo has a kind's grain class.</summary>
     public bool IsRemoved(StateKind kind)
@@ -58,8 +58,8 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
         var type = new GrainType(bytes);
         if (GenericGrainType.TryParse(type, out GenericGrainType generic))
             type = generic.GetUnconstructedGrainType().GrainType;
-        ClusterManifest cluster = services.GetRequiredService<IClusterManifestProvider>().Current;
-        return !HasGrainType(type) && services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members
+        ClusterManifest cluster = manifests.Value.Current;
+        return !HasGrainType(type) && membership.Value.CurrentSnapshot.Members
             .Where(member => member.Value.Status == SiloStatus.Active)
             .All(member => cluster.Silos.TryGetValue(member.Key, out var silo) && !silo.Grains.ContainsKey(type));
     }
@@ -100,7 +100,7 @@ internal sealed class StateClasses(SiloStates states, IServiceProvider services)
     {
         if (Array.Find(Declared, state => state.Kind == kind).Class is { } declared) return declared;
         return ProviderKeys.BytesOf(kind.Type) is [_, ..] type
-            ? DeclaredState.FindOf(new GrainType(type), services).FirstOrDefault(
+            ? grains.FindStates(new GrainType(type)).FirstOrDefault(
                 state => states.KindOf(state.Provider, state.GrainType, state.Name) == kind)?.StateClass
             : null;
     }

@@ -18,15 +18,16 @@ internal sealed class StatePlacement : PlacementStrategy
 }
 
 /// <summary>Places the classes that have chosen no placement, if their first state is in the store.</summary>
-internal sealed class ImpliedStatePlacement(IServiceProvider services) : IPlacementStrategyResolver
+internal sealed class ImpliedStatePlacement(GrainClasses grains, IServiceProviderIsKeyedService registered,
+    Late<IEnumerable<IPlacementStrategyResolver>> resolvers) : IPlacementStrategyResolver
 {
     // Orleans asks its resolvers before it reads a class's attribute, and takes the first answer.
     public bool TryResolvePlacementStrategy(
         GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out PlacementStrategy? result)
     {
         bool applies = properties?.Properties.ContainsKey(WellKnownGrainTypeProperties.PlacementStrategy) == false
-            && StatePlacementDirector.FindFirstState(grainType, services) is not null
-            && !services.GetServices<IPlacementStrategyResolver>()
+            && StatePlacementDirector.FindFirstState(grainType, grains, registered) is not null
+            && !resolvers.Value
                 .Any(other => other != this && other.TryResolvePlacementStrategy(grainType, properties, out _));
         result = applies ? StatePlacement.Implied : null;
         return applies;
@@ -34,23 +35,23 @@ internal sealed class ImpliedStatePlacement(IServiceProvider services) : IPlacem
 }
 
 /// <summary>The leader is only a hint. A grain stays where it is when its group gets another.</summary>
-internal sealed class StatePlacementDirector(IServiceProvider services) : IPlacementDirector
+/// <remarks>The store needs the Orleans runtime, which needs its directors. So most services come late.</remarks>
+internal sealed class StatePlacementDirector(GrainClasses grains, IServiceProviderIsKeyedService registered,
+    Named<StateStore> stores, Late<Router> router, Late<NodePlaces> places, Late<PlacementStrategy> usual,
+    Late<PlacementDirectorResolver> directors) : IPlacementDirector
 {
     /// <summary>With fewer groups, some silos would get most of the grains.</summary>
     private const int GroupsPerSilo = 2;
 
     private readonly ConcurrentDictionary<GrainType, PlacedClass?> _classes = new();
 
-    // The store needs the Orleans runtime, which needs its directors.
-    private Router? Router => field ??= services.GetService<Router>();
-
-    private NodePlaces Places => field ??= services.GetRequiredService<NodePlaces>();
+    private Router? Router => router.OrNull;
 
     /// <summary>Null unless this silo has the class, and the class's first state is in the store.</summary>
-    public static DeclaredState? FindFirstState(GrainType type, IServiceProvider services) =>
-        DeclaredState.FindOf(type, services).FirstOrDefault() is { } state
-        && services.GetRequiredService<IServiceProviderIsKeyedService>()
-            .IsKeyedService(typeof(StateStore), state.Provider)
+    public static DeclaredState? FindFirstState(
+        GrainType type, GrainClasses grains, IServiceProviderIsKeyedService registered) =>
+        grains.FindStates(type).FirstOrDefault() is { } state
+        && registered.IsKeyedService(typeof(StateStore), state.Provider)
             ? state
             : null;
 
@@ -62,9 +63,7 @@ internal sealed class StatePlacementDirector(IServiceProvider services) : IPlace
         bool isImplied = ReferenceEquals(strategy, StatePlacement.Implied);
         if (await FindLeaderAsync(target.GrainIdentity, silos, isImplied) is { } leader && silos.Contains(leader))
             return leader;
-        PlacementStrategy usual = services.GetRequiredService<PlacementStrategy>();
-        return await services.GetRequiredService<PlacementDirectorResolver>().GetPlacementDirector(usual)
-            .OnAddActivation(usual, target, context);
+        return await directors.Value.GetPlacementDirector(usual.Value).OnAddActivation(usual.Value, target, context);
     }
 
     private async Task<SiloAddress?> FindLeaderAsync(GrainId grain, SiloAddress[] silos, bool isImplied)
@@ -74,14 +73,14 @@ internal sealed class StatePlacementDirector(IServiceProvider services) : IPlace
         StateAddress address = placed.Store.AddressOf(new StateRecord(grain, placed.StateName));
         if (ranges.CountOverlapping(KeyRange.Prefix(address.Kind.Prefix)) < GroupsPerSilo * silos.Length
             || await Router.FindLeaderAsync(ranges.Find(address.RowKey).Group) is not { } node
-            || Places.Find(node) is not { } leader) return null;
+            || places.Value.Find(node) is not { } leader) return null;
         return !isImplied || placed.Leaders.AddAndCheck(leader, silos) ? leader : null;
     }
 
     /// <summary>Null if this silo only calls such grains, and lacks their class.</summary>
-    private PlacedClass? FindClass(GrainType type) => DeclaredState.FindClass(type, services) is null ? null
-        : FindFirstState(type, services) is { } state
-            ? new PlacedClass(services.GetRequiredKeyedService<StateStore>(state.Provider), state.Name)
+    private PlacedClass? FindClass(GrainType type) => grains.Find(type) is null ? null
+        : FindFirstState(type, grains, registered) is { } state
+            ? new PlacedClass(stores[state.Provider], state.Name)
             : throw new InvalidOperationException(
                 $"The grain type {type} has [StatePlacement], but its first state is in no grain storage of "
                 + "Orleans.Raft. Remove the attribute, or put such a state first in its constructor.");

@@ -7,13 +7,12 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Server;
 
 /// <summary>Reads pages of states, by their type or by an index.</summary>
-internal sealed class StateQueries(SiloStates states, IServiceProvider services)
+internal sealed class StateQueries(SiloStates states, EmptyAnswers empty)
 {
     private const int PageStates = 1024;
     private const int ListedStates = 4096;
     private const int PageBytes = 4 << 20;
 
-    private readonly EmptyAnswers _empty = new(states, services);
     private readonly ConcurrentDictionary<IndexShape, QueryValues> _values = [];
 
     private StateRows Rows => states.Rows;
@@ -24,7 +23,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
         await states.Moves.RequireReadableAsync(states.StorageOf(kind), token);
         byte[]? start = after is null ? null : [.. ProviderKeys.Encode(kind.Prefix), .. IndexEntries.ParsePlace(after)];
         StatePage<T> page = await ReadListAsync<T>(kind, start, token);
-        if (after is null && page is { States: [], Next: null }) await _empty.RequireDeclaredAsync(kind, token);
+        if (after is null && page is { States: [], Next: null }) await empty.RequireDeclaredAsync(kind, token);
         return page;
     }
 
@@ -80,7 +79,7 @@ internal sealed class StateQueries(SiloStates states, IServiceProvider services)
     {
         QueryPage<FoundState<T>>? page = await ReadIndexAsync<T>(query, parsesText, token);
         if (query.After is null && page is { Hits: [], Next: null, Count: null or 0 })
-            await _empty.RequireStoredHereAsync(typeof(T), token);
+            await empty.RequireStoredHereAsync(typeof(T), token);
         return page;
     }
 

@@ -125,7 +125,7 @@ public static class OrleansRaftProviderExtensions
             ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(
                 services, new GrainKeys("transactional", services.GetCluster().ServiceId, name),
                 services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name),
-                new MovedStates(ElsewhereRow.Transactions + name, services)));
+                ActivatorUtilities.CreateInstance<MovedStates>(services, ElsewhereRow.Transactions + name)));
         builder.Services.AddSingleton(new OwnUnmovableProvider(ElsewhereRow.Transactions + name));
         if (name == DefaultStorage)
         {

@@ -51,7 +51,11 @@ internal static class ProviderServices
             if (services.GetService<SiloNodes>() is { } nodes) nodes.Memory.LendTo(written, nodes.Options.Replica);
             return written;
         });
+        builder.Services.TryAddSingleton<GrainClasses>();
+        builder.Services.TryAddSingleton<ManifestArrival>();
         builder.Services.TryAddSingleton<SiloStates>();
+        builder.Services.TryAddSingleton<EmptyAnswers>();
+        builder.Services.TryAddSingleton<StateQueries>();
         builder.Services.TryAddSingleton<SiloStateCalls>();
         builder.Services.TryAddSingleton<IGrainStates>(services =>
             new Common.GrainStates(

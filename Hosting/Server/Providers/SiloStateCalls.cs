@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
@@ -10,26 +9,24 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>Does on this silo what applications and operators ask about states.</summary>
-internal sealed class SiloStateCalls(SiloStates states, IServiceProvider services) : IStateCalls
+internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Named<IGrainStorage> storages,
+    Named<ITransactionalStateStorageFactory> transactional) : IStateCalls
 {
     private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly StateQueries _queries = new(states, services);
 
     public RecordedStates Recorded { get; } = new(states);
 
     public Task<StatePage<T>?> List<T>(
         GrainType type, string name, string provider, string? after, CancellationToken cancellationToken) =>
-        _queries.ListAsync<T>(states.KindOf(provider, type, name), after, cancellationToken);
+        queries.ListAsync<T>(states.KindOf(provider, type, name), after, cancellationToken);
 
     public Task<StatePage<T>?> Query<T>(IndexQuery query, CancellationToken cancellationToken) =>
-        _queries.QueryAsync<T>(query, cancellationToken);
+        queries.QueryAsync<T>(query, cancellationToken);
 
     public async Task<bool?> TryDeleteTransactional<T>(
         GrainId grain, string name, string provider, CancellationToken cancellationToken) where T : class, new() =>
         // Orleans looks for a state's storage in this order.
-        (services.GetKeyedService<ITransactionalStateStorageFactory>(provider)
-            ?? (object?)services.GetKeyedService<IGrainStorage>(provider)) switch
+        (transactional.Find(provider) ?? (object?)storages.Find(provider)) switch
         {
             RaftTransactionalStorageFactory own => await own.TryDeleteAsync(new(grain, name), cancellationToken),
             RaftGrainStorage own => await own.TryDeleteTransactionalAsync<T>(new(grain, name), cancellationToken),
@@ -81,7 +78,7 @@ internal sealed class SiloStateCalls(SiloStates states, IServiceProvider service
         if (service != states.Rows.Service || await states.FindRulesAsync(stateClass, token) is not { } rules) return null;
         try
         {
-            return await rules.FindAsync(_queries, query, token);
+            return await rules.FindAsync(queries, query, token);
         }
         catch (Exception failure) when (failure is InvalidOperationException or ArgumentException)
         {

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
+using Orleans.Metadata;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.States;
@@ -12,7 +13,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Makes a client's call on this silo. If this one lacks the class or the index, it asks the others.</summary>
 /// <remarks>A grain whose key is a silo's address runs on that silo, and asks nobody else.</remarks>
 [Reentrant, GrainType(ExpiryRulesAttribute.GrainTypeName), ExpiryRules, UniqueIndexes, IndexBuilds]
-internal sealed class StatesGrain(IClusterMembershipService membership) : Grain, IStatesGrain
+internal sealed class StatesGrain(IClusterMembershipService membership, GrainClassMap classes) : Grain, IStatesGrain
 {
     /// <summary>A silo that has died, and is not declared dead yet, must not hold up the others' lists.</summary>
     private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(3);
@@ -62,7 +63,9 @@ internal sealed class StatesGrain(IClusterMembershipService membership) : Grain,
         other => other.FindStep(service, stateClass, query, cancellationToken));
 
     public Task<byte?> FindKeyKind(byte[] grainType, CancellationToken cancellationToken) => AskAsync(
-        _ => Task.FromResult((byte?)DeclaredState.KeyKindOf(new GrainType(grainType), ServiceProvider)),
+        _ => Task.FromResult(GrainClasses.Find(new GrainType(grainType), classes) is { } grain
+            ? (byte?)GrainClasses.KeyKindOf(grain)
+            : null),
         other => other.FindKeyKind(grainType, cancellationToken));
 
     public Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken) =>

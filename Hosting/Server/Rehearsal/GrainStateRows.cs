@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.States;
 using Orleans.Serialization;
@@ -12,7 +12,10 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Server;
 
 /// <summary>The rows of grain storage and of transactional state, for a rehearsal.</summary>
-internal sealed class GrainStateRows(IServiceProvider services, StateTrials trials) : IRehearsedRows
+internal sealed class GrainStateRows(StateTrials trials, GrainClasses grains, Serializer serializer,
+    Named<GrainStorageName> storages, IServiceProviderIsKeyedService registered, IOptions<TypeManifestOptions> manifest,
+    IOptionsMonitor<OrleansRaftGrainStorageOptions> storageOptions,
+    IOptionsMonitor<OrleansRaftTransactionalStateOptions> transactionalOptions) : IRehearsedRows
 {
     private const string Unit = "state";
 
@@ -20,7 +23,6 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
         _oldStates = $"{StateKind.OldRoot}{trials.Shared.Service}/";
     private readonly string _transactional = $"{ProviderKeys.Root}transactional/{trials.Shared.Service}/";
     private readonly Dictionary<(StateKind, bool IsTransactional), StateTrial?> _kinds = [];
-    private readonly Serializer _serializer = services.GetRequiredService<Serializer>();
 
     public bool Takes(string key) => key.StartsWith(_states, StringComparison.Ordinal)
         || key.StartsWith(_oldStates, StringComparison.Ordinal)
@@ -38,7 +40,7 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
             || trials.Shared.ValueOf(key, value) is not { } stored) return;
         var subject = new Subject(Unit, address.Kind.Type, address.Key);
         ReadOnlyMemory<byte>[] versions = !isTransactional ? [stored]
-            : _serializer.Deserialize<TransactionalRecord>(stored) is { } record
+            : serializer.Deserialize<TransactionalRecord>(stored) is { } record
             ? [.. record.Pending.Prepend(record.Committed).OfType<PreparedState>().Select(one => one.State)]
             : throw RowFormat.Unreadable(ProviderKeys.Encode(key));
         if (versions is []) return;
@@ -52,7 +54,7 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
     {
         if (OptionsOf(kind.Provider, isTransactional) is not { } options
             || trials.FindGrainType(kind.Type) is not { } grain) return null;
-        DeclaredState[] declared = [.. DeclaredState.FindOf(grain, services)];
+        DeclaredState[] declared = [.. grains.FindStates(grain)];
         Type? type = Array.Find(declared, one =>
             ProviderKeys.Part(one.Name) == kind.Name && ProviderKeys.Part(one.Provider) == kind.Provider)?.StateClass;
         if (isTransactional)
@@ -73,22 +75,18 @@ internal sealed class GrainStateRows(IServiceProvider services, StateTrials tria
 
     private OrleansRaftStateOptions? OptionsOf(string provider, bool isTransactional)
     {
-        if (!isTransactional)
-        {
-            return services.GetKeyedService<GrainStorageName>(provider) is { } storage
-                ? services.GetOptionsByName<OrleansRaftGrainStorageOptions>(storage.Name)
-                : null;
-        }
-        if (ProviderKeys.TextOf(provider) is not { } name || !trials.Has<ITransactionalStateStorageFactory>(name))
+        if (!isTransactional) return storages.Find(provider) is { } storage ? storageOptions.Get(storage.Name) : null;
+        if (ProviderKeys.TextOf(provider) is not { } name
+            || !registered.IsKeyedService(typeof(ITransactionalStateStorageFactory), name))
             return null;
         // Another provider of this name leaves these options without a serializer.
-        var options = services.GetOptionsByName<OrleansRaftTransactionalStateOptions>(name);
+        OrleansRaftTransactionalStateOptions options = transactionalOptions.Get(name);
         return options.GrainStorageSerializer is null ? null : options;
     }
 
     private Type? FindNoted(StateKind kind, OrleansRaftStateOptions options, ReadOnlyMemory<byte> sample) =>
         trials.Shared.NoteOf(kind) is not { } name ? null
-        : services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases.GetValueOrDefault(name)
+        : manifest.Value.WellKnownTypeAliases.GetValueOrDefault(name)
             ?? trials.Json.Codecs.Resolve(name)
             ?? ApplicationCode.ResultOf(() => options.Deserialize<object>(sample)?.GetType());
 }

@@ -14,7 +14,7 @@ namespace Orleans.Raft.Server;
 /// <summary>Tries this build on the states of the latest backup.</summary>
 /// <remarks>It chooses, checks and reads the backup as a restore does, but loads it into no store: a backup's rows come
 /// in order, so two passes do. The first finds the rows that others refer to.</remarks>
-internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runtime) : IRehearsal
+internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runtime, GrainClasses grains) : IRehearsal
 {
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(2);
 
@@ -46,8 +46,8 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         TypeComparison comparison = Compare(json.Codecs, shared);
         var findings = new Findings(settings);
-        using var trials = new StateTrials(services, json, services.GetServices<StateRules>(), shared, findings);
-        IRehearsedRows[] providers = [new GrainStateRows(services, trials),
+        using var trials = new StateTrials(runtime, grains, json, services.GetServices<StateRules>(), shared, findings);
+        IRehearsedRows[] providers = [ActivatorUtilities.CreateInstance<GrainStateRows>(services, trials),
             .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
             Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));

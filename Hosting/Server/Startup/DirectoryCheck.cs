@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.GrainDirectory;
 using Orleans.Metadata;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
@@ -40,8 +41,9 @@ internal sealed class StoreManifest(IServiceCollection services) : IGrainPropert
 /// Refuses to start a silo if it keeps the default grain directory in the store and an active silo does not, or the
 /// reverse. Neither would see the other's activations. It also applies the rule of <see cref="ProgramSilos"/>.
 /// </summary>
-internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<DirectoryCheck> logger)
-    : ILifecycleParticipant<ISiloLifecycle>
+internal sealed partial class DirectoryCheck(Late<IClusterManifestProvider> cluster, Late<ManifestArrival> arrival,
+    Late<SiloAddresses> addresses, Late<ILocalSiloDetails> local, Late<IHostApplicationLifetime> lifetime,
+    Late<ServingDriver> serving, ILogger<DirectoryCheck> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>The silos that have not answered in time. The second check does not wait for them again.</summary>
     private SiloAddress[] _silent = [];
@@ -84,12 +86,12 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
 
     private async Task CheckAsync(CancellationToken token)
     {
-        var manifests = services.GetRequiredService<IClusterManifestProvider>();
-        var silos = services.GetRequiredService<SiloAddresses>();
-        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+        IClusterManifestProvider manifests = cluster.Value;
+        SiloAddresses silos = addresses.Value;
+        SiloAddress self = local.Value.SiloAddress;
         // The active silos are alike, so one manifest is enough.
-        if (!await ManifestArrival.TryWaitAsync(
-            services, all => Others() is var others && (others is [] || others.Any(all.Silos.ContainsKey)), token))
+        if (!await arrival.Value.TryWaitAsync(
+            all => Others() is var others && (others is [] || others.Any(all.Silos.ContainsKey)), token))
         {
             _silent = [.. _silent, .. Others()];
             LogNotChecked(logger);
@@ -104,11 +106,11 @@ internal sealed partial class DirectoryCheck(IServiceProvider services, ILogger<
     /// </summary>
     private async Task CheckLaterAsync()
     {
-        var manifests = services.GetRequiredService<IClusterManifestProvider>();
-        CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        GrainManifest local = manifests.LocalGrainManifest;
-        if (await FindLateRefusalAsync(local, manifests.Updates, _silent, stopping) is { } refusal)
-            services.GetRequiredService<ServingDriver>().Report(new Observation.Failed(refusal));
+        IClusterManifestProvider manifests = cluster.Value;
+        CancellationToken stopping = lifetime.Value.ApplicationStopping;
+        GrainManifest own = manifests.LocalGrainManifest;
+        if (await FindLateRefusalAsync(own, manifests.Updates, _silent, stopping) is { } refusal)
+            serving.Value.Report(new Observation.Failed(refusal));
     }
 
     private static OrleansConfigurationException Refuse(SiloAddress silo, string here) => new(here == StoreManifest.Own

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Providers;
 using Orleans.Raft.Backups;
@@ -12,8 +11,10 @@ namespace Orleans.Raft.Server;
 /// data that has not moved. Also records which providers have their data elsewhere, and runs the
 /// <see cref="RenameCheck"/> before any grain reads a state.
 /// </summary>
-internal sealed partial class OtherProviderGuard(IServiceProvider services, OtherProviders others, UnmovableProviders unmovable,
-    SubscriptionStorages subscriptions, ILogger<OtherProviderGuard> logger)
+internal sealed partial class OtherProviderGuard(OtherProviders others, UnmovableProviders unmovable,
+    SubscriptionStorages subscriptions, Late<RenameCheck> renames, Late<SiloStates> states,
+    Late<ILocalSiloDetails> silo, Late<ServingDriver> serving, Late<ServingHost> host,
+    ILogger<OtherProviderGuard> logger)
     : Job("other-providers", TimeSpan.FromSeconds(1)), ISiloVerdict
 {
     private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
@@ -24,13 +25,13 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         || others.All is not [] || unmovable.MayHaveAny || subscriptions.MayLackOne || others.BeginningEmpty is not [];
 
     /// <summary>Null if the silo has none of the store's providers.</summary>
-    private RenameCheck? Renames => services.GetService<RenameCheck>();
+    private RenameCheck? Renames => renames.OrNull;
 
-    private string SiloName => services.GetRequiredService<ILocalSiloDetails>().Name;
+    private string SiloName => silo.Value.Name;
 
-    private ServingDriver Serving => services.GetRequiredService<ServingDriver>();
+    private ServingDriver Serving => serving.Value;
 
-    private MoveGuard Guard => field ??= OtherProviders.NewGuard(services);
+    private MoveGuard Guard => field ??= others.NewGuard();
 
     /// <summary>Runs once the store serves, before the application starts.</summary>
     /// <exception cref="OrleansConfigurationException">The silo is refused.</exception>
@@ -64,7 +65,7 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         if (!_isChecked && await CheckAsync(token) is { } refusal)
         {
             Serving.Report(new Observation.Failed(refusal));
-            await services.GetRequiredService<ServingHost>().StopRequest;
+            await host.Value.StopRequest;
         }
         else
         {
@@ -118,7 +119,7 @@ internal sealed partial class OtherProviderGuard(IServiceProvider services, Othe
         foreach (SiloProvider own in unmovable.All.Where(provider => provider.Use == ProviderUse.Own
             && !provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal)))
         {
-            foreach (string storage in await MovedStates.ListStoragesAsync(services.GetRequiredService<SiloStates>(), token))
+            foreach (string storage in await MovedStates.ListStoragesAsync(states.Value, token))
                 if (await Guard.RecordWaiverAsync(storage, own.Name, token)) LogWaived(logger, own.Name, storage);
         }
     }

@@ -27,6 +27,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
     private readonly string _service = services.GetCluster().ServiceId;
     private readonly StoredData _data = new(services.GetStore(), consistency);
     private readonly DeclaredKinds _kinds = services.GetRequiredService<DeclaredKinds>();
+    private readonly GrainClasses _grains = services.GetRequiredService<GrainClasses>();
 
     /// <summary>Returns each finding with a name for the data that would be left behind.</summary>
     public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync() => FindServicesAsync()
@@ -165,10 +166,10 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
             return null;
         if (prefix == ElsewhereRow.Transactions)
         {
-            return DeclaredState.FindOf(new GrainType(bytes), services).FirstOrDefault(state =>
+            return _grains.FindStates(new GrainType(bytes)).FirstOrDefault(state =>
                 DeclaredState.IsTransactional(state.StateClass) && ProviderKeys.Part(state.Name) == name)?.Provider;
         }
-        return DeclaredState.FindClass(new GrainType(bytes), services) is { } grain
+        return _grains.Find(new GrainType(bytes)) is { } grain
             ? DeclaredState.FindEventProvider(grain)
             : null;
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Configuration;
 using Orleans.Metadata;
@@ -68,9 +69,12 @@ internal static class StoreServices
     }
 
     /// <summary>Makes the silo refuse to join silos with which it cannot work.</summary>
-    public static void AddSiloCheck(this IServiceCollection services, bool isProgram) => services
-        .AddSingleton<IGrainPropertiesProvider>(new ProgramSilos(services, isProgram))
-        .AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
+    public static void AddSiloCheck(this IServiceCollection services, bool isProgram)
+    {
+        services.AddLateServices().TryAddSingleton<ManifestArrival>();
+        services.AddSingleton<IGrainPropertiesProvider>(new ProgramSilos(services, isProgram));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, DirectoryCheck>();
+    }
 
     /// <summary>False if the application has set the store up with <c>AddOrleansRaft</c>.</summary>
     private static bool IsOwn(OrleansRaftOptions store) => !store.HasStorage && store.Slots is null;

@@ -1,10 +1,5 @@
 using System.Reflection;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
-using Orleans.Metadata;
 using Orleans.Providers;
-using Orleans.Raft.Extensions;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 
@@ -14,50 +9,6 @@ namespace Orleans.Raft.States;
 internal sealed record DeclaredState(
     Type GrainClass, GrainType GrainType, Type StateClass, string Name, string Provider)
 {
-    /// <summary>Finds the states that the constructors and base classes of this silo's grain classes show.</summary>
-    public static DeclaredState[] FindAll(IServiceProvider services)
-    {
-        var types = services.GetRequiredService<GrainTypeResolver>();
-        return [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
-            .Where(grain => !grain.ContainsGenericParameters)
-            .SelectMany(grain => Of(grain, types.GetGrainType(grain))).Distinct()];
-    }
-
-    /// <summary>Finds the states of generic grain classes. Their classes may have type parameters.</summary>
-    public static (string Name, Type Class)[] FindGeneric(IServiceProvider services) =>
-        [.. services.GetRequiredService<IOptions<GrainTypeOptions>>().Value.Classes
-            .Where(grain => grain.ContainsGenericParameters).SelectMany(StatesOf)
-                .Select(state => (state.Name, state.Class))];
-
-    /// <summary>Finds the states of one grain type, which may have type arguments.</summary>
-    public static IEnumerable<DeclaredState> FindOf(GrainType type, IServiceProvider services) =>
-        FindClass(type, services) is { } grain ? Of(grain, type) : [];
-
-    /// <summary>Null if this silo lacks the grain's class, or if its interfaces do not agree on one kind.</summary>
-    public static GrainKeyKind? KeyKindOf(GrainType type, IServiceProvider services) =>
-        (FindClass(type, services)?.GetInterfaces() ?? []).Select(KeyKindOf).OfType<GrainKeyKind>().Distinct().ToArray()
-            is [var only] ? only : null;
-
-    private static GrainKeyKind? KeyKindOf(Type contract) =>
-        contract == typeof(IGrainWithStringKey) ? GrainKeyKind.String
-        : contract == typeof(IGrainWithIntegerKey) || contract == typeof(IGrainWithIntegerCompoundKey) ? GrainKeyKind.Integer
-        : contract == typeof(IGrainWithGuidKey) || contract == typeof(IGrainWithGuidCompoundKey) ? GrainKeyKind.Guid
-        : null;
-
-    /// <summary>Null if this silo lacks the grain's class.</summary>
-    public static Type? FindClass(GrainType type, IServiceProvider services)
-    {
-        try
-        {
-            return services.GetRequiredService<GrainClassMap>().TryGetGrainClass(type, out Type? grain) ? grain : null;
-        }
-        catch (Exception failure) when (failure is TypeLoadException or InvalidOperationException or ArgumentException)
-        {
-            // The type's arguments are classes that this silo does not have, so it cannot have such a grain.
-            return null;
-        }
-    }
-
     public static bool IsTransactional(Type state) =>
         state.IsGenericType && state.GetGenericTypeDefinition() == typeof(TransactionalStateRecord<>);
 
@@ -75,7 +26,7 @@ internal sealed record DeclaredState(
         .SelectMany(level => level.GenericTypeArguments)
         .Distinct();
 
-    private static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
+    public static IEnumerable<DeclaredState> Of(Type grain, GrainType type) =>
         StatesOf(grain).Select(state => new DeclaredState(grain, type, state.Class, state.Name, state.Provider));
 
     /// <summary>Finds the states of one grain class, which may have type parameters.</summary>

@@ -1,21 +1,15 @@
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
-using Orleans.Metadata;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.States;
 
 /// <summary>Runs the trials of one rehearsal in batches, on all cores, and counts their results in the order of the
 /// rows.</summary>
-internal sealed class StateTrials(
-    IServiceProvider services, StateJson json, IEnumerable<IStateRules> rules, SharedRows shared, Findings findings)
-    : IDisposable
+internal sealed class StateTrials(ProviderRuntime runtime, GrainClasses grains, StateJson json,
+    IEnumerable<IStateRules> rules, SharedRows shared, Findings findings) : IDisposable
 {
     private const int BatchObjects = 1024, BatchBytes = 4 << 20;
 
-    private readonly ProviderRuntime _runtime = services.GetRequiredService<ProviderRuntime>();
     private readonly MemberFacts _members = new(json.Codecs, shared);
     private readonly UniqueClaims _claims = new();
     private readonly Dictionary<Type, IStateRules> _rules = rules.ToDictionary(one => one.Class);
@@ -34,20 +28,14 @@ internal sealed class StateTrials(
         (StateTrial)Activator.CreateInstance(typeof(StateTrial<>).MakeGenericType(type),
             json, _members, options, hasRules ? _rules.GetValueOrDefault(type) : null)!;
 
-    /// <summary>Whether a provider is registered. It is not created.</summary>
-    public bool Has<T>(string name) =>
-        services.GetRequiredService<IServiceProviderIsKeyedService>().IsKeyedService(typeof(T), name);
-
     /// <param name="part">A part of a key.</param>
     /// <returns>Null if this build has no such grain class.</returns>
     public GrainType? FindGrainType(string part)
     {
-        var names = services.GetRequiredService<GrainTypeResolver>();
-        IEnumerable<GrainType> candidates = ProviderKeys.BytesOf(part) is { } bytes ? [new(bytes)]
-            : services.GetOptions<GrainTypeOptions>().Classes.Select(names.GetGrainType)
-            .Where(type => ProviderKeys.Part(type.AsSpan()) == part);
-        return candidates.Where(type => DeclaredState.FindClass(type, services) is not null).Cast<GrainType?>()
-            .FirstOrDefault();
+        IEnumerable<GrainType> candidates = ProviderKeys.BytesOf(part) is { } bytes
+            ? [new(bytes)]
+            : grains.Types.Where(type => ProviderKeys.Part(type.AsSpan()) == part);
+        return candidates.Where(type => grains.Find(type) is not null).Cast<GrainType?>().FirstOrDefault();
     }
 
     /// <param name="trial">Null if no grain of this build would read the object.</param>
@@ -94,7 +82,7 @@ internal sealed class StateTrials(
     {
         await _running.Work;
         List<TriedObject> done = _running.Objects;
-        _running = (_next.Objects, _runtime.ForEachAsync(
+        _running = (_next.Objects, runtime.ForEachAsync(
             _next.Objects, Environment.ProcessorCount, one => one.Trial.RunAsync(one).AsTask(), default));
         _next = ([], 0);
         foreach (TriedObject tried in done)

@@ -45,7 +45,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
     public async Task A_renamed_stream_provider_is_refused_on_a_silo_without_the_other_providers(bool isStoreFirst)
     {
         IHost first = await StartAsync("shop");
-        await new MemberNamesJob(first.Services).RunAsync(default);
+        await ActivatorUtilities.CreateInstance<MemberNamesJob>(first.Services).RunAsync(default);
         await _silos.StopAsync(first);
 
         var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync("orders"));

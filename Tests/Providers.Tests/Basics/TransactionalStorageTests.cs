@@ -172,7 +172,7 @@ public sealed class TransactionalStorageTests(ProviderCluster cluster)
         ActivatorUtilities.CreateInstance<RaftTransactionalStorageFactory>(cluster.Services, new RecordStore(store),
             new GrainKeys("transactional", cluster.Services.GetCluster().ServiceId, "Default"),
             cluster.Services.GetOptionsByName<OrleansRaftTransactionalStateOptions>("Default"),
-            new MovedStates(ElsewhereRow.Transactions + "Default", cluster.Services),
+            new MovedStates(ElsewhereRow.Transactions + "Default", new(cluster.Services), new(cluster.Services)),
             death ?? cluster.Services.GetRequiredService<OwnDeath>()).Create<Balance>(_state);
 
     /// <summary>Behaves as the clustering providers of Orleans 11 do.</summary>

@@ -90,7 +90,8 @@ public sealed class DescribedTypeTests : IAsyncLifetime
         Assert.Contains("[RemovedMembers(\"Debt\")]", refusal.Message);
     }
 
-    private Task RecordAsync() => new MemberNamesJob(_cluster.Silo).RunAsync(default);
+    private Task RecordAsync() =>
+        ActivatorUtilities.CreateInstance<MemberNamesJob>(_cluster.Silo).RunAsync(default);
 
     private byte[] KeyOf<T>() =>
         ProviderKeys.Encode(TypeRow.PrefixOf(_cluster.Silo.GetCluster().ServiceId) + typeof(T).FullName);

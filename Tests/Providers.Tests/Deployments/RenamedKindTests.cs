@@ -178,7 +178,7 @@ public sealed class RenamedKindTests : IAsyncLifetime
     public async Task A_build_on_an_empty_store_is_recorded_as_soon_as_another_one_stores_data()
     {
         await DeployAsync(_ => { });
-        var job = new MemberNamesJob(_cluster.Silo);
+        var job = ActivatorUtilities.CreateInstance<MemberNamesJob>(_cluster.Silo);
         await job.RunAsync(default);
         Assert.Equal(TimeSpan.FromSeconds(1), job.Pause);
 
@@ -240,7 +240,8 @@ public sealed class RenamedKindTests : IAsyncLifetime
         await RecordAsync();
     }
 
-    private Task RecordAsync() => new MemberNamesJob(_cluster.Silo).RunAsync(default);
+    private Task RecordAsync() =>
+        ActivatorUtilities.CreateInstance<MemberNamesJob>(_cluster.Silo).RunAsync(default);
 
     private async Task<string> RefusalAsync(Action<ISiloBuilder> build) =>
         (await Assert.ThrowsAnyAsync<Exception>(() => AddSiloAsync(build))).Message;

@@ -62,7 +62,8 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
         : serviceType == typeof(KeyValue.IKeyValueStore) && Store is not null ? Store
         : serviceType == typeof(ITypeCheck) ? new TypeCheck(this, NullLogger<TypeCheck>.Instance)
-        : serviceType == typeof(BuildRecord) ? new BuildRecord(this)
+        : serviceType == typeof(BuildRecord)
+            ? new BuildRecord(_silo.GetRequiredService<Extensions.ProviderRuntime>(), new(this), new(this), new(this))
         : serviceType == typeof(IConfiguration) ? Settings
         : _silo.GetService(serviceType);
 

@@ -296,7 +296,9 @@ public sealed class RenamedMemberTests(SharedCluster cluster)
     public async Task The_names_of_declared_states_are_stored_without_a_write_unless_the_service_has_no_state()
     {
         byte[] key = ProviderKeys.Encode(ProviderKeys.Prefix("classes", _silo.Service) + typeof(Untouched).FullName);
-        var job = new MemberNamesJob(_silo);
+        var job =
+            new MemberNamesJob(Microsoft.Extensions.Options.Options.Create(Common.OptionLookups.GetCluster(_silo)),
+            new(_silo), new(_silo), new(_silo), new(_silo), new(_silo));
         await job.RunAsync(default);
         Assert.Null(await cluster.Store.GetAsync(key));
 

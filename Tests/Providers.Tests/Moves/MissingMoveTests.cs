@@ -48,7 +48,8 @@ public sealed class MissingMoveTests
         Assert.Contains(outsider.Name, (await move.CopyInAsync(StateSource.Empty)).Problems[0]);
 
         await cluster.StopSiloAsync(outsider);
-        await Wait.UntilAsync(async () => !await MoveWatch.NoteOutsidersAsync(first, "old", default));
+        var watch = first.GetRequiredKeyedService<MoveWatch>("old");
+        await Wait.UntilAsync(async () => !await watch.NoteOutsidersAsync(default));
         Assert.Contains(outsider.Name, (await Assert.ThrowsAsync<InvalidOperationException>(() => move.FinishAsync())).Message);
         // The watch may still note what it saw before the silo left.
         await Wait.UntilAsync(async () => (await move.CopyInAsync(StateSource.Empty)).IsComplete
@@ -70,7 +71,8 @@ public sealed class MissingMoveTests
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => Note(1).Read());
         Assert.Contains("add 'Default' to the setting OrleansRaft:BeginEmpty", $"{refusal}");
         SiloStates states = cluster.Silo.GetRequiredService<SiloStates>();
-        await Assert.ThrowsAsync<InvalidOperationException>(() => new StateQueries(states, cluster.Silo)
+        var grains = cluster.Silo.GetRequiredService<States.GrainClasses>();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => new StateQueries(states, new(states, grains))
             .ListAsync<string>(states.KindOf("Default", Note(1).GetGrainId().Type, "state"), after: null, default));
 
         await cluster.DeployAndRecordAsync(MovingCluster.BeginEmpty("Other, Default"));

@@ -202,7 +202,8 @@ public sealed class MeaningTests(RehearsalTests.Build build) : IClassFixture<Reh
         ArraySegment<BackupRow>[] pages =
             [_rows.Select(row => new BackupRow(default, Encoding.ASCII.GetBytes(row.Key), row.Value, 1, 0)).ToArray()];
         using var report = new StringWriter { NewLine = "\n" };
-        bool hasPassed = await new Rehearsal((own ?? build).Services, ProviderRuntime.System)
+        bool hasPassed = await ActivatorUtilities
+            .CreateInstance<Rehearsal>((own ?? build).Services, ProviderRuntime.System)
             .RunAsync(pages.ToAsyncEnumerable, new(""), report, TextWriter.Null);
         Assert.Equal(!$"{report}".Contains("FINDING"), hasPassed);
         return string.Join('\n', $"{report}".Replace($"{Name}.", "").Split('\n').Skip(1)

@@ -284,7 +284,8 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
         ArraySegment<BackupRow>[] pages =
             [.. _rows.Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0)).Chunk(100)];
         using var report = new StringWriter { NewLine = "\n" };
-        bool hasPassed = await new Rehearsal((own ?? build).Services, ProviderRuntime.System)
+        bool hasPassed = await ActivatorUtilities
+            .CreateInstance<Rehearsal>((own ?? build).Services, ProviderRuntime.System)
             .RunAsync(pages.ToAsyncEnumerable, settings ?? new(""), report, TextWriter.Null);
         Assert.True(hasPassed == passes, $"{report}");
         return $"{report}";
