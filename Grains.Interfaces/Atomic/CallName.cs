@@ -4,8 +4,8 @@ namespace Orleans.Raft.Grains.Interfaces;
 internal sealed class CallName
 {
     private const string CameTooLate = "The function that was passed to AtomicCall.Named has not called a method with "
-        + "[Atomic] before its first await. Atomic calls that it makes later are not sent. Await first, and pass a "
-        + "function that only makes the call.";
+        + "[Atomic] before its first await. Atomic calls that it makes later are not sent. Give the method that "
+        + "attribute, or await first and pass a function that only makes the call.";
 
     /// <summary>Stands for the name of a call that the function has made after an <c>await</c>.</summary>
     private static readonly CallName s_missed = new("");

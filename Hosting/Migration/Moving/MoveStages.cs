@@ -160,5 +160,5 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         return await ReadAsync(token);
     }
 
-    private MoveExit NewExit(MovedPart part) => ActivatorUtilities.CreateInstance<MoveExit>(services, name, this, part);
+    private MoveExit NewExit(MovedPart part) => new(name, this, part, new(services), new(services), new(services));
 }

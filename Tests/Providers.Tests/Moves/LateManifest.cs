@@ -29,7 +29,9 @@ internal sealed class LateManifest(IServiceProvider silo, SiloAddress[] missing,
     public GrainManifest LocalGrainManifest => _real.LocalGrainManifest;
 
     public object? GetService(Type serviceType) =>
-        serviceType == typeof(IClusterManifestProvider) ? this : silo.GetService(serviceType);
+        serviceType == typeof(IClusterManifestProvider) ? this
+        : serviceType == typeof(Grains.ManifestArrival) ? ActivatorUtilities.CreateInstance(this, serviceType)
+        : silo.GetService(serviceType);
 
     public object? GetKeyedService(Type serviceType, object? serviceKey) =>
         silo.GetKeyedService(serviceType, serviceKey);
