@@ -1,12 +1,14 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Tells every silo which grains to deactivate. Thread-safe.</summary>
 /// <remarks>A call to the grain itself would activate it if it is not active, and would reach only one activation of a
 /// stateless worker.</remarks>
-internal sealed class OutdatedGrains(ServingPeers peers, IClusterMembershipService membership,
-    IClusterManifestProvider manifests, IHostApplicationLifetime lifetime) : IOutdatedGrains
+internal sealed partial class OutdatedGrains(ServingPeers peers, IClusterMembershipService membership,
+    IClusterManifestProvider manifests, IHostApplicationLifetime lifetime, ILogger<OutdatedGrains> logger)
+    : IOutdatedGrains
 {
     private const int MaxBatch = 1000;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
@@ -45,12 +47,30 @@ internal sealed class OutdatedGrains(ServingPeers peers, IClusterMembershipServi
     {
         await before;
         lock (_lock) batch.IsOpen = false;
+        try
+        {
+            await TellAsync(silo, [.. batch.Grains]);
+        }
+#pragma warning disable CA1031 // The states have changed already, and the later batches wait for this one.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            LogNotTold(logger, failure, silo, batch.Grains.Count, batch.Grains[0]);
+        }
+        lock (_lock)
+        {
+            if (_latest.GetValueOrDefault(silo) == batch) _latest.Remove(silo);
+        }
+    }
+
+    private async Task TellAsync(SiloAddress silo, GrainId[] grains)
+    {
         while (MustBeTold(silo) && !lifetime.ApplicationStopped.IsCancellationRequested)
         {
             try
             {
-                await peers.Of(silo).DeactivateOutdated([.. batch.Grains]);
-                break;
+                await peers.Of(silo).DeactivateOutdated(grains);
+                return;
             }
             catch (Exception failure) when (failure is TimeoutException or OrleansException)
             {
@@ -58,11 +78,12 @@ internal sealed class OutdatedGrains(ServingPeers peers, IClusterMembershipServi
                 await Task.Delay(RetryPause);
             }
         }
-        lock (_lock)
-        {
-            if (_latest.GetValueOrDefault(silo) == batch) _latest.Remove(silo);
-        }
     }
+
+    [LoggerMessage(545, LogLevel.Warning, "The silo {Silo} could not be told to deactivate {Count} grains, such as "
+        + "{Grain}. If one of them is active there, it serves its expired or edited state until it is deactivated.")]
+    private static partial void LogNotTold(
+        ILogger logger, Exception failure, SiloAddress silo, int count, GrainId grain);
 
     private sealed class Batch
     {

@@ -40,6 +40,23 @@ public sealed class OutdatedGrainTests : IAsyncLifetime
         Assert.Null(await Grain.Who());
     }
 
+    [Fact]
+    public async Task An_unexpected_failure_to_tell_a_silo_does_not_stop_later_deactivations()
+    {
+        int calls = 0;
+        await _cluster.DeployAsync(silo => silo.AddOutgoingGrainCallFilter(call =>
+            call.MethodName == "DeactivateOutdated" && Interlocked.Increment(ref calls) == 1
+                ? throw new InvalidOperationException("The call fails once.")
+                : call.Invoke()));
+        await Grain.Set("ann");
+        await _cluster.RunAsync("""state put signin a '{"User":"bob"}'""");
+        Assert.Equal("ann", await Grain.Who());
+
+        Assert.StartsWith("OK", await _cluster.RunAsync("state del signin a"));
+
+        Assert.Null(await Grain.Who());
+    }
+
     [GenerateSerializer]
     public sealed class SignIn
     {
