@@ -13,10 +13,11 @@ internal static class MisspeltSettings
     /// <returns>Null if there is none.</returns>
     public static string? FindRefusal(IConfiguration configuration, OrleansRaftSiloOptions options)
     {
+        bool hasDefaultDirectory = options.DataDirectory == new OrleansRaftSiloOptions().DataDirectory;
         (string Key, string? Value)[] settings =
         [
             ("Seeds", options.Seeds), ("RestoreFrom", options.RestoreFrom), ("Follow", options.Follow),
-            ("Backup:To", options.Backup.To),
+            ("Backup:To", options.Backup.To), ("DataDirectory", hasDefaultDirectory ? null : options.DataDirectory),
         ];
         string[] given = [.. configuration.AsEnumerable()
             .Where(setting => !string.IsNullOrEmpty(setting.Value)).Select(setting => setting.Key)];

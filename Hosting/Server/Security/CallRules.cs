@@ -151,7 +151,6 @@ internal static class CallRules
             if (!IsData(kind)) return Privileged(kind is null ? "an unknown command" : "a maintenance command");
             foreach ((byte[] row, string what) in s_privilegedRows)
                 if (NamesRow(commands.Operation, row)) return Privileged(what);
-
         }
         return commands.IsMalformed ? Privileged("a batch in an unknown format") : new Need("a write", Access.Data);
     }

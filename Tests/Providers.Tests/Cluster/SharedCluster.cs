@@ -104,6 +104,7 @@ public sealed class SharedCluster : IAsyncLifetime
             client.GetRequiredService<IClusterAdministration>(), null, null, new() { Log = log ?? Console.Error })
         {
             States = client.GetRequiredService<IStateEditor>(),
+            Access = client.GetService<IAccessAdministration>(),
         }.RunAsync(input, output);
         return Encoding.UTF8.GetString(output.ToArray()).TrimEnd();
     }

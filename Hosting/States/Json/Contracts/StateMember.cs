@@ -61,7 +61,6 @@ internal sealed class StateMember : IValueProvider
         object? made = Activator.CreateInstance(Type);
         bool isZero = made is not null && Type.GetConstructor([]) is null;
         _defaults = new(RuntimeHelpers.GetUninitializedObject(Type), made, isZero);
-
     }
 
     public JsonProperty Property { get; }

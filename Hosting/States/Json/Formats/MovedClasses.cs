@@ -42,7 +42,6 @@ internal sealed partial class MovedClasses(TypeResolver inner, IReadOnlyDictiona
         string? assembly = type.Assembly.GetName().Name;
         bool hasMoved = type.FullName != name || assembly != stored.Groups["assembly"].Value.Split(',')[0];
         return hasMoved ? $"{type.FullName}{stored.Groups["array"]}, {assembly}" : stored.Value;
-
     }
 }
 
