@@ -8,11 +8,6 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class EventTypes(ITypeCheck types, BuildRecord build) : IEventTypes
 {
-    public void Add(object? item)
-    {
-        if (item is not null) types.Use(new(item.GetType(), StoredFormat.Binary));
-    }
-
     public async ValueTask RequireAcceptedAsync(CancellationToken token)
     {
         try
@@ -26,12 +21,12 @@ internal sealed class EventTypes(ITypeCheck types, BuildRecord build) : IEventTy
         }
     }
 
-    public async ValueTask SaveAsync(CancellationToken token)
+    public async ValueTask RequireRecordedAsync(Type type, CancellationToken token)
     {
         await RequireAcceptedAsync(token);
         try
         {
-            await types.RecordUsedAsync(token);
+            await types.RequireWritableAsync(new(type, StoredFormat.Binary), token);
         }
         catch (OutcomeUnknownException failure)
         {

@@ -29,10 +29,6 @@ internal interface ITypeCheck
     /// newer build has added some.</summary>
     Task RefreshAsync(StoredRoot root, CancellationToken token);
 
-    /// <summary>Takes a type that shows only in a value, such as that of an event.</summary>
-    /// <exception cref="InvalidOperationException">The type is known to be refused.</exception>
-    void Use(StoredRoot root);
-
     /// <summary>Records the types that have shown in values since the last call.</summary>
     Task RecordUsedAsync(CancellationToken token);
 }

@@ -79,8 +79,6 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     public Task RefreshAsync(StoredRoot root, CancellationToken token) =>
         IsRehearsal ? Task.CompletedTask : Uses.RefreshAsync(root, token);
 
-    public void Use(StoredRoot root) => Uses.Use(root);
-
     public Task RecordUsedAsync(CancellationToken token) =>
         Uses.HasUnrecorded ? Uses.RecordUsedAsync(token) : Task.CompletedTask;
 

@@ -16,12 +16,11 @@ internal sealed class TypeUses(TypeRecorder recorder, StateCodecs codecs, Provid
     /// <summary>The types in the roots whose writes are recorded.</summary>
     private readonly ConcurrentDictionary<(StoredFormat, Type), bool> _written = new();
 
-    private readonly ConcurrentQueue<StoredRoot> _shown = [];
     private readonly OnceEach<StoredRoot> _reads = new(runtime);
     private readonly OnceEach<StoredRoot> _writes = new(runtime);
     private readonly Lock _lock = new();
 
-    public bool HasUnrecorded => !_shown.IsEmpty || !codecs.Classes.Used.IsEmpty;
+    public bool HasUnrecorded => !codecs.Classes.Used.IsEmpty;
 
     public bool IsReadable(StoredRoot root) => _roots.TryGetValue(root, out RootUse? use) && use.IsReadable;
 
@@ -69,18 +68,6 @@ internal sealed class TypeUses(TypeRecorder recorder, StateCodecs codecs, Provid
         use.ComparedVersions = versions;
     }
 
-    /// <inheritdoc cref="ITypeCheck.Use"/>
-    public void Use(StoredRoot root)
-    {
-        RootUse use = UseOf(root);
-        if (use.Refusal is { } refusal) throw new InvalidOperationException(refusal);
-        if (use.IsWritable) return;
-        lock (_lock)
-        {
-            if (!_shown.Contains(root)) _shown.Enqueue(root);
-        }
-    }
-
     /// <summary>A type leaves its queue only when it is recorded, so that concurrent writers wait for it too.</summary>
     public async Task RecordUsedAsync(CancellationToken token)
     {
@@ -90,22 +77,15 @@ internal sealed class TypeUses(TypeRecorder recorder, StateCodecs codecs, Provid
             var root = new StoredRoot(type, StoredFormat.Json);
             bool isRecorded = _written.ContainsKey((root.Format, MemberIds.DefinitionOf(type)));
             if (!isRecorded) await _writes.RunAsync(root, _ => RecordWriteAsync(UseOf(root)), token);
-            Remove(codecs.Classes.Used, type);
-        }
-        while (_shown.TryPeek(out StoredRoot root))
-        {
-            await _writes.RunAsync(root, _ => RecordWriteAsync(UseOf(root)), token);
-            Remove(_shown, root);
-            // Later uses are refused at once, but this event is serialized already.
-            if (UseOf(root).Refusal is { } refusal) throw new InvalidOperationException(refusal);
+            RemoveUsed(type);
         }
     }
 
-    private void Remove<T>(ConcurrentQueue<T> queue, T first)
+    private void RemoveUsed(Type first)
     {
         lock (_lock)
         {
-            if (queue.TryPeek(out T? head) && Equals(head, first)) queue.TryDequeue(out _);
+            if (codecs.Classes.Used.TryPeek(out Type? head) && head == first) codecs.Classes.Used.TryDequeue(out _);
         }
     }
 

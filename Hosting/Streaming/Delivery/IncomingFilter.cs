@@ -52,8 +52,7 @@ internal sealed class IncomingFilter(
     {
         try
         {
-            batch.Types = publisher.Types;
-            if (batch.Types is not null) await batch.Types.RequireAcceptedAsync(default);
+            await RequireTypesAsync(batch, publisher);
             if (batch.HasChanges) await batch.DecodeChangesAsync(decoder.Value);
             await context.Invoke();
         }
@@ -71,6 +70,20 @@ internal sealed class IncomingFilter(
         if (batch is { Count: > 0, WasRead: false } && context.Result is null)
             throw new InvalidOperationException("The subscriber has no observer for this subscription. A grain must "
                 + "resume each of its subscriptions when it is activated, or unsubscribe.");
+    }
+
+    /// <summary>A client may have published the events, so this silo may be the first to record their types.</summary>
+    private static async ValueTask RequireTypesAsync(EventBatch batch, Publisher publisher)
+    {
+        try
+        {
+            await publisher.RequireTypesAsync(batch.Serialized);
+        }
+        catch (InvalidOperationException refusal)
+        {
+            // A silo of the other build can take the events. They must not become dead letters.
+            throw new UnavailableException(refusal.Message);
+        }
     }
 
     private static async Task SubscribeAsync(IIncomingGrainCallContext context, StreamId stream, Publisher publisher)

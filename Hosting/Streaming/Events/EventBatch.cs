@@ -34,14 +34,12 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     [field: NonSerialized]
     public bool WasRead { get; private set; }
 
-    /// <summary>Gets the events that the subscriber reads, because a client may have published them.</summary>
-    [field: NonSerialized]
-    public IEventTypes? Types { get; set; }
-
     public int Count => _events.Count;
 
     public (EventPosition Position, byte[] Bytes) First =>
         (new(_events[0].Sequence, _events[0].Index), _events[0].Bytes);
+
+    public IEnumerable<byte[]> Serialized => _events.Select(stored => stored.Bytes);
 
     public bool HasChanges => _events.Exists(stored => FeedEvent.Is(stored.Bytes));
 
@@ -64,10 +62,5 @@ internal sealed class EventBatch(StreamToken progress, Serializer serializer) : 
     void IOnDeserialized.OnDeserialized(DeserializationContext context) =>
         _serializer = context.ServiceProvider.GetRequiredService<Serializer>();
 
-    private object Read(byte[] bytes)
-    {
-        object item = _serializer.Deserialize<object>(bytes)!;
-        Types?.Add(item);
-        return item;
-    }
+    private object Read(byte[] bytes) => _serializer.Deserialize<object>(bytes)!;
 }

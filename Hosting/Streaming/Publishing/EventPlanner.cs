@@ -61,7 +61,9 @@ internal sealed class EventPlanner(Func<string, Publisher> publisherOf)
     {
         Publisher publisher = publisherOf(staged.Provider);
         Queues queues = await publisher.GetQueuesAsync();
-        StreamName stream = staged.Decode().Stream;
+        EventRow row = staged.Decode();
+        await publisher.RequireTypesAsync(row.Events);
+        StreamName stream = row.Stream;
         queues.CheckSize(stream, staged.Row.Length);
         int number = queues.NumberOf(stream);
         QueueRowKeys keys = queues.Keys[number];

@@ -6,6 +6,9 @@ using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Serialization;
+using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Codecs;
+using Orleans.Serialization.Session;
 
 namespace Orleans.Raft.Streaming;
 
@@ -67,13 +70,27 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             context = context.Where(entry => entry.Key is not (StartPass.Key or DrainingKey)).ToDictionary();
         return new EventRow(stream.ToName(), Runtime.Now,
             context is { Count: > 0 } ? Serializer.SerializeToArray(context) : [],
-            [.. events.Select(item => SerializeEvent(item))]);
+            [.. events.Select(item => Serializer.SerializeToArray<object?>(item))]);
+    }
+
+    /// <summary>To be awaited before these events are stored or delivered. Does nothing on a client.</summary>
+    /// <inheritdoc cref="IEventTypes.RequireRecordedAsync"/>
+    public async ValueTask RequireTypesAsync(IEnumerable<byte[]> events)
+    {
+        if (Types is null) return;
+        await Types.RequireAcceptedAsync(default);
+        foreach (byte[] serialized in events)
+        {
+            // A feed's event holds states, which are compared as such.
+            if (FeedEvent.Is(serialized)) continue;
+            if (TypeOf(serialized) is { } type) await Types.RequireRecordedAsync(type, default);
+        }
     }
 
     public async Task PublishAsync(EventRow row)
     {
         byte[] bytes = row.Encode();
-        if (row.Events.Length > 0 && Types is not null) await Types.SaveAsync(default);
+        if (row.Events.Length > 0) await RequireTypesAsync(row.Events);
         Queues queues = await GetQueuesAsync();
         queues.CheckSize(row.Stream, bytes.Length);
         int number = queues.NumberOf(row.Stream);
@@ -107,11 +124,22 @@ internal sealed class Publisher(IServiceProvider services, string provider)
         }
     }
 
-    private byte[] SerializeEvent(object? item)
+    /// <summary>Reads only the header of a serialized event.</summary>
+    /// <returns>Null for a null, and for an event that cannot be read, whose delivery reports why.</returns>
+    private Type? TypeOf(byte[] serialized)
     {
-        byte[] bytes = Serializer.SerializeToArray(item);
-        Types?.Add(item);
-        return bytes;
+        using SerializerSession session = Serializer.SessionPool.GetSession();
+        var reader = Reader.Create(serialized, session);
+        try
+        {
+            return reader.ReadFieldHeader().FieldType;
+        }
+#pragma warning disable CA1031 // Orleans has no common exception for damaged bytes and for a type that it lacks.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
     }
 
     private async Task<Queues> LoadAsync()

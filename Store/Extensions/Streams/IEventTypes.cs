@@ -6,15 +6,14 @@ namespace Orleans.Raft.Extensions;
 /// </summary>
 internal interface IEventTypes
 {
-    /// <summary>Takes the type of an event. A job stores it, unless <see cref="SaveAsync"/> comes first.</summary>
-    void Add(object? item);
-
     /// <summary>Waits for the checks of the silo's start, because a grain can activate before they have run. Then
     /// records the build.</summary>
     /// <exception cref="UnavailableException">The silo is refused, or the store does not answer.</exception>
     ValueTask RequireAcceptedAsync(CancellationToken token);
 
-    /// <summary>Stores the new types, once the silo is accepted.</summary>
+    /// <summary>Compares an event's type with the store, and records it. To be awaited before the event is stored or
+    /// delivered.</summary>
+    /// <exception cref="InvalidOperationException">Another build has stored the type with another meaning.</exception>
     /// <inheritdoc cref="RequireAcceptedAsync"/>
-    ValueTask SaveAsync(CancellationToken token);
+    ValueTask RequireRecordedAsync(Type type, CancellationToken token);
 }

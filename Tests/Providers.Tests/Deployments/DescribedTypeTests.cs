@@ -43,19 +43,36 @@ public sealed class DescribedTypeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_enum_in_an_event_of_a_client_is_described_once_it_is_delivered()
+    public async Task The_enum_in_an_event_of_a_client_is_described_before_it_is_delivered()
     {
         await _cluster.DeployAsync(silo => RecordingCluster.AddStreams(silo));
-        var delivered = new TaskCompletionSource();
-        await Stream.SubscribeAsync((_, _) => Task.FromResult(delivered.TrySetResult()));
+        var isDescribed = new TaskCompletionSource<bool>();
+        await Stream.SubscribeAsync(async (_, _) =>
+            isDescribed.TrySetResult(await _cluster.Silo.GetStore().GetAsync(KeyOf<Shipping>()) is not null));
         var publisher = _cluster.Silo.GetRequiredKeyedService<Publisher>(RecordingCluster.Streams);
+        Queues queues = await publisher.GetQueuesAsync();
+        EventRow row = publisher.Serialize(Stream.StreamId, [new Shipped([Shipping.Sent])], context: null);
 
-        await publisher.PublishAsync(new(Stream.StreamId.ToName(), publisher.Runtime.Now, Context: [],
-            [publisher.Serializer.SerializeToArray<object>(new Shipped([Shipping.Sent]))]));
+        await publisher.Store.EnqueueAsync(queues.EventPrefixes[queues.NumberOf(row.Stream)], row.Encode());
 
-        await delivered.Task.WaitAsync(Wait.Deadline);
-        await RecordAsync();
-        Assert.NotNull(await _cluster.Silo.GetStore().GetAsync(KeyOf<Shipping>()));
+        Assert.True(await isDescribed.Task.WaitAsync(Wait.Deadline));
+    }
+
+    [Fact]
+    public async Task Only_the_publishers_of_an_event_that_another_build_has_stored_otherwise_are_refused()
+    {
+        await _cluster.DeployAsync(silo => RecordingCluster.AddStreams(silo));
+        await Stream.OnNextAsync(new([]));
+        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(_cluster.Silo.GetCluster().ServiceId)
+            + TypeHistory.PathOf((StoredFormat.Binary, typeof(Transfer).FullName + ClassRow.Parameters)));
+        var exchanged = new TypeHistory(["other"], [],
+            [new(new("0", "To"), MemberFate.Present), new(new("1", "From"), MemberFate.Present)]);
+        await _cluster.Silo.GetStore().PutAsync(key, exchanged.Encode());
+        var grain = _cluster.Grains.GetGrain<ITransfersGrain>("a");
+
+        Assert.Contains("Transfer.From", $"{await Assert.ThrowsAnyAsync<Exception>(grain.Publish)}");
+        Assert.Contains("Transfer.From", $"{await Assert.ThrowsAnyAsync<Exception>(grain.Stage)}");
+        await Stream.OnNextAsync(new([]));
     }
 
     [Fact]
@@ -101,6 +118,31 @@ public sealed class DescribedTypeTests : IAsyncLifetime
 
     [GenerateSerializer]
     public sealed record Visits(int Count);
+
+    [GenerateSerializer]
+    public sealed record Transfer(string From, string To);
+
+    public interface ITransfersGrain : IGrainWithStringKey
+    {
+        Task Publish();
+
+        Task Stage();
+    }
+
+    public sealed class TransfersGrain([PersistentState("transfers")] IPersistentState<TokenState> state)
+        : Grain, ITransfersGrain
+    {
+        private IAsyncStream<Transfer> Transfers =>
+            this.GetStreamProvider(RecordingCluster.Streams).GetStream<Transfer>("transfers", "a");
+
+        public Task Publish() => Transfers.OnNextAsync(new("ann", "bob"));
+
+        public Task Stage()
+        {
+            this.StageEvent(Transfers, new("ann", "bob"));
+            return state.WriteStateAsync();
+        }
+    }
 
     public interface IVisitsGrain : IGrainWithStringKey
     {
