@@ -98,9 +98,10 @@ internal static class NamedStates
         options.ForgetUnknown(holder);
         T? state = serializer.Deserialize<T>(new BinaryData(stored));
         StoredRoot root = options.RootOf(typeof(T));
-        // A state that would be written back unchanged has no member that this build lacks.
-        bool mayHaveUnknown =
-            root.ErasesUnknown && !serializer.Serialize(state).ToMemory().Span.SequenceEqual(stored.Span);
+        // A state that would be written back unchanged has no member that this build lacks. A former serializer
+        // need not be able to write, so it is not asked.
+        bool mayHaveUnknown = root.ErasesUnknown && (serializer != options.GrainStorageSerializer
+            || !serializer.Serialize(state).ToMemory().Span.SequenceEqual(stored.Span));
         if (mayHaveUnknown && options.TypeCheck is { } check) await check.RefreshAsync(root, token);
         return state;
     }

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Text;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
@@ -33,25 +31,55 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
     }
 
     /// <summary>Finds the stored states whose class this build declares as one that cannot read them.</summary>
-    public async Task<List<TypeChange>> FindOtherClassesAsync(ValueChanges values, CancellationToken token)
+    public async Task<List<TypeChange>> FindOtherClassesAsync(
+        ValueChanges values, SharedRows stored, CancellationToken token)
     {
         List<TypeChange> changes = [];
         ILookup<string, string> recorded = await kinds.ReadClassesAsync(token);
         var data = new StoredData(states.Rows.Store, Consistency.Linearizable);
         foreach ((StoredRoot root, DeclaredKind kind) in All.Where(one => one.Kind.Class != ""))
         {
+            if (!kinds.Own.Contains(kind)) continue;
+            string[] retired = stored.HistoryOf((StoredFormat.Json, RetiredRowOf(kind)))?.Retired ?? [];
+            string[] earlier = [.. retired.Union(recorded[kind.Path])];
+            if (retired.Contains(kind.Class))
+            {
+                changes.Add(ChangeOf(kind, MemberChanges.OtherType, earlier));
+                continue;
+            }
             // A build with this class has served, so this may be a rollback.
-            if (!kinds.Own.Contains(kind) || recorded[kind.Path].Contains(kind.Class)) continue;
-            string? reason = recorded[kind.Path]
+            if (earlier.Contains(kind.Class)) continue;
+            string? reason = earlier.Except(retired)
                 .Select(before => WhyUnreadable(ProviderKeys.TextOf(before) ?? before, root, values))
                 .FirstOrDefault(why => why is not null);
-            if (reason is null || !await data.HasAsync(kind)) continue;
-
-            (string type, string name) = kind.Names;
-            string sum = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(kind.Class)), 0, 4);
-            changes.Add(new($"The state '{name}' of the grain type '{type}'", reason, $"{type}/{name}@{sum}"));
+            if (reason is not null && await data.HasAsync(kind)) changes.Add(ChangeOf(kind, reason, earlier));
         }
         return changes;
+    }
+
+    /// <summary>Silos look for a type with the name of each such row, so the name must be a plain one.</summary>
+    private static string RetiredRowOf(DeclaredKind kind) => $"state{TypeShape.ChecksumOf([kind.Path])}(classes)";
+
+    /// <param name="earlier">The classes that builds have declared for the state.</param>
+    private static TypeChange ChangeOf(DeclaredKind kind, string reason, string[] earlier)
+    {
+        (string type, string name) = kind.Names;
+        string acceptance = $"{type}/{name}@{TypeShape.ChecksumOf([kind.Class])}";
+        return new($"The state '{name}' of the grain type '{type}'", reason, acceptance)
+        {
+            RetiredRow = RetiredRowOf(kind),
+            RetiredClasses = [.. earlier.Except([kind.Class])],
+        };
+    }
+
+    /// <summary>Whether two collections differ in their nesting, or the items of the second have lost their nulls.
+    /// </summary>
+    private static bool HasOtherItems(string before, string now)
+    {
+        const string Optional = "System.Nullable`1[";
+        int lostNulls = before.AsSpan().Count(Optional) - now.AsSpan().Count(Optional);
+        int lostLevels = before.AsSpan().Count('[') - now.AsSpan().Count('[') - lostNulls;
+        return lostLevels != 0 || lostNulls > 0;
     }
 
     /// <param name="before">As <see cref="ClassNames.AliasOf"/> has named the class.</param>
@@ -64,7 +92,8 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
             && before.Split('[')[0] != ClassNames.AliasOf(root.Type).Split('[')[0] && !root.Type.IsArray;
         string[] leaves = [.. before.Split(['[', ']', ','], StringSplitOptions.RemoveEmptyEntries)
             .Where(part => !part.Contains('`'))];
-        string? reason = wasCollection != isCollection || hasOtherCollection
+        bool hasOtherItems = wasCollection && HasOtherItems(before, ClassNames.AliasOf(root.Type));
+        string? reason = wasCollection != isCollection || hasOtherCollection || hasOtherItems
             ? $"it was stored as a {before}. {ValueChanges.HowToChange}"
             : values.WhyUnreadable(leaves, root.Type, root.Format);
         return reason?.Replace(ValueChanges.HowToChange,

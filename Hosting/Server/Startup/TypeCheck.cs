@@ -116,6 +116,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
             await RequireOtherChecksAsync();
             // No value may be stored with the new meaning before the earlier builds are refused.
             Uses.RecordServed(await Recorder.RecordAllAsync(AllRoots, changes, default));
+            foreach (TypeChange change in changes) await Recorder.RetireClassesAsync(change, default);
             if (Roots is null) await services.GetRequiredService<DeclaredKinds>().RecordAsync(default);
             LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name).Distinct()));
         }
@@ -127,10 +128,11 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
         using SharedRows stored = await Recorder.Histories.ReadAllAsync(default);
         Recorder.DescribedAtStart = stored.DescribedTypes.Select(described => described.Type).ToHashSet();
         List<TypeChange> ofClasses = Declared is { } declared
-            ? await declared.FindOtherClassesAsync(new(Codecs, stored), default)
+            ? await declared.FindOtherClassesAsync(new(Codecs, stored), stored, default)
             : [];
         if (Recorder.DescribedAtStart.Count == 0) return [.. ofClasses];
 
+        Recorder.HasStreams = await Recorder.Histories.HasStreamsAsync(default);
         TypeComparison comparison = Recorder.Compare(Recorder.TypesOf(AllRoots, stored), stored);
         comparison.BeginLogs(Codecs.Names);
         TypeChange[] changes = comparison.FindChangesIfStored();

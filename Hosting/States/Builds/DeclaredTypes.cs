@@ -53,14 +53,21 @@ internal sealed class DeclaredTypes(StateCodecs codecs, Type[] marked, StoredFor
     }
 
     /// <summary>The shapes of each enum, of each class with its base classes, and of each set of subclasses.</summary>
+    /// <remarks>The last shape of a class is its layout.</remarks>
     public IEnumerable<TypeShape[]> FindShapes()
     {
         foreach (JsonObjectContract owner in Classes.OrderBy(owner => MemberIds.Levels(owner.CreatedType).Count()))
-            if (TypeShape.OfClass(owner, format).ToArray() is [_, ..] levels) yield return levels;
+        {
+            TypeShape[] levels = [.. TypeShape.OfClass(owner, format)];
+            if (levels is not []) yield return [.. levels, TypeLayout.Of(levels)];
+        }
         foreach (Type type in Enums)
         {
             bool hasFixedNames = _converted.Contains(type) || (format != StoredFormat.Json && _keys.Contains(type));
-            yield return [TypeShape.OfEnum(type, format, _numbered.Contains(type), hasFixedNames)];
+            bool hasTextConverter = format == StoredFormat.Text
+                && type.IsDefined(typeof(System.Text.Json.Serialization.JsonConverterAttribute), inherit: false);
+            TypeShape shape = TypeShape.OfEnum(type, format, _numbered.Contains(type), hasFixedNames);
+            yield return [shape with { StoresNames = hasFixedNames || hasTextConverter || _keys.Contains(type) }];
         }
         foreach (Type place in _places)
             yield return [TypeShape.OfSubclasses(place, format, SubclassesOf(place).Where(type => !type.IsAbstract))];

@@ -182,6 +182,11 @@ internal sealed class MemberChanges((TypeShape Shape, TypeHistory History)[] par
                 {
                     yield return TypeChange.Of(shape, past.Member.Name, Ask(shape, past, suspects), past);
                 }
+                else if (history.HasValues && (shape.StoresNames || (shape.Type.IsEnum && history.IsByName)))
+                {
+                    yield return TypeChange.Of(shape, past.Member.Name, "it may be stored by its name, which this "
+                        + $"build cannot read. Once no stored value has it, give the enum {RemovalOf(past)}", past);
+                }
             }
         }
     }

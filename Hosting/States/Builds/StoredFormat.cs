@@ -23,8 +23,8 @@ internal enum StoredFormat
 /// <param name="IsRewritten">Whether a write replaces a value that it has read. An event is written only once.</param>
 internal readonly record struct StoredRoot(Type Type, StoredFormat Format, bool IsRewritten = false)
 {
-    /// <summary>Whether a write would erase the members that this build lacks.</summary>
-    public bool ErasesUnknown => IsRewritten && Format is StoredFormat.Binary or StoredFormat.Text;
+    /// <summary>Whether a write may erase the members that this build lacks.</summary>
+    public bool ErasesUnknown => IsRewritten && Format != StoredFormat.Json;
 
     public static StoredFormat FormatOf(IGrainStorageSerializer serializer) => serializer switch
     {

@@ -39,6 +39,9 @@ internal sealed class TypeComparison
     /// migration or an import leaves such states.</summary>
     public HashSet<(StoredFormat, Type)> Found { get; } = [];
 
+    private HashSet<(StoredFormat, string)> ErasingKeys => field ??=
+        [.. _build.Shapes.Where(parts => Erases(parts[0])).SelectMany(parts => parts).Select(shape => shape.Key)];
+
     /// <summary>The values of <see cref="TypeChange.Acceptance"/> in the setting.</summary>
     public static string[] ReadAccepted(IConfiguration? configuration) =>
         (configuration?.GetSection(Setting).ReadList() ?? "")
@@ -56,6 +59,15 @@ internal sealed class TypeComparison
 
     public bool HasValues(TypeShape shape) => HasValues(shape.Type, shape.Format);
 
+    /// <summary>Whether the record of this shape would refuse the earlier builds, because they would erase a member.
+    /// </summary>
+    public bool AddsErasableMember(TypeShape shape)
+    {
+        if (!ErasingKeys.Contains(shape.Key) || !HasValues(shape)) return false;
+        TypeHistory history = HistoryOf(shape);
+        return shape.Members.Any(own => history.Find(own) is null);
+    }
+
     /// <summary>Null if no build has stored a history under any of the type's names.</summary>
     public TypeHistory? RowOf(TypeShape shape) => RowOf(shape.Format, shape.Rows);
 
@@ -68,7 +80,7 @@ internal sealed class TypeComparison
         foreach (TypeShape[] parts in _build.Shapes)
         {
             if (parts[0] is not { Format: StoredFormat.Json, Owner: { } owner }) continue;
-            PastMember[] past = [.. parts.SelectMany(shape => RowOf(shape)?.Members ?? [])];
+            PastMember[] past = [.. parts[..^1].SelectMany(shape => RowOf(shape)?.Members ?? [])];
             if (past is [] || _stored.IdsOf(LogRowsOf(owner)) is not []) continue;
             ClassRow beginning =
                 MemberLog.BeginningOf(owner.CreatedType, past.Select(one => one.Member.Name).Distinct());
@@ -85,6 +97,7 @@ internal sealed class TypeComparison
     private bool HasValues(Type type, StoredFormat format)
     {
         if (Found.Contains((format, type))) return true;
+        if (format == StoredFormat.Binary && _build.EarlierEvents.Contains(type)) return true;
         TypeHistory[] rows = [.. Enum.GetValues<ShapePart>()
             .Select(part => RowOf(format, TypeShape.RowsOf(type, part))).OfType<TypeHistory>()];
         // Up to 0.7.0, a silo has stored only the names of a type, and did not say whether it has stored values.
@@ -99,20 +112,37 @@ internal sealed class TypeComparison
             || names.Any(name => _stored.TypeRowOf(name) is not null);
     }
 
+    private bool Erases(TypeShape shape) =>
+        shape.Owner is { } owner && _build.ErasingClasses.Contains((shape.Format, owner.CreatedType));
+
     private IEnumerable<TypeChange> ChangesOf(TypeShape[] shapes)
     {
-        (TypeShape Shape, TypeHistory History)[] parts = [.. shapes.Select(shape => (shape, HistoryOf(shape)))];
-        (TypeShape first, TypeHistory history) = parts[0];
-        if (first.Part == ShapePart.Subclasses) return FindMissingSubclasses(first, history);
-        if (first.Owner is not { } owner)
-            return FindMovedNumbers(first, history).Concat(new MemberChanges(parts, null, false).Find());
+        TypeShape first = shapes[0];
+        if (first.Owner is not null) return ChangesOfClass(shapes[..^1], layout: shapes[^1]);
 
+        TypeHistory history = HistoryOf(first);
+        if (first.Part == ShapePart.Subclasses) return FindMissingSubclasses(first, history);
+        return FindMovedNumbers(first, history).Concat(new MemberChanges([(first, history)], null, false).Find());
+    }
+
+    private IEnumerable<TypeChange> ChangesOfClass(TypeShape[] shapes, TypeShape layout)
+    {
+        // 0.8.0 has recorded every class as one of the default JSON, and so says little about its other formats.
+        bool hasNoRows = shapes.All(shape => RowOf(shape) is null);
+        bool isEarlierEvent = layout.Format == StoredFormat.Binary && _build.EarlierEvents.Contains(layout.Type);
+        bool isUnrecorded = layout.Format != StoredFormat.Json && RowOf(layout) is null;
+        if (isUnrecorded && (hasNoRows || isEarlierEvent)) return shapes.SelectMany(FindMovedParameters);
+
+        JsonObjectContract owner = layout.Owner!;
+        (TypeShape Shape, TypeHistory History)[] parts = [.. shapes.Select(shape => (shape, HistoryOf(shape)))];
+        var whole = new LayoutChanges(layout, HistoryOf(layout), parts, _values);
         var log = new MemberLog(new ClassRow("", _stored.IdsOf(LogRowsOf(owner))).With(MemberLog.RowOf(owner)!));
-        var members = new MemberChanges(parts, log, knowsOnlyIds: shapes.All(shape => RowOf(shape) is null));
-        bool erases = _build.ErasingClasses.Contains((first.Format, owner.CreatedType));
+        var members = new MemberChanges([.. parts, whole.FindFormerBases()], log, knowsOnlyIds: hasNoRows);
         return members.Find()
             .Concat(parts.SelectMany(part => FindOtherTypes(part.Shape, part.History)))
-            .Concat(erases ? members.FindErased() : []);
+            .Concat(whole.Find())
+            .Concat(Erases(layout) ? members.FindErased() : [])
+            .Select(whole.Attribute);
     }
 
     private static IEnumerable<TypeChange> FindMovedNumbers(TypeShape shape, TypeHistory history)
@@ -147,13 +177,36 @@ internal sealed class TypeComparison
             if (_meanings.FormerLeavesOf(member, shape.Owner!) is not { } before) continue;
             if (string.Join(TypeRow.Separator, before) == TypeRow.ValueOf(type)) continue;
 
-            bool isRollback = history.Served.Contains(shape.Fingerprint) && _meanings.HadPresentType(member)
+            // 0.8.0 has described a member only while it held an enum or a time, and has kept that entry afterwards.
+            bool hasServed = history.Served.Contains(shape.Fingerprint);
+            bool isStale = before.Any(IsEnumOrTime) && !TypeRow.LeavesOf(type).Any(TypeRow.IsEnumOrTime);
+            if (hasServed && isStale) continue;
+
+            bool isRollback = hasServed && _meanings.HadPresentType(member)
                 && TypeRow.LeavesOf(type).Where(MemberIds.IsOwn).All(leaf => HasValues(leaf, shape.Format));
             if (isRollback) continue;
             string? reason = history.Retired.Contains(shape.Fingerprint)
                 ? MemberChanges.OtherType
                 : _values.WhyUnreadable(before, type, shape.Format);
             if (reason is not null) yield return TypeChange.Of(shape, own.Name, reason);
+        }
+    }
+
+    private bool IsEnumOrTime(string leaf) => leaf == typeof(DateTime).FullName
+        || leaf == typeof(DateTimeOffset).FullName || _stored.TypeRowOf(leaf) is { IsEnum: true };
+
+    /// <summary>For a class without a history in the binary format. The rows of names have its earlier positions.
+    /// </summary>
+    private IEnumerable<TypeChange> FindMovedParameters(TypeShape shape)
+    {
+        if (shape is not { Format: StoredFormat.Binary, Part: ShapePart.Parameters }) yield break;
+        foreach (ShapeMember own in shape.Members)
+        {
+            string[] ids = [.. _stored.IdsOf(shape.Rows)
+                .Where(entry => entry.Name == own.Name && entry.Id >= 0).Select(entry => TypeShape.TextOf(entry.Id))];
+            if (ids is [] || ids.Contains(own.Id)) continue;
+            yield return TypeChange.Of(shape, own.Name, $"it had the id {ids[^1]}, and now has {own.Id}. Keep the "
+                + "order of the parameters, and add new ones at the end");
         }
     }
 

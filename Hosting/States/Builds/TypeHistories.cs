@@ -32,24 +32,30 @@ internal sealed class TypeHistories(IKeyValueStore store, string service, StateJ
         return stored;
     }
 
+    public async Task<bool> HasStreamsAsync(CancellationToken token)
+    {
+        var streams = KeyRange.Prefix(ProviderKeys.Prefix("streams", service));
+        return await store.ScanAsync(streams, new ScanOptions(Limit: 1) { KeysOnly = true }, token).AnyAsync(token);
+    }
+
     /// <summary>A text that changes whenever one of these histories does.</summary>
     public async Task<string> ReadVersionsAsync(IEnumerable<TypeShape> shapes, CancellationToken token)
     {
         VersionedValue?[] rows =
-            await Together.AllAsync(shapes.Select(shape => store.ReadAsync(KeyOf(shape), default, token)));
+            await Together.AllAsync(shapes.Select(shape => store.ReadAsync(KeyOf(shape.Key), default, token)));
         return string.Join(',', rows.Select(row => row?.Version));
     }
 
-    /// <summary>Stores the next history of a shape, if the store still has the one that it was made from.</summary>
-    /// <param name="before">Null if the shape had no row under its present name.</param>
+    /// <summary>Stores the next history, if the store still has the one that it was made from.</summary>
+    /// <param name="before">Null if the type had no row under its present name.</param>
     /// <returns>False if the types must be compared again.</returns>
     public async Task<bool> TrySaveAsync(
-        TypeShape shape, TypeHistory? before, TypeHistory next, CancellationToken token)
+        (StoredFormat, string) name, TypeHistory? before, TypeHistory next, CancellationToken token)
     {
         byte[] row = next.Encode();
         if (AreEqual(before, row)) return true;
 
-        byte[] key = KeyOf(shape);
+        byte[] key = KeyOf(name);
         VersionedValue? read = await store.ReadAsync(key, default, token);
         TypeHistory? present;
         try
@@ -69,6 +75,6 @@ internal sealed class TypeHistories(IKeyValueStore store, string service, StateJ
 
     private static bool AreEqual(TypeHistory? history, byte[] row) => history?.Encode().SequenceEqual(row) == true;
 
-    private byte[] KeyOf(TypeShape shape) =>
-        ProviderKeys.Encode(TypeHistory.PrefixOf(service) + TypeHistory.PathOf(shape.Key));
+    private byte[] KeyOf((StoredFormat, string) name) =>
+        ProviderKeys.Encode(TypeHistory.PrefixOf(service) + TypeHistory.PathOf(name));
 }

@@ -81,6 +81,7 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
     public bool Continues(TypeShape build, ShapeMember own, PastMember past)
     {
         if (own.Name == past.Member.Name) return true;
+        if (build.Part == ShapePart.Layout) return false;
         if (!build.FollowsRenames && !build.Type.IsEnum) return false;
         if (own.IsRenamedFrom(past.Member)) return true;
         if (own.Id == "" || own.Id != past.Member.Id) return false;
@@ -108,9 +109,11 @@ internal sealed record TypeHistory(string[] Served, string[] Retired, PastMember
     public TypeHistory AfterAccepting(TypeShape build, PastMember[] replaced)
     {
         string[] retired = [.. Retired.Union(Served).Except([build.Fingerprint])];
-        IEnumerable<PastMember> renumbered = Members.Where(past =>
-            build.Type.IsEnum && build.Members.Any(own => own.Name == past.Member.Name));
-        return new([build.Fingerprint], retired, MembersAfter(build, build.Members, [.. replaced, .. renumbered]));
+        // In the place of an id, an enum has a member's number, and a layout has a member's type.
+        bool hasMeanings = build.Type.IsEnum || build.Part == ShapePart.Layout;
+        IEnumerable<PastMember> redefined =
+            Members.Where(past => hasMeanings && build.Members.Any(own => own.Name == past.Member.Name));
+        return new([build.Fingerprint], retired, MembersAfter(build, build.Members, [.. replaced, .. redefined]));
     }
 
     private PastMember[] MembersAfter(TypeShape build, IEnumerable<ShapeMember> own, PastMember[] replaced)

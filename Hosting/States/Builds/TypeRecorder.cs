@@ -11,8 +11,11 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
     /// <inheritdoc cref="TypeComparison.DescribedAtStart"/>
     public IReadOnlySet<string>? DescribedAtStart { get; set; }
 
+    /// <summary>Whether the store had streams when this silo started.</summary>
+    public bool HasStreams { get; set; }
+
     public BuildTypes TypesOf(IEnumerable<StoredRoot> roots, SharedRows? stored = null) =>
-        new(codecs, marked, roots, stored);
+        new(codecs, marked, roots, stored, HasStreams);
 
     public TypeComparison Compare(BuildTypes types, SharedRows stored) =>
         new(codecs, types, stored) { DescribedAtStart = DescribedAtStart };
@@ -29,20 +32,36 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
             TypeComparison comparison = Compare(types, stored);
             comparison.Found.UnionWith(accepted.Select(change => change.Shape).OfType<TypeShape>()
                 .Select(shape => (shape.Format, shape.Type)));
-            ILookup<(StoredFormat, string), TypeChange> changes =
-                comparison.FindChanges().ToLookup(change => change.Shape!.Key);
+            TypeChange[] changes = comparison.FindChanges();
             // Another build may have stored the first value of a type since the start. Its use is then refused.
-            TypeShape[] shapes = Array.FindAll(comparison.Shapes, shape => changes[shape.Key].All(IsAccepted));
+            TypeChange[] refused = Array.FindAll(changes, change => !IsAccepted(change));
+            TypeShape[] shapes = Array.FindAll(comparison.Shapes, shape => !Concern(refused, shape));
+            // A build that starts and never writes must not keep the earlier builds from starting.
+            shapes = Array.FindAll(shapes, shape => Concern(changes, shape) || !comparison.AddsErasableMember(shape));
 
-            bool[] saved = await Together.AllAsync(shapes.Select(shape => histories.TrySaveAsync(
-                shape, stored.HistoryOf(shape.Key), NextOf(comparison, shape, [.. changes[shape.Key]]), token)));
-            if (saved.Contains(false) || !await TrySaveUnusedAsync(types, comparison, token)) continue;
+            if (!await TrySaveStartedAsync(shapes, changes, comparison, stored, token)) continue;
+            if (!await TrySaveUnusedAsync(types, comparison, token)) continue;
 
-            if (shapes.Length == comparison.Shapes.Length) await DescribeAsync(types, token);
+            if (refused is []) await DescribeAsync(types, token);
             return Array.FindAll(shapes, comparison.HasValues);
         }
 
+        static bool Concern(TypeChange[] changes, TypeShape shape) => changes.Any(change => change.Concerns(shape));
+
         bool IsAccepted(TypeChange change) => accepted.Any(one => one.Acceptance == change.Acceptance);
+    }
+
+    /// <summary>Records the classes that an accepted change of a whole state's class gives up.</summary>
+    public async Task RetireClassesAsync(TypeChange accepted, CancellationToken token)
+    {
+        if (accepted.RetiredRow is null) return;
+        (StoredFormat, string) key = (StoredFormat.Json, accepted.RetiredRow);
+        var next = new TypeHistory([], accepted.RetiredClasses, []);
+        while (true)
+        {
+            using SharedRows stored = await histories.ReadAllAsync(token);
+            if (await histories.TrySaveAsync(key, stored.HistoryOf(key), next, token)) return;
+        }
     }
 
     /// <summary>Records that this build writes values of these types, unless it has changes.</summary>
@@ -70,6 +89,25 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
             : history.AfterAccepting(shape, [.. accepted.SelectMany(change => change.Replaced)]);
     }
 
+    /// <summary>The layouts come last, because they show that a class has all its rows.</summary>
+    private async Task<bool> TrySaveStartedAsync(TypeShape[] shapes, TypeChange[] accepted, TypeComparison comparison,
+        SharedRows stored, CancellationToken token)
+    {
+        ILookup<bool, TypeShape> areLayouts = shapes.ToLookup(shape => shape.Part == ShapePart.Layout);
+        foreach (IEnumerable<TypeShape> some in new[] { areLayouts[false], areLayouts[true] })
+        {
+            bool[] saved = await Together.AllAsync(some.Select(TrySaveAsync));
+            if (saved.Contains(false)) return false;
+        }
+        return true;
+
+        Task<bool> TrySaveAsync(TypeShape shape)
+        {
+            TypeHistory next = NextOf(comparison, shape, Array.FindAll(accepted, change => change.Concerns(shape)));
+            return histories.TrySaveAsync(shape.Key, stored.HistoryOf(shape.Key), next, token);
+        }
+    }
+
     /// <summary>All silos write the rows in one order. So of two builds that disagree, one gets all of them.</summary>
     private async Task<bool> TrySaveWrittenAsync(TypeComparison comparison, SharedRows stored, CancellationToken token)
     {
@@ -78,7 +116,7 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
             TypeHistory history = comparison.HasValues(shape) ? comparison.HistoryOf(shape) : TypeHistory.Empty;
             // Only a start changes the fates of members, or the silos of two builds would take turns.
             if (history.Served.Contains(shape.Fingerprint)) continue;
-            if (!await histories.TrySaveAsync(shape, stored.HistoryOf(shape.Key), history.After(shape), token))
+            if (!await histories.TrySaveAsync(shape.Key, stored.HistoryOf(shape.Key), history.After(shape), token))
                 return false;
         }
         return true;
@@ -90,7 +128,7 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
         IEnumerable<TypeShape> unused = types.UnusedShapes.DistinctBy(shape => shape.Key).Where(
             shape => !used.Contains(shape.Key) && comparison.RowOf(shape) is null && !comparison.HasValues(shape));
         bool[] saved = await Together.AllAsync(unused.Select(
-            shape => histories.TrySaveAsync(shape, before: null, TypeHistory.WithoutValues(shape), token)));
+            shape => histories.TrySaveAsync(shape.Key, before: null, TypeHistory.WithoutValues(shape), token)));
         return !saved.Contains(false);
     }
 

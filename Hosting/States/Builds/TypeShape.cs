@@ -34,6 +34,9 @@ internal enum ShapePart
 
     /// <summary>The classes that a place of this type can hold.</summary>
     Subclasses,
+
+    /// <summary>See <see cref="TypeLayout"/>.</summary>
+    Layout,
 }
 
 /// <param name="Id">A member's id, or the number of an enum's member. Empty if it has none.</param>
@@ -67,6 +70,10 @@ internal sealed record TypeShape(
     /// <summary>Whether the type is an enum, and something stores its names without following a rename.</summary>
     public bool HasFixedNames { get; init; }
 
+    /// <summary>Whether the type is an enum, and something may store its names, as a key or through a converter.
+    /// </summary>
+    public bool StoresNames { get; init; }
+
     /// <summary>The names under which builds may have stored the type's rows. This build uses the first.</summary>
     public string[] Rows => RowsOf(Type, Part);
 
@@ -74,11 +81,11 @@ internal sealed record TypeShape(
     public (StoredFormat Format, string Row) Key => (Format, Rows[0]);
 
     /// <summary>The same in two builds whose types give the same meaning to stored values. It is stored.</summary>
-    public string Fingerprint => field ??= Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(
-        string.Join('\n', Members.Select(Describe).Order(StringComparer.Ordinal)))), 0, 4);
+    public string Fingerprint => field ??= ChecksumOf(Members.Select(Describe));
 
     /// <summary>The value of the setting that accepts this build's changes of the type, and no later ones.</summary>
-    public string Acceptance => $"{Name}@{Fingerprint}";
+    public string Acceptance =>
+        $"{Name}@{ChecksumOf(Members.Select(member => Describe(member) + TypeLayout.TextOf(member)))}";
 
     /// <summary>Whether the type is an enum, and this build stores only its names.</summary>
     public bool IsByName => Type.IsEnum && Members is [{ Form: ValueForm.Text }, ..];
@@ -93,6 +100,7 @@ internal sealed record TypeShape(
     {
         ShapePart.Parameters => name + ClassRow.Parameters,
         ShapePart.Subclasses => name + SubclassSuffix,
+        ShapePart.Layout => name + TypeLayout.Suffix,
         _ => name,
     })];
 
@@ -121,6 +129,13 @@ internal sealed record TypeShape(
             [.. subclasses.Select(subclass => new ShapeMember(Id: "", TypeRow.NamesOf(subclass)[0]))]);
 
     public static string TextOf(int id) => id.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>The order of the texts does not count.</summary>
+    public static string ChecksumOf(IEnumerable<string> texts)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(string.Join('\n', texts.Order(StringComparer.Ordinal)));
+        return Convert.ToHexStringLower(SHA256.HashData(bytes), 0, 4);
+    }
 
     private static string Describe(ShapeMember member)
     {

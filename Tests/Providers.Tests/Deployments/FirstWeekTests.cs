@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -103,6 +104,25 @@ public sealed class FirstWeekTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task The_build_from_before_an_accepted_change_of_a_state_s_class_is_refused()
+    {
+        string old = Counter.Replace("<int>", "<long>");
+        _source = old;
+        await RunAsync("counter");
+        _source = Counter;
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync("counter"));
+        string accepted = Regex.Match(refusal.Message, @"AcceptChanges=(\S+)\. ").Groups[1].Value;
+        Assert.Equal("2", await RunAsync("counter", accepted));
+
+        _source = old;
+        refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync("counter", accepted));
+
+        Assert.Contains(MemberChanges.OtherType, refusal.Message);
+        _source = Counter;
+        Assert.Equal("3", await RunAsync("counter"));
+    }
+
     /// <summary>Runs the edited build, whose cart must have all earlier visits and lines.</summary>
     private async Task<string> EditAsync(params (string Old, string New)[] edits)
     {
@@ -132,7 +152,7 @@ public sealed class FirstWeekTests : IDisposable
         }
     }
 
-    private async Task<string> RunAsync(string grainType)
+    private async Task<string> RunAsync(string grainType, string? accepted = null)
     {
         Assembly build = Release.Compile(_project, Prelude + _source, s_references);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new()
@@ -142,6 +162,7 @@ public sealed class FirstWeekTests : IDisposable
             Args = [$"OrleansRaft:DataDirectory={_folder}", $"OrleansRaft:SiloPort={_ports[0]}",
                 $"OrleansRaft:GatewayPort={_ports[1]}", $"OrleansRaft:SeedPort={_ports[2]}"],
         });
+        if (accepted is not null) builder.Configuration[TypeComparison.Setting] = accepted;
         builder.UseOrleans(silo => MovingCluster.Patient(silo.UseOrleansRaft()));
         Type manifest = typeof(IConfigureOptions<TypeManifestOptions>);
         builder.Services.AddSingleton(manifest, build.GetTypes().Single(manifest.IsAssignableFrom))

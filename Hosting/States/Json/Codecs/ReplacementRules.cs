@@ -41,7 +41,8 @@ internal sealed class ReplacementRules(StateCodecs codecs, IConfiguration? confi
             throw Refuse($"'{NameOf(stored.Class!)}.{name}' of a newer build is to stay with the copy of its object, "
                 + "but neither a place nor a first member shows which of the new objects is that copy. Nothing was "
                 + "written. Deploy the newer build, or drop such members with the setting "
-                + $"{Setting}={NameOf(stored.Class!)}:Drop.");
+                + $"{Setting}={NameOf(stored.Class!)}:Drop. If this build has removed the member, give the class "
+                + $"[RemovedMembers(\"{name}\")].");
         }
     }
 
@@ -78,7 +79,8 @@ internal sealed class ReplacementRules(StateCodecs codecs, IConfiguration? confi
             + "The code does not say whether the new object is a copy of it, so nothing was written. If such objects "
             + "are only copied, as by 'with', give the class [WhenReplaced(NewerMembers.Keep)]. If a new object is "
             + "another one, give it [WhenReplaced(NewerMembers.Drop)]. During a rollback, use the setting "
-            + $"{Setting}={NameOf(type)}:Keep or {NameOf(type)}:Drop instead.");
+            + $"{Setting}={NameOf(type)}:Keep or {NameOf(type)}:Drop instead. If this build has removed the member, "
+            + $"give the class [RemovedMembers(\"{name}\")].");
     }
 
     private bool HasInitialValue(StateNode stored, string name)

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Extensions;
@@ -80,15 +81,143 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     [Theory]
     [InlineData("public string It;", "public int It;")]
     [InlineData("public DateTimeOffset It;", "public DateTime It;")]
+    [InlineData("public decimal It;", "public int It;")]
+    [InlineData("public List<string> It;", "public List<int> It;")]
     public async Task The_build_from_before_an_accepted_change_of_a_type_is_refused(string before, string after)
     {
         await StartAsync(Class(before));
         string? refusal = await StartAsync(Class(after));
         Assert.Contains("stop all silos", refusal);
-        Assert.Null(await StartAsync(Class(after), Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+        Assert.Null(await StartAsync(Class(after), AcceptanceIn(refusal)));
 
         Assert.Contains("State.It: an accepted change has given it another type", await StartAsync(Class(before)));
         Assert.Null(await StartAsync(Class(after)));
+    }
+
+    [Fact]
+    public async Task A_setting_that_is_left_in_place_accepts_no_later_type()
+    {
+        await StartAsync(Class("public decimal It;"));
+        string accepted = AcceptanceIn(await StartAsync(Class("public int It;")));
+        Assert.Null(await StartAsync(Class("public int It;"), accepted));
+
+        Assert.Contains("State.It: it was stored as", await StartAsync(Class("public byte It;"), accepted));
+    }
+
+    [Fact]
+    public async Task A_rollback_may_take_a_member_s_nullability_away()
+    {
+        foreach (string type in (string[])["decimal", "decimal?", "decimal"])
+            Assert.Null(await StartAsync(Class($"public {type} It;")));
+    }
+
+    [Theory, InlineData("string", "System.DateTime"), InlineData("int", "Gone")]
+    public async Task A_type_that_a_member_has_lost_under_0_8_0_refuses_no_unchanged_build(string type, string stale)
+    {
+        string build = Class($"public {type} It;");
+        await StartAsync(build);
+        await cluster.Store.DeleteAsync(HistoryKeyOf("State" + TypeLayout.Suffix));
+        await cluster.Store.PutAsync(ProviderKeys.Encode(TypeRow.PrefixOf(_service) + "Gone"),
+            new TypeRow("", IsEnum: true, [("Open", "0")], []).Encode());
+        await cluster.Store.PutAsync(ProviderKeys.Encode(TypeRow.PrefixOf(_service) + "State"),
+            new TypeRow("", IsEnum: false, [("It", stale)], []).Encode());
+
+        Assert.Null(await StartAsync(build));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task The_binary_format_refuses_an_inserted_or_a_removed_base_class(bool isInserted)
+    {
+        _format = StoredFormat.Binary;
+        (string before, string after) = isInserted ? (Class(""), Derived("")) : (Derived(""), Class(""));
+        await StartAsync(before);
+
+        string? refusal = await StartAsync(after);
+
+        Assert.Contains("State: its base classes have changed", refusal);
+        Assert.Null(await StartAsync(after, AcceptanceIn(refusal)));
+        Assert.Null(await StartAsync(after));
+        Assert.Contains("State: its base classes have changed", await StartAsync(before));
+    }
+
+    [Theory]
+    [InlineData("Json", "public int Revision;", "State.Version: it is gone, and Revision is new")]
+    [InlineData("Json", "[RenamedFrom(\"Version\")] public int Revision;", null)]
+    [InlineData("Json", "", null)]
+    [InlineData("Text", "", "State.Version: another build has stored it")]
+    [InlineData("Text", "public int Version;", null)]
+    public async Task The_members_of_a_removed_base_class_count_as_removed(
+        string format, string members, string? expected)
+    {
+        _format = System.Enum.Parse<StoredFormat>(format);
+        await StartAsync(Derived(""));
+
+        string? refusal = await StartAsync(Class(members));
+
+        if (expected is null) Assert.Null(refusal);
+        else Assert.Contains(expected, refusal);
+        Assert.Null(await StartAsync(Class(members), AcceptanceIn(refusal)));
+        Assert.Null(await StartAsync(Class(members)));
+    }
+
+    [Fact]
+    public async Task A_member_that_is_removed_again_needs_its_attribute_before_a_copy_is_written()
+    {
+        (string first, string second) = (Record("int A"), Record("int A, int B"));
+        foreach (string build in (string[])[first, second, first]) await StartAsync(build);
+        string stored = SiloOf(second, null).Write(Activator.CreateInstance(RootOf(second).Type, 1, 2));
+        StateJson json = SiloOf(first, null).Json;
+        await json.DeserializeAsync<object>(new BinaryData(stored), default, holder: this);
+        object copy = Activator.CreateInstance(RootOf(first).Type, 3)!;
+
+        var refusal = Assert.Throws<ArgumentException>(() => json.SerializeFor(this, copy));
+
+        Assert.Contains("[RemovedMembers(\"B\")]", refusal.Message);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task An_event_that_0_8_0_has_recorded_keeps_the_order_of_its_parameters(bool isUpgradedFirst)
+    {
+        const string Limited = ", int Limit = 5";
+        (string old, string exchanged) = (Record("int From, int To" + Limited), Record("int To, int From" + Limited));
+        await StartAsync(old);
+        await cluster.Store.DeleteAsync(HistoryKeyOf("State" + TypeLayout.Suffix));
+        await cluster.Store.PutAsync(ProviderKeys.Prefix("streams", _service) + "row", "");
+        if (isUpgradedFirst) await StartWithoutStatesAsync(old);
+
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartWithoutStatesAsync(exchanged));
+
+        Assert.Contains("State.To: it had the id 1, and now has 0", refusal.Message);
+        await StartWithoutStatesAsync(old);
+
+        Task StartWithoutStatesAsync(string source)
+        {
+            JsonSilo silo = SiloOf(source, null);
+            silo.Json.Codecs.Json.Aliases["State"] = RootOf(source).Type;
+            return new TypeCheck(silo, NullLogger<TypeCheck>.Instance) { Roots = [] }.RecordAsync(default);
+        }
+    }
+
+    /// <summary>A test's process cannot be reloaded, so the test plants the members that the class had before.
+    /// </summary>
+    [Fact]
+    public async Task A_write_is_refused_once_a_hot_reload_has_changed_the_members()
+    {
+        string build = Class(Limit);
+        TypeCheck check = CheckOf(build);
+        await check.RequireWritableAsync(RootOf(build), default);
+        var watched = (IDictionary<Type, string>)FieldOf("s_watched").GetValue(null)!;
+        watched[RootOf(build).Type] = "System.Int32 Key";
+
+        HotReload.UpdateApplication(null);
+        Exception? refusal =
+            await Xunit.Record.ExceptionAsync(() => check.RequireWritableAsync(RootOf(build), default));
+        FieldOf("s_hasChanges").SetValue(null, false);
+
+        Assert.Contains("A hot reload has changed the members of State", refusal?.Message);
+
+        static FieldInfo FieldOf(string name) =>
+            typeof(HotReload).GetField(name, BindingFlags.NonPublic | BindingFlags.Static)!;
     }
 
     [Fact]
@@ -104,7 +233,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         Assert.Matches("State.Score: it would get the values of the removed member (Limit|Bonus)", refusal);
         Assert.Null(await StartAsync(Class(Limit)));
         Assert.Null(await StartAsync(Class("")));
-        Assert.Null(await StartAsync(reused, Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+        Assert.Null(await StartAsync(reused, AcceptanceIn(refusal)));
         Assert.Contains("State.Limit: an accepted change", await StartAsync(Class(Limit)));
         Assert.Null(await StartAsync(Class("")));
     }
@@ -120,6 +249,17 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     [InlineData("public decimal It;", "public long It;", "State.It: it was stored as a System.Decimal")]
     [InlineData("public int It;", "public List<int> It;", "State.It: its stored values have another type")]
     [InlineData("public List<int> It;", "public HashSet<long> It;", null)]
+    [InlineData("public decimal? It;", "public decimal It;", "State.It: it was nullable")]
+    [InlineData("[Id(1)] public List<int?> It;", "[Id(1)] public int[] Other;", "State.Other: it was nullable")]
+    [InlineData("public int? It;", "public string It;", null)]
+    [InlineData("public Guid It;", "public List<Guid> It;", "State.It: its stored values have another type")]
+    [InlineData("public List<int> It;", "public List<List<int>> It;", "State.It: its stored values have another")]
+    [InlineData("public Dictionary<string, int> It;", "public List<KeyValuePair<string, int>> It;", "another type")]
+    [InlineData("public Dictionary<string, int> It;", "public IReadOnlyDictionary<string, int> It;", null)]
+    [InlineData("public enum A { X, Y } public Dictionary<A, int> It;",
+        "public enum A { X } public Dictionary<A, int> It;", "give the enum [RemovedMembers(\"Y\")]")]
+    [InlineData("public enum A { X, Y } public Dictionary<A, int> It;",
+        "[RemovedMembers(\"Y\")] public enum A { X } public Dictionary<A, int> It;", null)]
     [InlineData("public class A { } public A It;", "public class B { } public B It;", "[Alias(\"State+A\")]")]
     [InlineData("public class A { } public A It;", "[Alias(\"State+A\")] public class B { } public B It;", null)]
     [InlineData("public int Balance;", "public int Total;", "give it [RenamedFrom(\"Balance\")]")]
@@ -182,18 +322,21 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         Assert.Contains("Status.Open", await StartAsync(old));
     }
 
-    [Theory, InlineData("Binary"), InlineData("Text")]
+    [Theory, InlineData("Binary"), InlineData("Text"), InlineData("Other")]
     public async Task A_build_that_would_erase_a_member_starts_only_if_its_code_or_the_setting_gives_that_up(
         string format)
     {
         _format = System.Enum.Parse<StoredFormat>(format);
         (string old, string next) = (Class(""), Class(Limit));
+        Assert.Null(await StartAsync(old));
+        // A build that is withdrawn before its first write leaves no trace.
+        Assert.Null(await StartAsync(next, writes: false));
         foreach (string build in (string[])[old, next]) Assert.Null(await StartAsync(build));
 
         string? refusal = await StartAsync(old);
 
         Assert.Contains("State.Limit: another build has stored it", refusal);
-        Assert.Null(await StartAsync(old, Regex.Match(refusal!, @"=(\S+)\. ").Groups[1].Value));
+        Assert.Null(await StartAsync(old, AcceptanceIn(refusal)));
         Assert.Null(await StartAsync(old));
     }
 
@@ -248,6 +391,26 @@ public sealed class TypeCheckTests(SharedCluster cluster)
             Convert.ToHexString((await cluster.Store.GetAsync(key))!.Value.Span));
     }
 
+    [Fact]
+    public async Task A_frozen_layout_opens()
+    {
+        await StartAsync(Derived("public Dictionary<string, int?[]> Rows;"));
+        byte[] key = HistoryKeyOf("State" + TypeLayout.Suffix);
+
+        TypeHistory layout = TypeHistory.Decode(key, (await cluster.Store.GetAsync(key))!.Value);
+
+        Assert.Equal(
+            ["(bases)=Entity", "Key=v\nSystem.Int32", "Rows=r{rr[n]}\nSystem.String\nSystem.Int32",
+                "Version=v\nSystem.Int32"],
+            layout.Members.Select(past => $"{past.Member.Name}={past.Member.Id}").Order(StringComparer.Ordinal));
+    }
+
+    private static string AcceptanceIn(string? refusal) => Regex.Match(refusal ?? "", @"=(\S+)\. ").Groups[1].Value;
+
+    private static string Derived(string members) =>
+        "[Immutable, GenerateSerializer] public class Entity { [Id(0)] public int Version; } "
+        + Class(members).Replace("class State", "class State : Entity");
+
     private static string Class(string members) =>
         $"[Immutable, GenerateSerializer] public class State {{ [Id(9)] public int Key; {members} }}";
 
@@ -259,6 +422,9 @@ public sealed class TypeCheckTests(SharedCluster cluster)
 
     private static string NamedEnum(string members) =>
         "[Newtonsoft.Json.JsonConverter(typeof(Newtonsoft.Json.Converters.StringEnumConverter))] " + Enum(members);
+
+    private byte[] HistoryKeyOf(string row) =>
+        ProviderKeys.Encode(TypeHistory.PrefixOf(_service) + TypeHistory.PathOf((StoredFormat.Json, row)));
 
     private JsonSilo SiloOf(string source, string? accepted)
     {
