@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Simulation.Tests;
 
 /// <summary>The real store on nodes of limited capacity.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class CapacityTests(ITestOutputHelper output)
 {
     private const int Callers = 1536;

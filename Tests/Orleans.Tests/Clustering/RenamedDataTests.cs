@@ -105,16 +105,22 @@ public sealed class RenamedDataTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_application_with_other_grains_and_the_same_class_of_states_starts()
+    public async Task Another_application_that_first_starts_alone_must_say_that_it_is_no_renamed_project()
     {
         await DeployAsync(Without<AlarmGrain>, work: SaveDraftAsync);
-        var other = new HostingEnvironment { ApplicationName = "Other", EnvironmentName = Environments.Production };
 
-        await DeployAsync(silo =>
+        Assert.Contains("add 'grain:alarm'", await RefusalAsync(Other));
+
+        await DeployAsync(Other, beginEmpty: "grain:alarm");
+        await DeployAsync(Other);
+        await DeployAsync(Without<AlarmGrain>, work: async silo => Assert.Equal("saved", await silo.Draft().Type("")));
+
+        static void Other(ISiloBuilder silo)
         {
             Without<DraftGrain>(silo);
-            silo.Services.AddSingleton<IHostEnvironment>(other);
-        }, work: async silo => Assert.Null(await silo.Get<RenameCheck>().FindRefusalAsync(default)));
+            silo.Services.AddSingleton<IHostEnvironment>(
+                new HostingEnvironment { ApplicationName = "Other", EnvironmentName = Environments.Production });
+        }
     }
 
     [Fact]

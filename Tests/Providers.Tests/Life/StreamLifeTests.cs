@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Events, subscribers and accidents in a seeded order, on real silos, against a model.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class StreamLifeTests(ITestOutputHelper output)
 {
     [Fact]

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Grain calls and deployments in a seeded order, on real silos, against a model.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class TeamLifeTests(ITestOutputHelper output)
 {
     [Fact]

@@ -17,7 +17,7 @@ using StackExchange.Redis;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>What keeps a move from finishing.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class AccountTests
 {
     [ProgramFact("redis-server")]

@@ -21,7 +21,7 @@ public sealed class RollingTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Silos_start_before_the_store_has_formed_and_none_starts_with_another_directory()
     {
         await using InProcessTestCluster cluster = Build(nodes: "Silo_0,Silo_1");
@@ -40,7 +40,7 @@ public sealed class RollingTests : IDisposable
         await AssertAnotherDirectoryIsRefusedAsync(cluster, "Silo_1");
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_without_the_store_delays_no_formation_unless_it_is_a_node_and_has_another_directory()
     {
         await using InProcessTestCluster cluster = Build(nodes: "Silo_0");

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Random grains of every kind read from the store what Orleans' own provider gave them, once that is
 /// gone.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class SourceTests
 {
     private const string News = ListeningNote.Streams;

@@ -11,7 +11,7 @@ namespace Orleans.Raft.Providers.Tests.Generated;
 /// <summary>Compares the default format with Orleans' binary serializer, on generated classes. Each of two releases
 /// reads its own states and those of the other.</summary>
 [Collection(nameof(SharedCluster))]
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class GeneratedClassTests(SharedCluster cluster, ITestOutputHelper output)
 {
     private const int PairsInAssembly = 100, PairsInTest = 200, MostPairs = 5000;

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Providers.Tests.Generated;
 
 /// <summary>Two releases of generated classes write the same states in turn.</summary>
 [Collection(nameof(SharedCluster))]
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class TakingTurnsTests(SharedCluster cluster, ITestOutputHelper output)
 {
     private const int PairsInTest = 100, MostPairs = 2000;
