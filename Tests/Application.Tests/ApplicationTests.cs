@@ -7,7 +7,7 @@ public sealed class ApplicationTests : IAsyncLifetime
     /// <summary>Each further application is the best of so many seeds.</summary>
     private const int Candidates = 1000;
 
-    private const int MaxFurtherApplications = 60;
+    private const int MaxFurtherApplications = 200;
 
     private readonly Swarm _swarm = new();
 
@@ -26,13 +26,16 @@ public sealed class ApplicationTests : IAsyncLifetime
     {
         int count = Environment.GetEnvironmentVariable("APPLICATION_SEEDS") is { } text
             ? int.Parse(text)
-            : Effort.Of(120, thorough: 1000);
+            : Effort.Of(80, thorough: 1000);
         await _swarm.RunAsync(Draw(Effort.Seed, count));
 
         // The slow features are rare, so chance alone would need thousands of seeds.
         for (int further = 0; further < MaxFurtherApplications && _swarm.Pairs.Unmet is not []; further++)
-            await _swarm.RunAsync(
-                [_swarm.Pairs.PickBest(Draw(Effort.Seed + count + (further * Candidates), Candidates))]);
+        {
+            IEnumerable<Application> candidates = Draw(Effort.Seed + count + (further * Candidates), Candidates);
+            await _swarm.RunAsync([_swarm.Pairs.PickBest(candidates.Where(Swarm.IsApart))]);
+            Console.WriteLine($"After {count + further + 1} applications, {_swarm.Pairs.Unmet.Length} pairs are left.");
+        }
         Assert.Empty(_swarm.Pairs.Unmet);
     }
 

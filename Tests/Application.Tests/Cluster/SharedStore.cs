@@ -41,23 +41,15 @@ internal sealed class SharedStore(ClosedSilos silos)
         await Task.WhenAll(restart, work(restart));
     });
 
-    /// <summary>Puts plain keys, ledgers and second states into three groups, or all rows into one.</summary>
-    public async Task ArrangeAsync(bool apart)
+    /// <summary>Puts plain keys, ledgers and second states into three groups. That lasts, because the groups soon are
+    /// too large to be merged.</summary>
+    public async Task SplitAsync()
     {
-        while (await ListGroupsAsync() is [var first, var second, ..])
-            await CompleteAsync(new MergeGroupsRequest(first.Group, second.Group));
-        if (!apart) return;
         string service = silos.Silo.Get<SiloStates>().Rows.Service;
         await CompleteAsync(new SplitRequest(ProviderKeys.Encode("~")));
         await CompleteAsync(
             new SplitRequest(ProviderKeys.Encode($"{ProviderKeys.Root}grains/{service}/{Names.PointStorage}/")));
     }
-
-    private async Task<GroupDescriptor[]> ListGroupsAsync() =>
-    [
-        .. (await Administration.AdministerAsync(new ListGroupsRequest())).Groups.Select(group => group.Descriptor)
-            .Where(group => group.Group != Core.GroupId.Meta),
-    ];
 
     private async Task CompleteAsync(AdministrationRequest request) =>
         await Administration.CompleteAsync(request, TimeProvider.System).WaitAsync(Wait.Deadline);

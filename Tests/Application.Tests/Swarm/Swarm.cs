@@ -28,9 +28,10 @@ internal sealed class Swarm : IAsyncDisposable
         }
     }
 
+    /// <summary>Those with one group run first. Once the store is split, pass only those with several.</summary>
     public async Task RunAsync(IEnumerable<Application> applications)
     {
-        foreach (Application[] alike in applications.GroupBy(IsApart).OrderBy(all => all.Key != _isApart)
+        foreach (Application[] alike in applications.GroupBy(IsApart).OrderBy(all => all.Key)
             .Select(all => all.ToArray()).ToArray())
         {
             await ArrangeForAsync(alike[0]);
@@ -44,7 +45,7 @@ internal sealed class Swarm : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _silos.DisposeAsync();
 
-    private static bool IsApart(Application application) => application.On.Contains(Feature.SeveralGroups);
+    public static bool IsApart(Application application) => application.On.Contains(Feature.SeveralGroups);
 
     private static async Task<bool> IsBuiltAsync(Task query)
     {
@@ -72,7 +73,10 @@ internal sealed class Swarm : IAsyncDisposable
 
     private async Task ArrangeForAsync(Application application)
     {
-        if (IsApart(application) != _isApart) await _store.ArrangeAsync(_isApart = !_isApart);
+        if (IsApart(application) == _isApart) return;
+        Assert.False(_isApart, "The store has been split already.");
+        await _store.SplitAsync();
+        _isApart = true;
     }
 
     /// <returns>Null if the application has passed.</returns>
@@ -88,10 +92,10 @@ internal sealed class Swarm : IAsyncDisposable
     private async Task<Failure> ShrinkAsync(Failure failure)
     {
         using var limit = new CancellationTokenSource(s_shrinkTime);
-        foreach (Feature feature in failure.Application.On.Reverse().TakeWhile(_ => !limit.IsCancellationRequested))
+        IEnumerable<Feature> switchable = failure.Application.On.Where(feature => feature != Feature.SeveralGroups);
+        foreach (Feature feature in switchable.Reverse().TakeWhile(_ => !limit.IsCancellationRequested))
         {
             Application smaller = failure.Application.Without(feature);
-            await ArrangeForAsync(smaller);
             failure = await TryAsync(smaller) ?? failure;
         }
         return failure;

@@ -8,7 +8,7 @@ using Orleans.Raft.Processes;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Three silo processes get SIGTERM long before their next cut is due.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class LastShippingTests(PostgresFixture server) : IClassFixture<PostgresFixture>, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("last-").FullName;

@@ -7,7 +7,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// The programs ship newer libraries for the clouds and for compression than the packages name. Other tests run in a
 /// process that has the older ones.
 /// </summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class ProgramBackupTests
 {
     [S3Fact]

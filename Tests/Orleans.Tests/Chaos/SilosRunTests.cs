@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Orleans.Raft.Chaos.Silos.Tests;
 
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class SilosRunTests(ITestOutputHelper output)
 {
     /// <summary>

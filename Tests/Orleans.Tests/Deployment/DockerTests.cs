@@ -142,6 +142,7 @@ public sealed partial class DockerTests : IDisposable
     /// <summary>Runs the programs as the image does: by its entry points, and as a user who owns only the data
     /// folder.</summary>
     [Fact]
+    [Trait(Tier.Name, Tier.Thorough)]
     public async Task The_published_programs_run_from_an_empty_folder_as_an_ordinary_user()
     {
         string published = Path.Combine(_directory, "published"), data = Path.Combine(_directory, "data");

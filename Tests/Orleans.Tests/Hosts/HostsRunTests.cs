@@ -21,6 +21,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
     /// hosts that are cut off cannot reach the database either.
     /// </summary>
     [HostsFact]
+    [Trait(Tier.Name, Tier.Thorough)]
     public Task Five_hosts_keep_their_guarantees_while_two_are_cut_off() =>
         RunAsync(new HostsOptions(5, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: false,
             PostgresServer.IsAvailable(out _) ? DatabaseUse.Clustering : DatabaseUse.None), "split");
@@ -29,6 +30,7 @@ public sealed class HostsRunTests(ITestOutputHelper output)
     /// The "peers" cut leaves the host connected to its slot's database. The "alone" cut blocks the database too.
     /// </summary>
     [PostgresHostsFact]
+    [Trait(Tier.Name, Tier.Thorough)]
     public Task Slots_of_a_host_that_is_cut_off_continue_on_other_hosts_and_keep_their_guarantees() =>
         RunAsync(new HostsOptions(3, IsIPv6: false, TimeSpan.Zero, TimeSpan.Zero, IsVerbose: true,
             DatabaseUse.Slots), "alone", "peers");

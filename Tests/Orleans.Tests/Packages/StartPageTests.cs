@@ -9,7 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Runs the manual's start page in one shell, as its reader does, in a folder outside the repository.</summary>
 [Collection(DockerTests.Publishing)]
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed partial class StartPageTests : IDisposable
 {
     private const string Page = "docs/start/three-hosts.md";

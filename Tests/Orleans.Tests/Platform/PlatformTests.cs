@@ -9,7 +9,7 @@ namespace Orleans.Raft.Orleans.Tests;
 /// <summary>Real processes come and go under steady calls, and nobody runs kv.</summary>
 [Collection(nameof(PlatformTests))]
 [CollectionDefinition(nameof(PlatformTests), DisableParallelization = true)]
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class PlatformTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private readonly CounterPlatform _platform = new();

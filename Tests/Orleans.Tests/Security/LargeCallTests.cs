@@ -88,7 +88,7 @@ public sealed class LargeCallTests : IDisposable
         Assert.True(result is { Finding: null, Accepted: > 0, Refused: > 0 }, $"{result} {result.Finding}");
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Without_memory_every_kind_of_call_is_refused_and_changes_nothing()
     {
         await using var silos = new ApplicationSilos();
@@ -115,7 +115,7 @@ public sealed class LargeCallTests : IDisposable
         await RaftTestCluster.WaitAsync("all memory is returned", () => memory.HeldBytes == 0);
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task While_many_replies_are_unread_only_large_results_are_refused()
     {
         await using var silos = new ApplicationSilos();
@@ -138,7 +138,7 @@ public sealed class LargeCallTests : IDisposable
         Assert.Equal(Value.Length, (await byLibrary)!.Value.Length);
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task While_many_replies_are_unread_a_large_change_waits_for_its_watcher()
     {
         await using var silos = new ApplicationSilos();
@@ -163,7 +163,7 @@ public sealed class LargeCallTests : IDisposable
         Assert.Equal(Value.Length, changes.Current.Value.Length);
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Large_and_many_calls_do_not_exhaust_a_small_heap()
     {
         int port = FreePort();

@@ -6,7 +6,7 @@ using Orleans.Raft.Testing;
 namespace Orleans.Raft.Orleans.Tests;
 
 /// <summary>Runs the programs on a copy of Orleans that lacks the names which dotnet/orleans#10074 removes.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class OtherOrleansTests : IDisposable
 {
     private static readonly string[] s_removed =

@@ -55,6 +55,7 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     [Fact]
+    [Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_that_lost_its_disk_starts_only_once_it_can_restore_its_backups()
     {
         string place = Directory.CreateDirectory(Path.Combine(_directory, "backups")).FullName;
