@@ -32,7 +32,9 @@ public interface ITellerGrain : IGrainWithIntegerKey
 public sealed class AccountGrain([PersistentState("cash")] IPersistentState<Money> cash,
     [PersistentState("savings")] IPersistentState<Money> savings) : Grain, IAccountGrain
 {
-    public Task Change(int transfer, int withdrawal)
+    public Task Change(int transfer, int withdrawal) => Move(transfer, withdrawal);
+
+    private Task Move(int transfer, int withdrawal)
     {
         savings.State.Cents -= transfer;
         cash.State.Cents += transfer - withdrawal;
@@ -42,7 +44,7 @@ public sealed class AccountGrain([PersistentState("cash")] IPersistentState<Mone
     public async Task ChangePlain(int transfer, int withdrawal)
     {
         if (cash.State.Cents + transfer < withdrawal) throw new ArithmeticException("Not enough money.");
-        await Change(transfer, withdrawal);
+        await Move(transfer, withdrawal);
         await this.WriteStatesAsync(cash, savings);
     }
 

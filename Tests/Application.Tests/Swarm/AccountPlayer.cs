@@ -161,7 +161,10 @@ internal sealed class AccountPlayer(
         IEnumerable<(Step, Outcome)> inOrder = steps.Zip(await Task.WhenAll(calls))
             .OrderBy(ended => ended.Second.Reply?.Balance).ThenByDescending(ended => ended.First.Script.Amount);
         foreach ((Step step, Outcome outcome) in inOrder) RequireModel(step, outcome);
-        Assert.All(runs, run => Assert.Equal(1, run.Starts));
+        // A slow reply leads to a repeat. Only a call that has stored something has a receipt to answer it.
+        IEnumerable<(Step Step, ScriptRun Run)> deposits = steps.Zip(runs).Where(one => one.First.Script.Amount > 0);
+        foreach ((Step step, ScriptRun run) in deposits)
+            Assert.True(run.Starts == 1, $"{step.Script} has run {run.Starts} times.");
     }
 
     /// <summary>The outcomes of these scripts tell in which order they have run.</summary>
