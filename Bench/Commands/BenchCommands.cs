@@ -43,6 +43,7 @@ internal static class BenchCommands
         PausesCommand.Create(options),
         EtcdCommand.Create(options),
         new RivalsCommand(options).Create(),
+        new LargeStoreCommand(options).Create(),
         new SteadyCommand(options).Create(),
         StartCommand.Create(options),
         FiguresCommand.Create(options),

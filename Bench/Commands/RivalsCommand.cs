@@ -53,7 +53,8 @@ internal sealed class RivalsCommand(BenchOptions options)
         if (callers.Any(count => count is < 1 or > CallersMax))
             return StrictCommandLine.Refuse($"--clients must be 1 to {CallersMax}.");
         LoadKind[] kinds = [.. parsed.GetValue(_kinds)!.Distinct()];
-        if (kinds.Contains(LoadKind.LeaseGet)) return StrictCommandLine.Refuse("The rivals have no LeaseGet.");
+        if (kinds.Intersect([LoadKind.LeaseGet, LoadKind.Scan]).ToArray() is [var lacking, ..])
+            return StrictCommandLine.Refuse($"The rivals have no {lacking}.");
         DnsEndPoint[][] clusters =
             [.. (parsed.GetValue(_gateways) ?? []).Select(list => EndpointList.Parse(_gateways.Name, list))];
         IContender[] rivals = [.. Rivals(parsed)];

@@ -37,4 +37,7 @@ internal enum LoadKind
 
     /// <summary>YCSB's mix B: the same with 5 % puts.</summary>
     MixB,
+
+    /// <summary>A page of 50 rows from a random key on.</summary>
+    Scan,
 }

@@ -17,12 +17,16 @@ internal static class LoadRunner
 
     /// <summary>Writes every key of a plan once, with <see cref="FillCallers"/> callers.</summary>
     public static Task FillAsync(LoadPlan plan, KeyOperation write, CancellationToken cancellationToken) =>
+        WriteAsync([.. Enumerable.Range(0, plan.Keys)], write, cancellationToken);
+
+    /// <summary>Writes the keys with these numbers, with <see cref="FillCallers"/> callers.</summary>
+    public static Task WriteAsync(int[] numbers, KeyOperation write, CancellationToken cancellationToken) =>
         Task.WhenAll(Enumerable.Range(0, FillCallers).Select(async caller =>
         {
-            for (int number = caller; number < plan.Keys; number += FillCallers)
+            for (int i = caller; i < numbers.Length; i += FillCallers)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                await write(caller, LoadKeys.Key(number));
+                await write(caller, LoadKeys.Key(numbers[i]));
             }
         }));
 

@@ -37,6 +37,23 @@ internal sealed class ServerProcesses
         return sum;
     }
 
+    /// <summary>What the servers that are still running have written to devices so far.</summary>
+    public long WrittenBytes() => ProcessIds()
+        .Where(id => _listeners.Contains(id) || _listeners.Contains(ProcessTimes.Of(id)?.ParentId ?? 0))
+        .Sum(WrittenBytesOf);
+
+    private static long WrittenBytesOf(int processId)
+    {
+        try
+        {
+            return ProcessUse.Of(processId).WrittenBytes;
+        }
+        catch (Exception failure) when (failure is IOException or BenchException)
+        {
+            return 0; // The process has ended.
+        }
+    }
+
     private static IEnumerable<int> ProcessIds() => new DirectoryInfo("/proc").EnumerateDirectories()
         .Where(folder => folder.Name.All(char.IsAsciiDigit))
         .Select(folder => int.Parse(folder.Name, CultureInfo.InvariantCulture));

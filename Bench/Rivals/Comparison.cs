@@ -13,12 +13,25 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
     /// </summary>
     private const double LeadInShare = 0.15;
 
+    /// <summary>Servers that write less than this in a <see cref="s_quietTime"/> have no work left.</summary>
+    private const int QuietBytes = 256 << 10;
+
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan s_quietTime = TimeSpan.FromSeconds(0.7);
 
     private readonly List<Entrant> _entrants = [];
     private ulong _seed = plan.Seed;
 
     private sealed record Entrant(string Name, IContender Store, ServerProcesses? Servers);
+
+    /// <summary>
+    /// Whether a run lasts until its servers have done the work that it has left behind, such as compactions. That work
+    /// then counts for its processor time and bytes, and does not slow the next store.
+    /// </summary>
+    public bool Settles { get; init; }
+
+    /// <summary>The length of a run that only reads; null for that of the plan.</summary>
+    public TimeSpan? ReadDuration { get; init; }
 
     /// <summary>Fills a store and warms it up, so that the hot paths of store and client are fully compiled.</summary>
     public async Task AddAsync(IContender store, CancellationToken cancellationToken)
@@ -32,6 +45,7 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
         if (plan.WarmUp == TimeSpan.Zero) return;
         await LoadAsync(entrant, LoadKind.Put, plan.Clients, plan.WarmUp * PutShareOfWarmUp, cancellationToken);
         await LoadAsync(entrant, LoadKind.Get, plan.Clients, plan.WarmUp * (1 - PutShareOfWarmUp), cancellationToken);
+        await SettleAsync(entrant, cancellationToken);
     }
 
     /// <summary>Runs each load on each store in every round. Each round begins with a different store.</summary>
@@ -59,15 +73,33 @@ internal sealed class Comparison(LoadPlan plan, TextWriter progress)
     private async Task<ComparedRun> MeasureAsync(
         Entrant entrant, LoadKind kind, int clients, CancellationToken cancellationToken)
     {
-        await LoadAsync(entrant, kind, clients, plan.Duration * LeadInShare, cancellationToken);
+        TimeSpan duration = (kind is LoadKind.Get or LoadKind.Scan ? ReadDuration : null) ?? plan.Duration;
+        await LoadAsync(entrant, kind, clients, duration * LeadInShare, cancellationToken);
         TimeSpan? serversBefore = entrant.Servers?.UsedTime();
+        long? writtenBefore = entrant.Servers?.WrittenBytes();
         TimeSpan clientBefore = Environment.CpuUsage.TotalTime;
-        Measurement measured = await LoadAsync(entrant, kind, clients, plan.Duration, cancellationToken);
+        Measurement measured = await LoadAsync(entrant, kind, clients, duration, cancellationToken);
         TimeSpan client = Environment.CpuUsage.TotalTime - clientBefore;
+        await SettleAsync(entrant, cancellationToken);
         TimeSpan servers = (entrant.Servers?.UsedTime() - serversBefore).GetValueOrDefault();
-        double operations = measured.PerSecond * plan.Duration.TotalSeconds;
+        double operations = measured.PerSecond * duration.TotalSeconds;
         return new ComparedRun(entrant.Name, kind, clients, measured,
-            CpuTimes.Each(servers, operations), CpuTimes.Each(client, operations));
+            CpuTimes.Each(servers, operations), CpuTimes.Each(client, operations))
+        {
+            WrittenKilobytes = (entrant.Servers?.WrittenBytes() - writtenBefore) / operations / 1000,
+        };
+    }
+
+    private async Task SettleAsync(Entrant entrant, CancellationToken cancellationToken)
+    {
+        if (!Settles || entrant.Servers is not { } servers) return;
+        long before;
+        do
+        {
+            before = servers.WrittenBytes();
+            await Task.Delay(s_quietTime, cancellationToken);
+        }
+        while (servers.WrittenBytes() - before > QuietBytes);
     }
 
     private async Task<Measurement> LoadAsync(

@@ -15,6 +15,9 @@ internal sealed class BatchWriter(Database database)
     /// <summary>RocksDB begins no compaction for which it sees no room.</summary>
     private const long CompactionRoomBytes = 512 << 20;
 
+    /// <summary>Large values get a blob file of their own from this size on, instead of being written twice.</summary>
+    private const long MinBlobFileBytes = 1 << 20;
+
     /// <summary>Opening a database takes about this many file descriptors.</summary>
     private const int FilesToOpen = 24;
 
@@ -63,8 +66,9 @@ internal sealed class BatchWriter(Database database)
     {
         try
         {
-            return batch.Bytes >= DatabaseOptions.OneBufferBytes(database.WriteBufferBytes) / 2
-                && FreeSpace.Of(database.Directory)?.FreeBytes > CompactionRoomBytes + batch.Bytes;
+            bool isLarge = batch.BlobBytes >= MinBlobFileBytes
+                || batch.Bytes >= DatabaseOptions.OneBufferBytes(database.WriteBufferBytes) / 2;
+            return isLarge && FreeSpace.Of(database.Directory)?.FreeBytes > CompactionRoomBytes + batch.Bytes;
         }
         // The log is always safe, and the write reports a disk that has failed.
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -155,7 +159,7 @@ internal sealed class BatchWriter(Database database)
     private void CheckProgress(bool isStopped)
     {
         (long fileBytes, long? freeBytes) = FileShortage.Run(() => (
-            new DirectoryInfo(database.Directory).EnumerateFiles("*.sst").Sum(file => file.Exists ? file.Length : 0),
+            database.FileSizes("*.sst").Sum() + database.FileSizes("*.blob").Sum(),
             FreeSpace.Of(database.Directory)?.FreeBytes));
         if (!isStopped || _activity?.FileBytes != fileBytes)
             _activity = new("RocksDB to compact its files") { FileBytes = fileBytes };

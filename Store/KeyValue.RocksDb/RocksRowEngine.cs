@@ -60,9 +60,11 @@ internal sealed class RocksRowEngine : IRowEngine
 
     public (long Least, long Most) FileBytes => (1 << 20, DatabaseOptions.FileBytes);
 
+    public int LargeValueBytes => DatabaseOptions.LargeValueBytes;
+
     public IEngineReader Snapshot() => new RocksReader(_database, isSnapshot: true);
 
-    public IEngineBatch CreateBatch() => new RocksBatch();
+    public IEngineBatch CreateBatch(long expectedBytes = 0) => new RocksBatch(expectedBytes);
 
     public Task WriteAsync(IEngineBatch batch, bool isDurable) => _writer.RunAsync(() =>
     {
@@ -128,6 +130,7 @@ internal sealed class RocksRowEngine : IRowEngine
             });
         }
         foreach (Workers workers in new[] { _readers, _background, _writer, _closer }) workers.Release();
+        _reclaimer.Release();
         return new ValueTask(_closing);
     }
 
@@ -166,7 +169,7 @@ internal sealed class RocksRowEngine : IRowEngine
             long memory = buffers + (long)Native.rocksdb_cache_get_usage(_database.Cache)
                 + Property("estimate-table-readers-mem");
             // RocksDB's own log holds about as much as the write buffers.
-            long disk = Property("live-sst-files-size") + buffers;
+            long disk = Property("live-sst-files-size") + Property("live-blob-file-size") + buffers;
             bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
             long backlog = Property("estimate-pending-compaction-bytes");
             lock (_lock)

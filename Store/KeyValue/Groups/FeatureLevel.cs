@@ -54,6 +54,9 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The level of 0.9.0. No call or setting of an earlier release may switch it on.</summary>
     public const int Release090 = 8;
 
+    /// <summary>The disk engine's summaries of large rows, which an older program would not keep up to date.</summary>
+    public const int RowSummaries = Release090;
+
     /// <summary>
     /// The level of the previous release, which clients and providers take for granted. A cluster rises to it as soon
     /// as no running node is older. A higher level waits, so that the upgrade can be rolled back.

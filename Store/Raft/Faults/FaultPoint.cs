@@ -569,6 +569,17 @@ internal enum FaultPoint
     DeletedRowsKept,
 
     /// <summary>
+    /// A checkpoint stores the summaries of large rows before their values. Breaks: a stored summary describes the
+    /// stored row.
+    /// </summary>
+    SummaryBeforeValue,
+
+    /// <summary>
+    /// A summary stays when its row shrinks or is deleted. Breaks: a stored summary describes the stored row.
+    /// </summary>
+    StaleSummaryKept,
+
+    /// <summary>
     /// Every checkpoint deletes a range that is empty. Breaks: a range deletion, which slows the engine's cursors, is
     /// written only where it removes rows.
     /// </summary>

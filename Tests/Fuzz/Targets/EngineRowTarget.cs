@@ -5,7 +5,9 @@ using Orleans.Raft.Storage;
 
 namespace Orleans.Raft.Fuzz;
 
-/// <summary>What the engine holds: the first byte chooses a row's value, a deadline's key or a catalog entry.</summary>
+/// <summary>
+/// What the engine holds: the first byte chooses a row's value, a deadline's key, a catalog entry or a row's summary.
+/// </summary>
 internal sealed class EngineRowTarget : FuzzTarget
 {
     private const ulong Space = 7;
@@ -14,13 +16,14 @@ internal sealed class EngineRowTarget : FuzzTarget
 
     public override byte[] Generate(FuzzRandom random)
     {
-        byte kind = (byte)random.Below(3);
+        byte kind = (byte)random.Below(4);
         int number = 1 + random.Below(int.MaxValue - 1);
         byte[] bytes = new byte[1 + random.Below(40)];
         return kind switch
         {
             0 => [kind, .. EngineFormat.RowValue(new ByteBuffer(), new RowHeader((ulong)number, number % 3), bytes)],
             1 => [kind, .. EngineFormat.DeadlineKey(new ByteBuffer(), Space, ColumnFamily.Default, number, bytes)],
+            3 => [kind, .. EngineFormat.SummaryValue(new ByteBuffer(), new(new((ulong)number, number % 3), number))],
             _ => [kind, .. EngineFormat.CatalogValue(new GroupId((uint)number), new ReplicaId((ulong)number))],
         };
     }
@@ -30,7 +33,7 @@ internal sealed class EngineRowTarget : FuzzTarget
     {
         try
         {
-            return input is [< 3 and var kind, ..]
+            return input is [< 4 and var kind, ..]
                 ? new Reading(true, Recode(kind, input.AsSpan(1)).ToArray())
                 : Reading.Refused;
         }
@@ -59,6 +62,7 @@ internal sealed class EngineRowTarget : FuzzTarget
             ReadOnlySpan<byte> key = EngineFormat.ReadDeadlineKey(stored, out long deadline);
             return EngineFormat.DeadlineKey(new ByteBuffer(), Space, ColumnFamily.Default, deadline, key);
         }
+        if (kind == 3) return EngineFormat.SummaryValue(new ByteBuffer(), EngineFormat.ReadSummaryValue(stored));
         RowSpace space = EngineFormat.ReadCatalogEntry(EngineFormat.CatalogKey(Space), stored);
         return EngineFormat.CatalogValue(space.Group, space.Replica);
     }

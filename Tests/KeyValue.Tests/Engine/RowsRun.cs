@@ -15,6 +15,7 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     private int _start;
     private int _end = Keys;
     private RowSaving? _saving;
+    private int _savingSteps;
 
     public async Task StepAsync()
     {
@@ -33,6 +34,7 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
             case < 199: Join(); break;
             default: CheckMiddle(); break;
         }
+        Assert.True(_rows.Count <= _model.Count, "a row that is gone has returned");
         Assert.Equal((_model.Count, _model.Sum(row => row.Bytes), _model.Count(row => row.Deadline != 0)),
             ((int)_rows.Count, (int)_rows.KeyValueBytes, (int)_rows.CountDeadlines()));
     }
@@ -55,7 +57,13 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
 
     private Row AnyRow(int start, int end)
     {
-        byte[] value = new byte[random.Next(20) == 0 ? random.Next(600) : random.Next(4)];
+        int large = store.Access?.Engine.LargeValueBytes ?? 8;
+        byte[] value = new byte[random.Next(20) switch
+        {
+            0 => random.Next(600),
+            < 6 => large + random.Next(-1, 3),
+            _ => random.Next(4),
+        }];
         random.NextBytes(value);
         return new Row(AnyFamily(), KeyOf(random.Next(start, end)), value,
             new RowHeader((ulong)random.Next(1000), random.Next(3) == 0 ? random.Next(1, 5000) : 0));
@@ -80,7 +88,8 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     private void Remove()
     {
         Row row = AnyRow(_start, _end);
-        Assert.Equal(Take(row.Family, row.Key) is not null, _rows.Remove(row.Family, row.Key));
+        (bool exists, bool isRemoved) = (Take(row.Family, row.Key) is not null, _rows.Remove(row.Family, row.Key));
+        Assert.True(exists == isRemoved, exists ? "a row is lost" : "a row that is gone has returned");
     }
 
     /// <summary>As in an entry, single rows may change between the fetch and the removal.</summary>
@@ -114,14 +123,19 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
         Row asked = AnyRow(0, Keys);
         if (random.Next(2) == 0 && _rows.OnDisk?.BeginFetch() is { } fetch)
         {
-            fetch.AddKey(asked.Family, asked.Key);
+            fetch.AddKey(asked.Family, asked.Key, needsValue: random.Next(2) == 0);
             // Runs of neighbours are fetched by a cursor.
             for (int key = random.Next(8) == 0 ? 0 : Keys; key < Keys; key += 1 + (random.Next(4) / 3))
-                fetch.AddKey(key % 50 == 0 ? AnyFamily() : asked.Family, KeyOf(key));
+                fetch.AddKey(key % 50 == 0 ? AnyFamily() : asked.Family, KeyOf(key), needsValue: key % 3 == 0);
             fetch.AddScan(asked.Family, asked.Key, AnyRow(0, Keys).Key, random.Next(2) == 0, 5, 100);
             await (fetch.Start() ?? Task.CompletedTask);
         }
         Row? expected = _model.Find(row => row.Family == asked.Family && Order(row.Key, asked.Key) == 0);
+        RowSummary? summary = _rows.FindSummary(asked.Family, asked.Key);
+        Assert.True(summary is null || expected is not null, "a row that is gone has returned");
+        Assert.Equal(expected is null ? null : new RowSummary(expected.Header, expected.Value.Length), summary);
+        // A cached value would hide a wrong summary from the next steps.
+        if (random.Next(2) == 0) return;
         bool found = _rows.TryGet(asked.Family, asked.Key, out ReadOnlySpan<byte> value, out RowHeader header);
         Assert.True(found == expected is not null, found ? "a row that is gone has returned" : "a row is lost");
         Assert.Equal(expected?.Value ?? [], value.ToArray());
@@ -174,6 +188,8 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     /// <summary>Other calls come between the steps of a checkpoint. Some checkpoints fail.</summary>
     private async Task GoOnSavingAsync()
     {
+        // The first checkpoints are those of the previous release, which stores no summaries.
+        if (++_savingSteps == 40) store.Level = FeatureLevel.Highest;
         if (_saving is null) _saving = store.BeginSaving(_rows);
         else if (_saving.Result is null && random.Next(5) > 0) await RowsUnderTest.WriteAsync(_saving);
         else EndSaving();

@@ -27,6 +27,9 @@ internal sealed class RowsUnderTest : IAsyncDisposable
     /// <summary>Null for rows in memory.</summary>
     public EngineAccess? Access { get; private set; }
 
+    /// <summary>The level at which checkpoints store the rows.</summary>
+    public FeatureLevel Level { get; set; } = FeatureLevel.Of(FeatureLevel.Release080);
+
     public IReplicaStorage Storage { get; private set; } = null!;
 
     public static async Task<RowsUnderTest> OpenAsync(RowsKind kind, long cacheBytes, FaultPoints faults = default)
@@ -53,7 +56,7 @@ internal sealed class RowsUnderTest : IAsyncDisposable
 
     /// <summary>Null for rows in memory.</summary>
     public RowSaving? BeginSaving(IRows rows) =>
-        (rows as DiskRows)?.BeginSaving(() => Access!.Spaces.Create(Storage, isForInstallation: false));
+        (rows as DiskRows)?.BeginSaving(() => Access!.Spaces.Create(Storage, isForInstallation: false), Level);
 
     public static Task WriteAsync(RowSaving saving) => saving.WriteAsync(() => [1], isDurable: true);
 

@@ -66,6 +66,16 @@ public sealed class EngineMutations
         faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());
 
     [Fact]
+    public void Detects_a_summary_that_is_durable_before_its_value() => Mutation.IsFound(
+        FaultPoint.SummaryBeforeValue, "a summary was wrong",
+        faults => new RowSummaryTests(faults).A_summary_describes_its_row_wherever_a_checkpoint_is_interrupted());
+
+    [Fact]
+    public void Detects_a_summary_that_outlives_its_value() => Mutation.IsFound(
+        FaultPoint.StaleSummaryKept, "a summary was wrong",
+        faults => new RowSummaryTests(faults).A_summary_goes_when_its_row_shrinks_or_is_deleted());
+
+    [Fact]
     public void Detects_a_range_deletion_in_every_checkpoint() => Mutation.IsFound(
         FaultPoint.EmptyRangeDeleted, "deleted again and again",
         faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());

@@ -36,6 +36,9 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>How often cursors have moved.</summary>
     public long CursorSteps { get; private set; }
 
+    /// <summary>The bytes of all values that gets have returned.</summary>
+    public long ReadBytes { get; private set; }
+
     /// <summary>How many keys the engine holds.</summary>
     public int Count => _file.Data.Count;
 
@@ -48,6 +51,9 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>So small that the states of tests use both batches and files, and several of those.</summary>
     public (long Least, long Most) FileBytes => (600, 2000);
 
+    /// <summary>So small that the rows of tests are of both kinds.</summary>
+    public int LargeValueBytes => 8;
+
     public IEngineReader Snapshot()
     {
         RequireOpen();
@@ -55,7 +61,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
         return new Reader(this, _file.Data.Snapshot());
     }
 
-    public IEngineBatch CreateBatch() => new SimulatedBatch();
+    public IEngineBatch CreateBatch(long expectedBytes = 0) => new SimulatedBatch();
 
     public Task WriteAsync(IEngineBatch batch, bool isDurable) =>
         AppendAsync((SimulatedBatch)batch, isDurable ? EngineRecord.DurableBatch : EngineRecord.Batch);
@@ -168,8 +174,10 @@ internal sealed class SimulatedRowEngine : IRowEngine
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             engine.RequireSound(key);
             byte[]? found;
-            if (snapshot is null ? engine._file.Data.TryGet(key, out found) : snapshot.TryGet(key, out found))
-                value.Bytes(found);
+            bool exists = snapshot is null ? engine._file.Data.TryGet(key, out found) : snapshot.TryGet(key, out found);
+            if (!exists) return;
+            value.Bytes(found);
+            engine.ReadBytes += found!.Length;
         }
 
         /// <summary>A quarter of the missing keys pass the filters, as a real engine's few do.</summary>

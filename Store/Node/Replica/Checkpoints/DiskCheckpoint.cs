@@ -18,7 +18,7 @@ internal sealed class DiskCheckpoint : ICheckpoint
     public DiskCheckpoint(EngineAccess access, IReplicaStorage storage, GroupState state)
     {
         (_storage, _rows, _header) = (storage, (DiskRows)state.Rows, state.Header());
-        _saving = _rows.BeginSaving(() => access.Spaces.Create(storage, isForInstallation: false));
+        _saving = _rows.BeginSaving(() => access.Spaces.Create(storage, isForInstallation: false), state.Level);
         IsDurable = !access.Faults.Has(FaultPoint.RowsNotFlushed);
     }
 

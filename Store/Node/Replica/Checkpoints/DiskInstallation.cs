@@ -27,7 +27,7 @@ internal sealed class DiskInstallation : IStateInstallation
     {
         (_access, _storage, _last) = (access, storage, last);
         _lease = access.Spaces.Create(storage, isForInstallation: true);
-        _builder = new DiskRowsBuilder(access, _lease, lengthBytes);
+        _builder = new DiskRowsBuilder(access, _lease, lengthBytes, () => _decoder!.Level);
         _decoder = new GroupStateDecoder(limits) { Faults = access.Faults, TakeRow = _builder.Add };
     }
 

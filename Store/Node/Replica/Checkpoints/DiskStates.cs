@@ -44,9 +44,12 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         : state.LastApplied.Index > LogIndex.Zero ? new ReadAheadTransfer(new ViewTransfer(state, disk))
         : null;
 
-    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => KeepsInMemory(storage.Group)
-        ? files.BeginRows(storage, expectedBytes)
-        : new DiskRowsBuilder(_access, _access.Spaces.Create(storage, isForInstallation: false), expectedBytes);
+    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes, FeatureLevel level)
+    {
+        if (KeepsInMemory(storage.Group)) return files.BeginRows(storage, expectedBytes, level);
+        SpaceLease lease = _access.Spaces.Create(storage, isForInstallation: false);
+        return new DiskRowsBuilder(_access, lease, expectedBytes, () => level);
+    }
 
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>
         KeepsInMemory(storage.Group)
@@ -99,7 +102,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         {
             long[] earliest = Array.ConvertAll(totals, family => family.Deadlines == 0 ? long.MaxValue : 0);
             SavedRows saved = new SavedRows(source, KeyClip.Whole, earliest, _access.Cache.NewOwner())
-                .WithExactDeadlines();
+                .WithExactDeadlines().WithSummariesFound();
             return new DiskRows(_access, saved with { Source = source.Share() }, totals);
         });
         if (state.LastApplied.Index >= file.Last.Index) return state;

@@ -28,7 +28,8 @@ internal sealed class FileStates(IMemoryGuard memory, FaultPoints faults) : ISta
     public IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint) =>
         storage.Snapshot is { } file ? new FileTransfer(storage, file) : null;
 
-    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes) => new MemoryRowsBuilder(Owners);
+    public IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes, FeatureLevel level) =>
+        new MemoryRowsBuilder(Owners);
 
     public IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits) =>
         new FileInstallation(storage, first, limits, new MemoryRows(Owners), faults);

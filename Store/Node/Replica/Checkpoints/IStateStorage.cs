@@ -39,7 +39,7 @@ internal interface IStateStorage
     IStateTransfer? BeginTransfer(IReplicaStorage storage, GroupState state, bool onlyCheckpoint);
 
     /// <summary>Begins rows that will replace those of a replica's state.</summary>
-    IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes);
+    IRowsBuilder BeginRows(IReplicaStorage storage, long expectedBytes, FeatureLevel level);
 
     /// <summary>Prepares for the snapshot that begins with a chunk.</summary>
     IStateInstallation BeginInstallation(IReplicaStorage storage, SnapshotChunk first, StoreLimits limits);

@@ -40,9 +40,11 @@ internal sealed class MemoryRowsBuilder(RowOwners owners) : IRowsBuilder
 }
 
 /// <param name="lease">Of a new space. It belongs to the builder, and then to its rows.</param>
-internal sealed class DiskRowsBuilder(EngineAccess access, SpaceLease lease, long expectedBytes) : IRowsBuilder
+/// <param name="level">Tells the level of the state that will own the rows, from the first row on.</param>
+internal sealed class DiskRowsBuilder(
+    EngineAccess access, SpaceLease lease, long expectedBytes, Func<FeatureLevel> level) : IRowsBuilder
 {
-    private readonly SpaceFiller _filler = new(access, lease, expectedBytes);
+    private readonly SpaceFiller _filler = new(access, lease, expectedBytes, level);
     private bool _isFinished;
 
     public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header) =>
@@ -59,7 +61,11 @@ internal sealed class DiskRowsBuilder(EngineAccess access, SpaceLease lease, lon
     {
         await WriteAsync(_filler.FinishAsync);
         _isFinished = true;
-        var saved = new SavedRows(new RowSource(access.Engine, lease), KeyClip.Whole, _filler.Earliest, access.Cache.NewOwner());
+        var source = new RowSource(access.Engine, lease);
+        var saved = new SavedRows(source, KeyClip.Whole, _filler.Earliest, access.Cache.NewOwner())
+        {
+            HasSummaries = _filler.HasSummaries,
+        };
         return new DiskRows(access, saved, _filler.Totals);
     }
 

@@ -16,6 +16,9 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     [ThreadStatic]
     private static ByteBuffer? t_value;
 
+    [ThreadStatic]
+    private static ByteBuffer? t_summary;
+
     private readonly EngineAccess _access;
     private readonly ChangedRows[] _families;
 
@@ -96,9 +99,25 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         return stored.Length > 0;
     }
 
-    /// <summary>Whether <see cref="TryGet"/> needs no disk. A cached row then counts as used.</summary>
-    public bool IsInMemory(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        _saved is not { } saved || _access.Cache.Touch(saved.CacheOwner + (int)family, key)
+    public RowSummary? FindSummary(ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        if (_families[(int)family].TryGet(key, out byte[]? changed, out RowHeader header))
+            return header == ChangedRows.Tombstone ? null : new RowSummary(header, changed!.Length);
+        if (_saved is not { } saved || !saved.Clip.Contains(family, key)) return null;
+        if (_access.Cache.TryGetSummary(saved.CacheOwner + (int)family, key, out RowSummary? cached)) return cached;
+
+        _access.CountUnfetched();
+        ByteBuffer stored = t_summary ??= new ByteBuffer();
+        stored.Clear();
+        CachedForm form = saved.GetSummaryOrRow(family, key, stored);
+        _access.Cache.Put(saved.CacheOwner + (int)family, key, stored.Written, form: form);
+        return form.Summarize(stored.Written);
+    }
+
+    /// <summary>Whether a row or its summary can be found without the disk. If it is cached, it then counts as used.
+    /// </summary>
+    public bool IsInMemory(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue) =>
+        _saved is not { } saved || _access.Cache.Touch(saved.CacheOwner + (int)family, key, needsValue)
         || !saved.Clip.Contains(family, key) || _families[(int)family].TryGet(key, out _, out _);
 
     public void Set(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
@@ -189,7 +208,8 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
     /// <summary>Sets the changes so far aside, to be saved. <see cref="EndSaving"/> must follow.</summary>
     /// <param name="newSpace">Leases a space, if these rows have none of their own yet.</param>
-    public RowSaving BeginSaving(Func<SpaceLease> newSpace)
+    /// <param name="level">The level of the state that the checkpoint stores.</param>
+    public RowSaving BeginSaving(Func<SpaceLease> newSpace, FeatureLevel level)
     {
         Invariant.Require(_nextClip is null, "cannot save rows that are being saved");
         _ticket.Void();
@@ -204,6 +224,8 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
             _saved is null ? null : _saved with { Source = _saved.Source.Share() }, target)
         {
             Totals = Array.ConvertAll(_families, family => family.Totals),
+            Level = level,
+            ChangedBytes = UnsavedBytes,
             HasShrunk = hasShrunk,
             RemovedBytes = RemovedBytes,
         };
@@ -238,9 +260,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     private static SavedRows Pin(SavedRows saved) => saved with { Source = saved.Source.Pin() };
 
     private RowTotals TotalsOf(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        TryGet(family, key, out ReadOnlySpan<byte> value, out RowHeader header)
-            ? RowTotals.OfRow(key.Length + value.Length, header)
-            : default;
+        FindSummary(family, key) is { } row ? RowTotals.OfRow(key.Length + row.ValueBytes, row.Header) : default;
 
     private RowTotals[] CountFrom(ReadOnlySpan<byte> key)
     {

@@ -13,8 +13,14 @@ namespace Orleans.Raft.Node;
 /// 1, space 8, family, key                      -> version varint, deadline varint, value
 /// 1, space 8, 3 + family, deadline 8, key      -> nothing
 /// 1, space 8, 6                                -> the header of the last checkpoint
+/// 1, space 8, 7 + family, key                  -> version varint, deadline varint, the value's length varint
 /// </code>
 /// </summary>
+/// <remarks>
+/// The last kind is the summary of a row with a large value, which saves a write from reading that value. Invariant: a
+/// summary describes the row with its key. A large row has no summary if it was stored below
+/// <see cref="FeatureLevel.RowSummaries"/>.
+/// </remarks>
 internal static class EngineFormat
 {
     public const byte Version = 1;
@@ -25,6 +31,7 @@ internal static class EngineFormat
     private const byte Catalog = 0;
     private const byte Spaces = 1;
     private const byte HeaderPart = 2 * IRows.Families;
+    private const byte SummariesPart = HeaderPart + 1;
 
     public static byte[] CatalogStart => [Catalog];
 
@@ -36,7 +43,10 @@ internal static class EngineFormat
 
     public static byte[] SpaceStart(ulong space) => Prefix(space, 0);
 
-    public static byte[] SpaceEnd(ulong space) => Prefix(space, HeaderPart + 1);
+    public static byte[] SpaceEnd(ulong space) => Prefix(space, SummariesPart + IRows.Families);
+
+    /// <summary>The summaries of all families reach from here to <see cref="SpaceEnd"/>.</summary>
+    public static byte[] SummariesStart(ulong space) => Prefix(space, SummariesPart);
 
     /// <param name="key">Empty for the start of the family.</param>
     public static byte[] RowKey(ulong space, ColumnFamily family, ReadOnlySpan<byte> key) =>
@@ -50,6 +60,23 @@ internal static class EngineFormat
         Begin(buffer, space, (int)family);
         buffer.Bytes(key);
         return buffer.Written;
+    }
+
+    public static ReadOnlySpan<byte> SummaryKey(
+        ByteBuffer buffer, ulong space, ColumnFamily family, ReadOnlySpan<byte> key)
+    {
+        Begin(buffer, space, SummariesPart + (int)family);
+        buffer.Bytes(key);
+        return buffer.Written;
+    }
+
+    /// <summary>Turns a <see cref="RowKey(ulong, ColumnFamily, ReadOnlySpan{byte})"/>, or the
+    /// <see cref="RowsEnd"/>, into the same place among the summaries.</summary>
+    public static byte[] AmongSummaries(byte[] rowKey)
+    {
+        byte[] summaryKey = [.. rowKey];
+        summaryKey[PrefixBytes - 1] += SummariesPart;
+        return summaryKey;
     }
 
     public static ReadOnlySpan<byte> DeadlineKey(
@@ -90,6 +117,28 @@ internal static class EngineFormat
             throw EngineDamage.Found("a row has no version");
         header = new RowHeader((ulong)version, deadline);
         return reader.Rest;
+    }
+
+    /// <summary>Returns the summary of a <see cref="RowValue"/>.</summary>
+    public static RowSummary SummaryOf(ReadOnlySpan<byte> stored)
+    {
+        int valueBytes = ReadRowValue(stored, out RowHeader header).Length;
+        return new RowSummary(header, valueBytes);
+    }
+
+    public static ReadOnlySpan<byte> SummaryValue(ByteBuffer buffer, RowSummary summary)
+    {
+        RowValue(buffer, summary.Header, []);
+        buffer.Varint((ulong)summary.ValueBytes);
+        return buffer.Written;
+    }
+
+    public static RowSummary ReadSummaryValue(ReadOnlySpan<byte> stored)
+    {
+        var reader = new ByteReader(ReadRowValue(stored, out RowHeader header));
+        if (!reader.TryVarint(out ulong valueBytes) || valueBytes > int.MaxValue || !reader.IsAtEnd)
+            throw EngineDamage.Found("the summary of a row is malformed");
+        return new RowSummary(header, (int)valueBytes);
     }
 
     public static byte[] CatalogValue(GroupId group, ReplicaId replica)

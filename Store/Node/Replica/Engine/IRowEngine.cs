@@ -23,10 +23,17 @@ internal interface IRowEngine : IAsyncDisposable
     /// <summary>The least bytes for which a file is cheaper than batches, and the size at which a file should end.</summary>
     (long Least, long Most) FileBytes { get; }
 
+    /// <summary>
+    /// Values of this size and more are stored apart from their keys, so each costs a read of its own. A later release
+    /// must not raise it, because only rows of this size are expected to have a stored summary.
+    /// </summary>
+    int LargeValueBytes { get; }
+
     /// <summary>Opens a reader of the data as it is now.</summary>
     IEngineReader Snapshot();
 
-    IEngineBatch CreateBatch();
+    /// <param name="expectedBytes">About how large the batch will be, so that it need not be copied as it grows.</param>
+    IEngineBatch CreateBatch(long expectedBytes = 0);
 
     /// <summary>
     /// Writes a batch atomically, after all earlier ones. A crash loses only the latest batches, and none up to the

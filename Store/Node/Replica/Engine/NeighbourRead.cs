@@ -16,8 +16,7 @@ internal static class NeighbourRead
 
     /// <summary>Caches the lowest keys for as long as that is faster than gets. It sorts the keys.</summary>
     /// <returns>How many keys were read.</returns>
-    public static int Run(
-        List<(ColumnFamily Family, byte[] Key)> keys, SavedRows saved, RowCache cache, CacheTicket ticket)
+    public static int Run(List<FetchedKey> keys, SavedRows saved, EngineAccess access, CacheTicket ticket)
     {
         keys.Sort(static (one, other) => one.Family != other.Family
             ? (int)one.Family - (int)other.Family
@@ -29,6 +28,8 @@ internal static class NeighbourRead
         bool found = cursor?.SeekAtOrAfter(keys[0].Key) == true;
         for (int i = 0; i <= last; i++)
         {
+            // The cursor reads each value that it passes, and a large one costs more than a get of its summary.
+            if (found && cursor!.Value.Length >= access.Engine.LargeValueBytes && IsReached(keys[i].Key)) return i;
             byte[] key = keys[i].Key;
             if (IsBehind(key)) found = cursor!.MoveNext();
             if (IsBehind(key))
@@ -37,10 +38,12 @@ internal static class NeighbourRead
                 found = cursor!.SeekAtOrAfter(key);
             }
             bool exists = found && cursor!.Key.Span.SequenceEqual(key);
-            cache.Put(saved.CacheOwner + (int)family, key,
+            access.Cache.Put(saved.CacheOwner + (int)family, key,
                 exists ? EngineFormat.RowValue(stored, cursor!.Header, cursor.Value.Span) : [], ticket);
         }
         return last + 1;
+
+        bool IsReached(byte[] key) => cursor!.Key.Span.SequenceCompareTo(key) <= 0;
 
         bool IsBehind(byte[] key) => found && cursor!.Key.Span.SequenceCompareTo(key) < 0;
     }

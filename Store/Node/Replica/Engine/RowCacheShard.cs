@@ -10,7 +10,7 @@ namespace Orleans.Raft.Node;
 /// </summary>
 internal sealed class RowCacheShard(int segmentBytes)
 {
-    private const int HeadBytes = 17;
+    private const int HeadBytes = 19;
 
     /// <summary>The estimated size of an entry of the index, including the free slots.</summary>
     private const int IndexBytes = 56;
@@ -63,13 +63,14 @@ internal sealed class RowCacheShard(int segmentBytes)
         }
     }
 
-    public bool Touch(ulong hash, long owner, ReadOnlySpan<byte> key)
+    public bool Touch(ulong hash, long owner, ReadOnlySpan<byte> key, bool needsValue)
     {
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (!row.IsEmpty) HeadOf(row).IsUsed = true;
-            return !row.IsEmpty;
+            if (row.IsEmpty || (needsValue && HeadOf(row).Form != CachedForm.Row)) return false;
+            HeadOf(row).IsUsed = true;
+            return true;
         }
     }
 
@@ -78,27 +79,52 @@ internal sealed class RowCacheShard(int segmentBytes)
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (!row.IsEmpty) value.Bytes(row[(HeadBytes + key.Length)..]);
+            if (row.IsEmpty || HeadOf(row).Form != CachedForm.Row) return false;
+            ReadOnlySpan<byte> stored = row[(HeadBytes + key.Length)..];
+            HeadOf(row).IsValueRead = !stored.IsEmpty;
+            value.Bytes(stored);
+            return true;
+        }
+    }
+
+    public bool TryGetSummary(ulong hash, long owner, ReadOnlySpan<byte> key, out RowSummary? summary)
+    {
+        lock (_lock)
+        {
+            Span<byte> row = Find(hash, owner, key);
+            summary = row.IsEmpty ? null : HeadOf(row).Form.Summarize(row[(HeadBytes + key.Length)..]);
             return !row.IsEmpty;
         }
     }
 
-    public void Put(ulong hash, long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket)
+    public bool IsValueInUse(ulong hash, long owner, ReadOnlySpan<byte> key)
+    {
+        lock (_lock)
+        {
+            Span<byte> row = Find(hash, owner, key);
+            return !row.IsEmpty && HeadOf(row).IsValueRead;
+        }
+    }
+
+    public void Put(
+        ulong hash, long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket, CachedForm form)
     {
         int length = HeadBytes + key.Length + value.Length;
         lock (_lock)
         {
             if (ticket is { IsVoid: true }) return;
             Span<byte> row = Find(hash, owner, key);
+            // Another worker may just have fetched the value for a read.
+            if (ticket is not null && form == CachedForm.Summary && !row.IsEmpty) return;
+            Head old = row.IsEmpty ? default : HeadOf(row);
             if (row.Length != length)
             {
-                bool isUsed = !row.IsEmpty && HeadOf(row).IsUsed;
                 _index.Remove(hash);
                 if (length > segmentBytes) return;
                 row = Append(hash, length);
-                HeadOf(row) = new Head { Owner = owner, KeyLength = key.Length, Length = length, IsUsed = isUsed };
                 key.CopyTo(row[HeadBytes..]);
             }
+            HeadOf(row) = old with { Owner = owner, KeyLength = key.Length, Length = length, Form = form };
             value.CopyTo(row[(HeadBytes + key.Length)..]);
         }
     }
@@ -172,6 +198,7 @@ internal sealed class RowCacheShard(int segmentBytes)
                 continue;
             }
             HeadOf(row).IsUsed = false;
+            HeadOf(row).IsValueRead = false;
             row[..length].CopyTo(segment.Bytes.AsSpan(kept));
             _index.Set(hash, place with { Offset = kept });
             kept += length;
@@ -189,6 +216,10 @@ internal sealed class RowCacheShard(int segmentBytes)
         /// <summary>The length of head, key and value together.</summary>
         public int Length;
         public bool IsUsed;
+
+        /// <summary>Whether any use has needed more than the summary.</summary>
+        public bool IsValueRead;
+        public CachedForm Form;
     }
 
     private sealed class Segment(int bytes)

@@ -26,13 +26,13 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     // The keys that are not looked up yet. A fetch is filled and started without a pause, so its thread can hold them.
     [ThreadStatic]
-    private static (ByteBuffer Bytes, (ColumnFamily Family, int End, ulong Hash)[] Keys)? t_held;
+    private static (ByteBuffer Bytes, HeldKey[] Keys)? t_held;
 
     [ThreadStatic]
     private static ByteBuffer? t_value;
 
     private int _held;
-    private List<(ColumnFamily Family, byte[] Key)>? _keys;
+    private List<FetchedKey>? _keys;
     private List<Action>? _scans;
     private byte[]? _cut;
     private Func<Task>? _removal;
@@ -40,17 +40,18 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     private int _checkedKeys;
     private int _scannedBytes;
 
-    public void AddKey(ColumnFamily family, ReadOnlySpan<byte> key)
+    public void AddKey(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue)
     {
         if (saved is null || !Prefetch.IsSupported)
         {
-            LookUp(family, key);
+            LookUp(family, key, needsValue);
             return;
         }
-        var (bytes, keys) = t_held ??= (new ByteBuffer(), new (ColumnFamily, int, ulong)[KeysPerLookup]);
+        var (bytes, keys) = t_held ??= (new ByteBuffer(), new HeldKey[KeysPerLookup]);
         if (_held == 0) bytes.Clear();
         bytes.Bytes(key);
-        keys[_held++] = (family, bytes.Length, access.Cache.FetchPlace(saved.CacheOwner + (int)family, key));
+        ulong hash = access.Cache.FetchPlace(saved.CacheOwner + (int)family, key);
+        keys[_held++] = new HeldKey(family, bytes.Length, hash, needsValue);
         if (_held == KeysPerLookup) LookUpHeld();
     }
 
@@ -103,14 +104,14 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         var (bytes, keys) = t_held!.Value;
         for (int i = 0; i < _held; i++) access.Cache.FetchRow(keys[i].Hash);
         for (int i = 0, start = 0; i < _held; start = keys[i++].End)
-            LookUp(keys[i].Family, bytes.Written[start..keys[i].End]);
+            LookUp(keys[i].Family, bytes.Written[start..keys[i].End], keys[i].NeedsValue);
         _held = 0;
     }
 
-    private void LookUp(ColumnFamily family, ReadOnlySpan<byte> key)
+    private void LookUp(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue)
     {
-        if (rows.IsInMemory(family, key) || TryCacheAsMissing(family, key)) _hits++;
-        else (_keys ??= []).Add((family, key.ToArray()));
+        if (rows.IsInMemory(family, key, needsValue) || TryCacheAsMissing(family, key)) _hits++;
+        else (_keys ??= []).Add(new FetchedKey(family, key.ToArray(), needsValue));
     }
 
     private bool TryCacheAsMissing(ColumnFamily family, ReadOnlySpan<byte> key)
@@ -121,7 +122,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         return true;
     }
 
-    private async Task ReadAsync(List<(ColumnFamily Family, byte[] Key)> keys)
+    private async Task ReadAsync(List<FetchedKey> keys)
     {
         // The rows may release the source between the two steps.
         RowSource source = saved!.Source.Share();
@@ -129,7 +130,7 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         {
             int done = 0;
             if (keys.Count >= NeighbourRead.LeastKeys)
-                await RunAsync(() => done = NeighbourRead.Run(keys, saved, access.Cache, ticket));
+                await RunAsync(() => done = NeighbourRead.Run(keys, saved, access, ticket));
             await WaitForAllAsync([.. keys.Skip(done).Chunk(KeysPerWorker).Select(part => RunAsync(() => Read(part)))]);
         }
         finally
@@ -155,17 +156,25 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         }
     }
 
-    private void Read((ColumnFamily Family, byte[] Key)[] keys)
+    private void Read(FetchedKey[] keys)
     {
-        ByteBuffer value = t_value ??= new ByteBuffer();
+        ByteBuffer stored = t_value ??= new ByteBuffer();
         int found = 0;
-        foreach ((ColumnFamily family, byte[] key) in keys)
+        foreach ((ColumnFamily family, byte[] key, bool needsValue) in keys)
         {
-            value.Clear();
-            saved!.Get(family, key, value);
-            access.Cache.Put(saved.CacheOwner + (int)family, key, value.Written, ticket);
-            if (value.Length > 0) found++;
+            stored.Clear();
+            CachedForm form = CachedForm.Row;
+            if (needsValue) saved!.Get(family, key, stored);
+            else form = saved!.GetSummaryOrRow(family, key, stored);
+            access.Cache.Put(saved.CacheOwner + (int)family, key, stored.Written, ticket, form);
+            if (stored.Length > 0) found++;
         }
         access.CountReadRows(found);
     }
+
+    /// <param name="End">Where the key ends among the held bytes.</param>
+    private readonly record struct HeldKey(ColumnFamily Family, int End, ulong Hash, bool NeedsValue);
 }
+
+/// <summary>A key that a worker must read.</summary>
+internal readonly record struct FetchedKey(ColumnFamily Family, byte[] Key, bool NeedsValue);

@@ -22,8 +22,14 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
     // Whether the space is in the engine's catalog.
     private bool _isNamed;
+    private bool _hasSummaries;
 
     public required RowTotals[] Totals { get; init; }
+
+    public required FeatureLevel Level { get; init; }
+
+    /// <summary>About the size of the changes.</summary>
+    public required long ChangedBytes { get; init; }
 
     /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
     public required bool HasShrunk { get; init; }
@@ -44,7 +50,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     public async Task WriteAsync(Func<byte[]> header, bool isDurable)
     {
         _isNamed = old is not null;
+        _hasSummaries = old is { HasSummaries: true };
         if (old is not null && old.Source != target) await CopyAsync(old);
+        if (access.Faults.Has(FaultPoint.SummaryBeforeValue)) await WriteBatchAsync(isDurable, AddOnlySummaries);
 
         bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
         await WriteBatchAsync(isDurable, batch =>
@@ -74,7 +82,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
 
     private async Task WriteBatchAsync(bool isDurable, Action<IEngineBatch> fill)
     {
-        using IEngineBatch batch = access.Engine.CreateBatch();
+        using IEngineBatch batch = access.Engine.CreateBatch(ChangedBytes);
         // Later checkpoints leave the space's name out, because this lowest key would make all new files overlap.
         if (!_isNamed)
             batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
@@ -90,7 +98,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private async Task CopyAsync(SavedRows from)
     {
         long totalBytes = Totals.Sum(family => family.Bytes), doneBytes = 0;
-        using var filler = new SpaceFiller(access, Lease, totalBytes);
+        using var filler = new SpaceFiller(access, Lease, totalBytes, () => Level);
         CopyStart start = access.CopyPace?.Begin() ?? default;
         for (var family = ColumnFamily.Default; (int)family < IRows.Families; family++)
         {
@@ -109,6 +117,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             }
         }
         await filler.FinishAsync();
+        _hasSummaries = filler.HasSummaries;
 
         bool CopySome(IRowCursor cursor, ColumnFamily family)
         {
@@ -131,23 +140,61 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
         bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
+        bool mayHaveSummaries = old is not null && _hasSummaries;
         if (changes[(int)family]?.Cursor() is not { } cursor) return;
         for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
         {
-            if (mayHaveDeadlines && FindOldDeadline(family, cursor.Key) is not 0 and var deadline)
-                batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, cursor.Key));
-            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor.Key, cursor.Value, cursor.Header);
+            bool mayLeaveSummary = mayHaveSummaries && !GetsSummary(cursor);
+            if ((mayHaveDeadlines || mayLeaveSummary) && FindOld(family, cursor.Key) is { } replaced)
+                DeleteCompanions(batch, family, cursor, replaced);
+            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor);
             else if (!access.Faults.Has(FaultPoint.DeletedRowsKept))
                 batch.Delete(EngineFormat.RowKey(_key, Space, family, cursor.Key));
         }
     }
 
-    private void AddRow(
-        IEngineBatch batch, ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
+    private bool IsLarge(int valueBytes) => valueBytes >= access.Engine.LargeValueBytes;
+
+    private bool GetsSummary(OrderedMapCursor row) =>
+        IsLarge(row.Value.Length) && Level.Number >= FeatureLevel.RowSummaries;
+
+    /// <summary>Deletes the deadline of a row that is replaced, and its summary unless the new row gets one.</summary>
+    private void DeleteCompanions(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row, RowSummary replaced)
     {
-        batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, value));
+        if (replaced.Header.DeadlineMilliseconds is not 0 and var deadline)
+            batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, row.Key));
+        bool leavesSummary = _hasSummaries && IsLarge(replaced.ValueBytes) && !GetsSummary(row);
+        if (leavesSummary && !access.Faults.Has(FaultPoint.StaleSummaryKept))
+            batch.Delete(EngineFormat.SummaryKey(_key, Space, family, row.Key));
+    }
+
+    private void AddRow(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row)
+    {
+        (byte[] key, RowHeader header) = (row.Key, row.Header);
+        batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, row.Value));
         if (header.DeadlineMilliseconds != 0)
             batch.Put(EngineFormat.DeadlineKey(_key, Space, family, header.DeadlineMilliseconds, key), []);
+        if (GetsSummary(row)) AddSummary(batch, family, row);
+    }
+
+    private void AddSummary(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row)
+    {
+        batch.Put(EngineFormat.SummaryKey(_key, Space, family, row.Key), SummaryValueOf(row));
+        _hasSummaries = true;
+    }
+
+    private ReadOnlySpan<byte> SummaryValueOf(OrderedMapCursor row) =>
+        EngineFormat.SummaryValue(_value, new RowSummary(row.Header, row.Value.Length));
+
+    /// <summary>Only a deliberate bug writes the summaries apart from their rows.</summary>
+    private void AddOnlySummaries(IEngineBatch batch)
+    {
+        for (int i = 0; i < IRows.Families; i++)
+        {
+            OrderedMapCursor? row = changes[i]?.Cursor();
+            for (bool found = row?.SeekFirst() == true; found; found = row!.MoveNext())
+                if (GetsSummary(row!)) AddSummary(batch, (ColumnFamily)i, row!);
+        }
     }
 
     /// <summary>Deletes the rows that were split off or removed. Some may have come back as changes.</summary>
@@ -177,6 +224,13 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         void DeleteIfAny(byte[] start, byte[] end)
         {
             if (!IsBelow(start, end)) return;
+            DeleteKeysIfAny(start, end);
+            if (saved.HasSummaries)
+                DeleteKeysIfAny(EngineFormat.AmongSummaries(start), EngineFormat.AmongSummaries(end));
+        }
+
+        void DeleteKeysIfAny(byte[] start, byte[] end)
+        {
             using IEngineCursor rows = target.Cursor(start, end);
             if (rows.SeekAtOrAfter(start)) batch.DeleteRange(start, end);
         }
@@ -184,15 +238,14 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         static bool IsBelow(byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other) < 0;
     }
 
-    private long FindOldDeadline(ColumnFamily family, byte[] key)
+    private RowSummary? FindOld(ColumnFamily family, byte[] key)
     {
-        if (!old!.Clip.Contains(family, key)) return 0;
+        if (!old!.Clip.Contains(family, key)) return null;
+        long owner = old.CacheOwner + (int)family;
+        if (old.Source == target && access.Cache.TryGetSummary(owner, key, out RowSummary? cached)) return cached;
         _value.Clear();
-        if (old.Source != target || !access.Cache.TryGet(old.CacheOwner + (int)family, key, _value))
-            old.Get(family, key, _value);
-        if (_value.Length == 0) return 0;
-        EngineFormat.ReadRowValue(_value.Written, out RowHeader header);
-        return header.DeadlineMilliseconds;
+        CachedForm form = old.GetSummaryOrRow(family, key, _value);
+        return form.Summarize(_value.Written);
     }
 
     /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
@@ -207,13 +260,21 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
                 ? long.MaxValue
                 : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
             OrderedMapCursor? cursor = changes[i]?.Cursor();
-            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
-            {
-                bool isRemoved = cursor!.Header == ChangedRows.Tombstone;
-                access.Cache.Put(
-                    owner + i, cursor.Key, isRemoved ? [] : EngineFormat.RowValue(_value, cursor.Header, cursor.Value));
-            }
+            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext()) Cache(owner + i, cursor!);
         }
-        return new SavedRows(target, KeyClip.Whole, earliest, owner).WithExactDeadlines();
+        var saved = new SavedRows(target, KeyClip.Whole, earliest, owner) { HasSummaries = _hasSummaries };
+        return saved.WithExactDeadlines();
+    }
+
+    /// <summary>
+    /// A large value is cached only if its predecessor was read here. So a follower keeps the bases of patches, but no
+    /// value that only gets would use.
+    /// </summary>
+    private void Cache(long owner, OrderedMapCursor row)
+    {
+        if (row.Header == ChangedRows.Tombstone) access.Cache.Put(owner, row.Key, []);
+        else if (IsLarge(row.Value.Length) && !access.Cache.IsValueInUse(owner, row.Key))
+            access.Cache.Put(owner, row.Key, SummaryValueOf(row), form: CachedForm.Summary);
+        else access.Cache.Put(owner, row.Key, EngineFormat.RowValue(_value, row.Header, row.Value));
     }
 }

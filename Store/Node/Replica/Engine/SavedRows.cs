@@ -6,17 +6,30 @@ namespace Orleans.Raft.Node;
 /// <summary>The rows of a state's last checkpoint, below the changes in memory.</summary>
 /// <param name="Earliest">For each family, a lower bound of the deadlines.</param>
 /// <param name="CacheOwner">
-/// See <see cref="RowCache.NewOwner"/>. Invariant: a cached key inside the clip has its stored value, unless a change
-/// in memory hides it.
+/// See <see cref="RowCache.NewOwner"/>. Invariant: a cached key inside the clip has its stored value or summary,
+/// unless a change in memory hides it.
 /// </param>
 internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest, long CacheOwner)
 {
     [ThreadStatic]
     private static ByteBuffer? t_key;
 
+    /// <summary>Whether any row may have a stored summary. If not, nobody looks for one.</summary>
+    public bool HasSummaries { get; init; }
+
     /// <summary>Appends a row's <see cref="EngineFormat.RowValue"/> to a buffer; nothing if it is missing.</summary>
     public void Get(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer value) =>
         Source.Get(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key), value);
+
+    /// <summary>Fills an empty buffer with a row's stored summary, or else as <see cref="Get"/> does.</summary>
+    public CachedForm GetSummaryOrRow(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored)
+    {
+        if (HasSummaries)
+            Source.Get(EngineFormat.SummaryKey(t_key ??= new ByteBuffer(), Source.Space, family, key), stored);
+        if (stored.Length > 0) return CachedForm.Summary;
+        Get(family, key, stored);
+        return CachedForm.Row;
+    }
 
     /// <inheritdoc cref="IEngineReader.IsKnownMissing"/>
     public bool IsKnownMissing(ColumnFamily family, ReadOnlySpan<byte> key) =>
@@ -65,6 +78,14 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
             return first;
         })],
     };
+
+    /// <summary>Sets <see cref="HasSummaries"/> by a look at the space.</summary>
+    public SavedRows WithSummariesFound()
+    {
+        byte[] start = EngineFormat.SummariesStart(Source.Space);
+        using IEngineCursor summaries = Source.Cursor(start, EngineFormat.SpaceEnd(Source.Space));
+        return this with { HasSummaries = summaries.SeekAtOrAfter(start) };
+    }
 
     private sealed class RowCursor(IEngineCursor cursor, ulong space, ColumnFamily family, byte[] end) : IRowCursor
     {

@@ -10,12 +10,17 @@ namespace Orleans.Raft.Node;
 /// </summary>
 /// <remarks>The rows count only once a checkpoint has added its header, whose durable batch covers all of this.</remarks>
 /// <param name="expectedBytes">About how much will be added.</param>
-internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long expectedBytes) : IDisposable
+/// <param name="level">Tells the level of the state that will own the rows, from the first row on.</param>
+internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long expectedBytes, Func<FeatureLevel> level)
+    : IDisposable
 {
     public const int BatchBytes = 2 << 20;
 
     private readonly bool _usesFiles = expectedBytes >= access.Engine.FileBytes.Least;
-    private readonly (IEngineFile? File, long Bytes)[] _files = new (IEngineFile?, long)[IRows.Families];
+    private readonly int _largeValueBytes = access.Engine.LargeValueBytes;
+
+    // A file for the rows of each family, and then one for the summaries of each.
+    private readonly (IEngineFile? File, long Bytes)[] _files = new (IEngineFile?, long)[2 * IRows.Families];
     private readonly ByteBuffer _key = new();
     private readonly ByteBuffer _value = new();
     private IEngineBatch? _batch;
@@ -27,6 +32,9 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     /// <inheritdoc cref="SavedRows.Earliest"/>
     public long[] Earliest { get; } = [.. Enumerable.Repeat(long.MaxValue, IRows.Families)];
 
+    /// <inheritdoc cref="SavedRows.HasSummaries"/>
+    public bool HasSummaries { get; private set; }
+
     private ulong Space => lease.Space.Id;
 
     /// <summary>Adds a row whose key is above the earlier ones of its family. Call it within <see cref="RunAsync"/>.</summary>
@@ -34,17 +42,13 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
         Totals[(int)family] += RowTotals.OfRow(key.Length + value.Length, header);
-        ReadOnlySpan<byte> storedKey = EngineFormat.RowKey(_key, Space, family, key);
-        ReadOnlySpan<byte> storedValue = EngineFormat.RowValue(_value, header, value);
-        if (_usesFiles)
+        AddSorted(
+            (int)family, EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, value));
+        if (value.Length >= _largeValueBytes && level().Number >= FeatureLevel.RowSummaries)
         {
-            ref (IEngineFile? File, long Bytes) open = ref _files[(int)family];
-            (open.File ??= access.Engine.CreateFile()).Put(storedKey, storedValue);
-            open.Bytes += storedKey.Length + storedValue.Length;
-        }
-        else
-        {
-            AddToBatch(storedKey, storedValue);
+            ReadOnlySpan<byte> summary = EngineFormat.SummaryValue(_value, new RowSummary(header, value.Length));
+            AddSorted(IRows.Families + (int)family, EngineFormat.SummaryKey(_key, Space, family, key), summary);
+            HasSummaries = true;
         }
         if (header.DeadlineMilliseconds == 0) return;
         // Deadlines arrive in no order, so they cannot go into a file.
@@ -71,6 +75,19 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     {
         _batch?.Dispose();
         foreach ((IEngineFile? file, _) in _files) file?.Dispose();
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void AddSorted(int file, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (!_usesFiles)
+        {
+            AddToBatch(key, value);
+            return;
+        }
+        ref (IEngineFile? File, long Bytes) open = ref _files[file];
+        (open.File ??= access.Engine.CreateFile()).Put(key, value);
+        open.Bytes += key.Length + value.Length;
     }
 
     private void AddToBatch(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

@@ -41,6 +41,9 @@ internal interface IRows : IDisposable
     /// <param name="value">Valid until this thread uses any rows again; empty if the row is missing.</param>
     bool TryGet(ColumnFamily family, ReadOnlySpan<byte> key, out ReadOnlySpan<byte> value, out RowHeader header);
 
+    /// <summary>Finds a row without reading a large value; null if the row is missing.</summary>
+    RowSummary? FindSummary(ColumnFamily family, ReadOnlySpan<byte> key);
+
     /// <summary>Sets a row. The key and the value are copied.</summary>
     void Set(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header);
 

@@ -38,7 +38,8 @@ internal interface IRowsOnDisk
 /// </summary>
 internal interface IRowFetch
 {
-    void AddKey(ColumnFamily family, ReadOnlySpan<byte> key);
+    /// <param name="needsValue">False if only <see cref="IRows.FindSummary"/> and writes will follow.</param>
+    void AddKey(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue);
 
     /// <summary>Adds the first rows of a range, up to a number of rows or bytes.</summary>
     void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isReverse,

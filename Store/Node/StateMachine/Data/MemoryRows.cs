@@ -48,6 +48,9 @@ internal sealed class MemoryRows : IRows
         return found;
     }
 
+    public RowSummary? FindSummary(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        TryGet(family, key, out ReadOnlySpan<byte> value, out RowHeader header) ? new(header, value.Length) : null;
+
     public void Set(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header) =>
         this[family].Set(key, value, header);
 

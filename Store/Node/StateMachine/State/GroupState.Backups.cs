@@ -68,8 +68,7 @@ internal sealed partial class GroupState
         rows = new ByteReader(load.EncodedWrites);
         while (EncodedRow.TryRead(ref rows, out EncodedRow row))
         {
-            if (!areNew && Rows.TryGet(row.Family, row.Key, out _, out RowHeader old)
-                && old.Version > baseVersion)
+            if (!areNew && Rows.FindSummary(row.Family, row.Key)?.Header.Version > baseVersion)
             {
                 status = AnswerStatus.Mismatch;
                 continue;

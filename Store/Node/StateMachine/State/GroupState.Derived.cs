@@ -51,7 +51,9 @@ internal sealed partial class GroupState
             if (write.Derivation == Derivation.None) plain.Bytes(write.Encoded);
             else
             {
-                ParsedWrite old = offsets?.TryGetValue(key, out int last) == true ? WriteAt(plain.Written[last..]) : AsWrite(write.Family, write.Key);
+                ParsedWrite old = offsets?.TryGetValue(key, out int last) == true
+                    ? WriteAt(plain.Written[last..])
+                    : AsWrite(write.Family, write.Key, ReadsOldValue(in write));
                 if (write.HasBounds && PassesBounds(in write, in old, out long found))
                     return OutOfBounds(in transaction, index, in write, found, old.TimeToLiveMilliseconds);
                 if (AddPlainWrite(in write, in old, plain, out long? counter) is not AnswerStatus.Ok and var status) return status;
@@ -86,7 +88,7 @@ internal sealed partial class GroupState
         Span<byte> results = counter;
         WriteResults.Add(ref results, index, found);
         WriteResults.Add(ref results, index, millisecondsLeft);
-        ulong version = Rows.TryGet(increment.Family, increment.Key, out _, out RowHeader row) ? VersionOf(row) : 0;
+        ulong version = Rows.FindSummary(increment.Family, increment.Key) is { } row ? VersionOf(row.Header) : 0;
         return new Outcome(AnswerStatus.Conflict, counter, new FoundVersion((long)version, place));
     }
 
@@ -120,13 +122,18 @@ internal sealed partial class GroupState
         return writes.Current;
     }
 
+    private static bool ReadsOldValue(in ParsedWrite write) =>
+        write.Derivation is Derivation.Increment or Derivation.Renew;
+
     /// <summary>The write that would give a key its present value and deadline. The row must not be due.</summary>
-    private ParsedWrite AsWrite(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        !Rows.TryGet(family, key, out ReadOnlySpan<byte> value, out RowHeader header) ? new() { Kind = OperationKind.Delete } : new()
-        {
-            Kind = OperationKind.Put,
-            Value = value,
-            TimeToLiveMilliseconds = header.DeadlineMilliseconds == 0
-                ? 0 : Math.Min(header.DeadlineMilliseconds - GroupTimeMilliseconds, FoundVersion.MaxMilliseconds),
-        };
+    /// <param name="needsValue">If false, the result's value is empty.</param>
+    private ParsedWrite AsWrite(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue)
+    {
+        if (Rows.FindSummary(family, key) is not { } row) return new() { Kind = OperationKind.Delete };
+        ReadOnlySpan<byte> value = [];
+        if (needsValue) Rows.TryGet(family, key, out value, out _);
+        long deadline = row.Header.DeadlineMilliseconds;
+        long timeToLive = deadline == 0 ? 0 : Math.Min(deadline - GroupTimeMilliseconds, FoundVersion.MaxMilliseconds);
+        return new() { Kind = OperationKind.Put, Value = value, TimeToLiveMilliseconds = timeToLive };
+    }
 }

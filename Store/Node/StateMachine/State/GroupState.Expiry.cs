@@ -67,7 +67,7 @@ internal sealed partial class GroupState
 
     private bool IsDue(ColumnFamily family, ReadOnlySpan<byte> key, long timeMilliseconds) =>
         Rows.EarliestDeadline(family) <= timeMilliseconds
-        && Rows.TryGet(family, key, out _, out RowHeader header) && IsDue(header, timeMilliseconds);
+        && Rows.FindSummary(family, key) is { } row && IsDue(row.Header, timeMilliseconds);
 
     private static bool IsDue(RowHeader header, long timeMilliseconds) =>
         header.DeadlineMilliseconds > 0 && header.DeadlineMilliseconds <= timeMilliseconds;

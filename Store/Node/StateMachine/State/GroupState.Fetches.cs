@@ -49,7 +49,7 @@ internal sealed partial class GroupState
                 fetch.AddScan(reads.Family, reads.Start, reads.End, reads.IsReverse,
                     reads.Limit == 0 ? int.MaxValue : reads.Limit, PageBytesOf(in reads));
             else
-                fetch.AddKey(reads.Family, reads.Key);
+                fetch.AddKey(reads.Family, reads.Key, needsValue: true);
         }
         return fetch.Start();
     }
@@ -67,7 +67,8 @@ internal sealed partial class GroupState
             {
                 ReadOnlySpan<byte> key = write.IsPatch ? RowPatch.Of(write.Key, write.Value).BaseKey : last;
                 // A state and its history have the same base.
-                if (!key.SequenceEqual(last)) fetch.AddKey(ColumnFamily.Default, last = key);
+                if (!key.SequenceEqual(last)) fetch.AddKey(ColumnFamily.Default, key, needsValue: true);
+                last = key;
             }
         }
         return fetch.Start();
@@ -93,23 +94,23 @@ internal sealed partial class GroupState
         switch (operation.Kind)
         {
             case <= OperationKind.CompareAndSet:
-                fetch.AddKey(operation.Family, operation.Key);
+                bool readsValue = operation.Kind is OperationKind.Append or OperationKind.CompareAndSet;
+                fetch.AddKey(operation.Family, operation.Key, readsValue);
                 break;
             case OperationKind.Batch or OperationKind.Transaction or OperationKind.Prepare or OperationKind.Decide:
-                foreach (ParsedCondition item in operation.Conditions)
-                {
-                    if (!item.IsRange) fetch.AddKey(item.Family, item.Key);
-                    else fetch.AddScan(item.Family, item.Key, item.End, isReverse: false, (int)item.RowCount + 1, Limits.MaxBatchBytes);
-                }
-                foreach (ParsedWrite item in operation.Writes) fetch.AddKey(item.Family, item.Key);
+                foreach (ParsedCondition condition in operation.Conditions) AddRowsOf(in condition, fetch);
+                foreach (ParsedWrite write in operation.Writes) AddRowsOf(in write, fetch);
                 break;
             case OperationKind.Finish:
                 foreach (PreparedPart part in Transactions.PartsOf(TransactionStep.Of(bytes).Id))
-                    foreach (WriteOperation write in part.Content.Writes) fetch.AddKey(write.Family, write.Key.Span);
+                {
+                    foreach (WriteOperation write in part.Content.Writes)
+                        fetch.AddKey(write.Family, write.Key.Span, needsValue: false);
+                }
                 break;
             case OperationKind.Load or OperationKind.LoadUnlessEnded:
                 for (var rows = new ByteReader(operation.EncodedWrites); EncodedRow.TryRead(ref rows, out EncodedRow row);)
-                    fetch.AddKey(row.Family, row.Key);
+                    fetch.AddKey(row.Family, row.Key, needsValue: false);
                 // A load looks for the group's last key.
                 for (int i = 0; i < IRows.Families; i++)
                     fetch.AddScan((ColumnFamily)i, [], [], isReverse: true, mostRows: 1, mostBytes: 1);
@@ -118,12 +119,35 @@ internal sealed partial class GroupState
                 for (int i = 0; i < IRows.Families; i++)
                 {
                     List<byte[]> due = FindRemovable((ColumnFamily)i, operation.Milliseconds, operation.MaxRows);
-                    foreach (byte[] key in due) fetch.AddKey((ColumnFamily)i, key);
+                    foreach (byte[] key in due) fetch.AddKey((ColumnFamily)i, key, needsValue: false);
                 }
                 break;
             case OperationKind.Split when ParsedSplit.Of(bytes, Limits).Key is var splitKey && CanSplitAt(splitKey):
                 fetch.AddCut(splitKey);
                 break;
         }
+    }
+
+    private void AddRowsOf(in ParsedCondition condition, IRowFetch fetch)
+    {
+        if (!condition.IsRange)
+        {
+            fetch.AddKey(condition.Family, condition.Key, needsValue: condition.Mark == Operation.HasValue);
+            return;
+        }
+        // One row more than the client read shows that the range has changed.
+        int rows = (int)condition.RowCount + 1;
+        fetch.AddScan(condition.Family, condition.Key, condition.End, isReverse: false, rows, Limits.MaxBatchBytes);
+    }
+
+    private static void AddRowsOf(in ParsedWrite write, IRowFetch fetch)
+    {
+        if (write.IsPatch)
+        {
+            ReadOnlySpan<byte> baseKey = RowPatch.Of(write.Key, write.Value).BaseKey;
+            fetch.AddKey(ColumnFamily.Default, baseKey, needsValue: true);
+            if (write.Family == ColumnFamily.Default && baseKey.SequenceEqual(write.Key)) return;
+        }
+        fetch.AddKey(write.Family, write.Key, ReadsOldValue(in write));
     }
 }

@@ -98,11 +98,11 @@ internal sealed partial class GroupState
     /// <param name="version">The key's current version; 0 if it is missing.</param>
     private bool Holds(in ParsedCondition condition, out ulong version)
     {
-        bool found = Rows.TryGet(condition.Family, condition.Key, out ReadOnlySpan<byte> value, out RowHeader header);
-        version = found ? VersionOf(header) : 0;
-        return condition.Mark == Operation.HasValue
-            ? found && condition.Expected.SequenceEqual(value)
-            : version == (ulong)condition.Version;
+        RowSummary? row = Rows.FindSummary(condition.Family, condition.Key);
+        version = row is null ? 0 : VersionOf(row.Value.Header);
+        if (condition.Mark != Operation.HasValue) return version == (ulong)condition.Version;
+        return Rows.TryGet(condition.Family, condition.Key, out ReadOnlySpan<byte> value, out _)
+            && condition.Expected.SequenceEqual(value);
     }
 
     /// <summary>Checks that a range has the rows that the client read. It never reads much more than a client may.</summary>

@@ -111,8 +111,7 @@ internal sealed partial class GroupState
         ulong version = TakeVersion();
         byte[] key = QueueKeys.Of(prefix, (long)version);
         // Another kind of write may have taken the key.
-        while (Rows.TryGet(family, key, out _, out _)
-            || Transactions.Locks.Blocks(family, key, isWrite: true))
+        while (Rows.FindSummary(family, key) is not null || Transactions.Locks.Blocks(family, key, isWrite: true))
             key = QueueKeys.Of(prefix, (long)(version = TakeVersion()));
         Rows.Add(family, key, value, new RowHeader(version));
         _changes?.AddPut(family, key, value, version, version);

@@ -47,6 +47,9 @@ internal sealed partial class GroupStateDecoder
     /// <summary>If set, it gets the rows instead of the state.</summary>
     internal RowTaker? TakeRow { get; init; }
 
+    /// <summary>The state's feature level. It is known before the first row.</summary>
+    internal FeatureLevel Level => _state?.State.Level ?? FeatureLevel.First;
+
     /// <summary>The estimated heap use of what has been decoded so far.</summary>
     internal long MemoryBytes => _state?.State.MemoryBytes ?? 0;
 

@@ -32,7 +32,8 @@ internal sealed class FillBuild
         (_replica, _fill, _timeMilliseconds) = (replica, fill, replica.State.GroupTimeMilliseconds);
         _present = replica.State.Rows.View();
         _walk = new RowWalk(_present);
-        _builder = replica.Host.States.BeginRows(replica.Storage, fill.Sum.Bytes + _present.KeyValueBytes);
+        long expectedBytes = fill.Sum.Bytes + _present.KeyValueBytes;
+        _builder = replica.Host.States.BeginRows(replica.Storage, expectedBytes, replica.State.Level);
     }
 
     /// <summary>How many of the backup's rows have been read. Any thread may read this.</summary>
