@@ -15,7 +15,7 @@ internal sealed class BatchWriter(Database database)
     /// <summary>RocksDB begins no compaction for which it sees no room.</summary>
     private const long CompactionRoomBytes = 512 << 20;
 
-    /// <summary>Large values get a blob file of their own from this size on, instead of being written twice.</summary>
+    /// <summary>A durable batch with this many bytes of large values skips RocksDB's log.</summary>
     private const long MinBlobFileBytes = 1 << 20;
 
     /// <summary>Opening a database takes about this many file descriptors.</summary>

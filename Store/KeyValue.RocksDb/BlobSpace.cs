@@ -6,6 +6,9 @@ namespace Orleans.Raft.KeyValue.RocksDb;
 /// <param name="FreeBytes">The free space on the disk.</param>
 internal readonly record struct BlobSpace(long SortedBytes, long BlobBytes, long GarbageBytes, long FreeBytes)
 {
+    /// <summary>The blob files that were collected, but that an open cursor still keeps on the disk.</summary>
+    public long HeldBytes { get; init; }
+
     /// <summary>The blobs that seem to be in use. Some may be replaced by rows that no compaction has merged yet.
     /// </summary>
     public long ReferencedBytes => BlobBytes - GarbageBytes;

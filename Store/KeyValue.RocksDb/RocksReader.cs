@@ -50,16 +50,26 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
     /// If RocksDB would need the disk, it reports "incomplete", or in some versions an empty value. So only "not found"
     /// is an answer. Any other failure is left to <see cref="Get"/>, which the caller tries next.
     /// </remarks>
-    public bool IsKnownMissing(ReadOnlySpan<byte> key)
+    public bool IsKnownMissing(ReadOnlySpan<byte> key) => LookInMemory(key, value: null) == Presence.Missing;
+
+    public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
     {
-        if (!_database.TryEnterAtOnce()) return false;
+        int before = value.Length;
+        return LookInMemory(key, value) == Presence.Found && value.Length > before;
+    }
+
+    /// <param name="value">Gets the value; null if nobody needs it.</param>
+    private Presence LookInMemory(ReadOnlySpan<byte> key, ByteBuffer? value)
+    {
+        if (!_database.TryEnterAtOnce()) return Presence.Unknown;
         using var call = new Database.Call(_database);
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         nint error = 0;
         nint found = Native.rocksdb_get_pinned(_database.Handle, _memoryOptions, key, (nuint)key.Length, ref error);
-        if (found != 0) Native.rocksdb_pinnableslice_destroy(found);
         if (error != 0) Native.rocksdb_free(error);
-        return found == 0 && error == 0;
+        if (found == 0) return error == 0 ? Presence.Missing : Presence.Unknown;
+        Take(found, value);
+        return Presence.Found;
     }
 
     private void GetOnce(ReadOnlySpan<byte> key, ByteBuffer value)
@@ -69,11 +79,16 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
         nint error = 0;
         nint found = Native.rocksdb_get_pinned(_database.Handle, _options, key, (nuint)key.Length, ref error);
         Native.Check(error, _database.Directory);
-        if (found == 0) return;
+        if (found != 0) Take(found, value);
+    }
+
+    /// <summary>Appends a pinned value to a buffer, if there is one, and frees it.</summary>
+    private static void Take(nint found, ByteBuffer? value)
+    {
         try
         {
             byte* bytes = Native.rocksdb_pinnableslice_value(found, out nuint length);
-            value.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
+            value?.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
         }
         finally
         {
@@ -99,5 +114,12 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
         Native.rocksdb_readoptions_destroy(_options);
         Native.rocksdb_readoptions_destroy(_memoryOptions);
         if (_snapshot != 0) Native.rocksdb_release_snapshot(_database.Handle, _snapshot);
+    }
+
+    private enum Presence
+    {
+        Unknown,
+        Missing,
+        Found,
     }
 }

@@ -12,7 +12,7 @@ internal sealed class SpaceReclaimer(Database database)
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
-    /// <summary>Garbage that was tolerated is judged again so often, because other programs may fill the disk.</summary>
+    /// <summary>Garbage that was tolerated is judged again at this interval, because the disk may fill.</summary>
     private static readonly TimeSpan GarbagePeriod = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
@@ -57,7 +57,7 @@ internal sealed class SpaceReclaimer(Database database)
         lock (_lock)
         {
             bool areBlobsDue = blobs != _blobBytes
-                || (blobs.Garbage > 0 && Stopwatch.GetElapsedTime(_workedAt) >= GarbagePeriod);
+                || (blobs.All > 0 && Stopwatch.GetElapsedTime(_workedAt) >= GarbagePeriod);
             if (_isWorking || (_ranges.Count == 0 && !areBlobsDue)) return;
             (_isWorking, _blobBytes, _workedAt) = (true, blobs, Stopwatch.GetTimestamp());
         }
@@ -73,7 +73,7 @@ internal sealed class SpaceReclaimer(Database database)
         {
             while (TakeDue() is (byte[] start, byte[] end)) Compact(start, end);
             using Database.Call call = database.Enter();
-            _blobs.CollectIfDue(IsQuiet);
+            _blobs.CollectIfDue();
             return true;
         }
         // The engine has closed, or its folder cannot be read, which fails its next write too.
@@ -94,7 +94,6 @@ internal sealed class SpaceReclaimer(Database database)
         Native.rocksdb_compact_range(database.Handle, start, (nuint)start.Length, end, (nuint)end.Length);
         // This throws if closing has ended the compaction early.
         using Database.Call finished = database.Enter();
-        _blobs.NoteDeletions();
         lock (_lock) _notes.TrySet(start, end, IsWaiting(start, end));
     }
 

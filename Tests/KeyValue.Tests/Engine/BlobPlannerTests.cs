@@ -26,35 +26,62 @@ public sealed class BlobPlannerTests
     {
         const int Puts = 10 * Keys;
         var random = new Random(hotKeys);
-        for (int key = 0; key < Keys; key++) PutAndCollect(key);
+        Fill();
+        Assert.Equal(Keys, _values.Count);
         for (int put = 0; put < Puts; put++)
         {
             PutAndCollect(random.Next(hotKeys));
-            Assert.InRange(StoredValues, Keys, 1.8 * Keys);
+            Assert.InRange(StoredValues, Keys, 1.6 * Keys);
         }
         Assert.InRange(_values.Count - Keys, Puts, maxWrites * Puts);
     }
 
     [Theory]
-    [InlineData(true, Plenty, 0.7)]
-    [InlineData(false, 1L << 30, 0.7)]
-    [InlineData(false, Plenty, 1.0)]
-    [InlineData(true, 1L << 20, 1.0)]
-    public void The_space_of_deleted_values_returns_if_it_is_wanted_and_the_copies_fit(
-        bool isQuiet, long freeBytes, double keptShare)
+    [InlineData(Plenty, 0.7)]
+    [InlineData(1L << 30, 0.7)]
+    [InlineData(1L << 20, 1.0)]
+    public void The_space_of_deleted_values_returns_if_the_copies_of_the_others_fit(long freeBytes, double keptShare)
     {
-        for (int key = 0; key < Keys; key++) PutAndCollect(key);
+        Fill();
         foreach (int key in Enumerable.Range(0, Keys).Where(key => key % 10 < 3)) _places.Remove(key);
         _knownGarbage = StoredValues - _places.Count;
-        _planner.NoteDeletions();
-        Collect(isQuiet, freeBytes);
+        Collect(freeBytes);
         Assert.InRange(StoredValues, keptShare * Keys, 1.1 * keptShare * Keys);
+    }
+
+    [Fact]
+    public void A_short_disk_finds_unnoticed_garbage_unless_a_cursor_would_keep_the_collected_files()
+    {
+        const long Short = 1L << 30;
+        Fill();
+        for (int key = 0; key < Keys; key += 3) Append(key);
+        Assert.Null(_planner.Plan(Measure(Plenty)));
+        Assert.Null(_planner.Plan(Measure(Short) with { HeldBytes = 1 }));
+        Collect(Short);
+        Assert.InRange(StoredValues, Keys, 1.1 * Keys);
+    }
+
+    [Fact]
+    public void The_round_after_a_failure_is_smaller()
+    {
+        var space = new BlobSpace(SortedBytes: 0, BlobBytes: 1L << 30, GarbageBytes: 1L << 29, Plenty);
+        long first = _planner.Plan(space)!.Value;
+        _planner.NoteFailure();
+        Assert.InRange(_planner.Plan(space)!.Value, 1, first / 2);
+    }
+
+    /// <summary>Ends with a round, so that the planner knows all values to be live.</summary>
+    private void Fill()
+    {
+        for (int key = 0; key < Keys; key++) PutAndCollect(key);
+        _planner.NoteRound(Measure(Plenty), Measure(Plenty), roundBytes: 0);
+        Collect(Plenty);
     }
 
     private void PutAndCollect(int key)
     {
         Append(key);
-        Collect(isQuiet: false, Plenty);
+        Collect(Plenty);
     }
 
     private void Append(int key)
@@ -63,14 +90,15 @@ public sealed class BlobPlannerTests
         _values.Add(key);
     }
 
-    private void Collect(bool isQuiet, long freeBytes)
+    private void Collect(long freeBytes)
     {
-        while (_planner.Plan(Measure(freeBytes), isQuiet) is { } roundBytes)
+        while (_planner.Plan(Measure(freeBytes)) is { } roundBytes)
         {
+            BlobSpace before = Measure(freeBytes);
             for (long end = _collected + (roundBytes / ValueBytes); _collected < end; _collected++)
                 if (_places.GetValueOrDefault(_values[_collected], -1) == _collected) Append(_values[_collected]);
             _knownGarbage = StoredValues - _places.Count;
-            _planner.NoteRound(Measure(freeBytes));
+            _planner.NoteRound(before, Measure(freeBytes), roundBytes);
         }
     }
 

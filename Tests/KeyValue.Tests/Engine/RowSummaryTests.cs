@@ -91,7 +91,7 @@ public sealed class RowSummaryTests
     public void A_summary_of_version_0_9_0_is_read()
     {
         ReadOnlySpan<byte> key = EngineFormat.SummaryKey(new ByteBuffer(), 5, ColumnFamily.Default, "a"u8);
-        Assert.Equal("0100000000000000050761", Convert.ToHexString(key));
+        Assert.Equal("010000000000000005060061", Convert.ToHexString(key));
         Assert.Equal(new RowSummary(new RowHeader(300, 7), Large),
             EngineFormat.ReadSummaryValue(Convert.FromHexString("AC0207A01F")));
     }

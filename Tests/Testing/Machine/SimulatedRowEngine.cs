@@ -189,6 +189,16 @@ internal sealed class SimulatedRowEngine : IRowEngine
             return !(snapshot is null ? engine._file.Data.TryGet(key, out _) : snapshot.TryGet(key, out _));
         }
 
+        /// <summary>Half of the keys are in the engine's cache.</summary>
+        public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
+        {
+            if (engine._isClosed || !engine._kind.HasFilters || Crc32C.Compute(key) % 2 == 0) return false;
+            if (engine.DamagedKey is { } damaged && key.EndsWith(damaged)) return false;
+            int before = value.Length;
+            Get(key, value);
+            return value.Length > before;
+        }
+
         public IEngineCursor Cursor(byte[] start, byte[] end)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);

@@ -40,7 +40,7 @@ internal sealed class MemoryRowsBuilder(RowOwners owners) : IRowsBuilder
 }
 
 /// <param name="lease">Of a new space. It belongs to the builder, and then to its rows.</param>
-/// <param name="level">Tells the level of the state that will own the rows, from the first row on.</param>
+/// <param name="level">Returns the state's level. It is first called when a row is added.</param>
 internal sealed class DiskRowsBuilder(
     EngineAccess access, SpaceLease lease, long expectedBytes, Func<FeatureLevel> level) : IRowsBuilder
 {

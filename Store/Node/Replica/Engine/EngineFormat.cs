@@ -13,13 +13,14 @@ namespace Orleans.Raft.Node;
 /// 1, space 8, family, key                      -> version varint, deadline varint, value
 /// 1, space 8, 3 + family, deadline 8, key      -> nothing
 /// 1, space 8, 6                                -> the header of the last checkpoint
-/// 1, space 8, 7 + family, key                  -> version varint, deadline varint, the value's length varint
+/// 1, space 8, 6, family, key                   -> version varint, deadline varint, the value's length varint
 /// </code>
 /// </summary>
 /// <remarks>
 /// The last kind is the summary of a row with a large value, which saves a write from reading that value. Invariant: a
 /// summary describes the row with its key. A large row has no summary if it was stored below
-/// <see cref="FeatureLevel.RowSummaries"/>.
+/// <see cref="FeatureLevel.RowSummaries"/>. The summaries lie before the <see cref="SpaceEnd"/> of earlier releases, so
+/// that none can outlive its space and meet the next one with that number.
 /// </remarks>
 internal static class EngineFormat
 {
@@ -31,7 +32,6 @@ internal static class EngineFormat
     private const byte Catalog = 0;
     private const byte Spaces = 1;
     private const byte HeaderPart = 2 * IRows.Families;
-    private const byte SummariesPart = HeaderPart + 1;
 
     public static byte[] CatalogStart => [Catalog];
 
@@ -43,10 +43,10 @@ internal static class EngineFormat
 
     public static byte[] SpaceStart(ulong space) => Prefix(space, 0);
 
-    public static byte[] SpaceEnd(ulong space) => Prefix(space, SummariesPart + IRows.Families);
+    public static byte[] SpaceEnd(ulong space) => Prefix(space, HeaderPart + 1);
 
     /// <summary>The summaries of all families reach from here to <see cref="SpaceEnd"/>.</summary>
-    public static byte[] SummariesStart(ulong space) => Prefix(space, SummariesPart);
+    public static byte[] SummariesStart(ulong space) => [.. HeaderKey(space), 0];
 
     /// <param name="key">Empty for the start of the family.</param>
     public static byte[] RowKey(ulong space, ColumnFamily family, ReadOnlySpan<byte> key) =>
@@ -65,19 +65,16 @@ internal static class EngineFormat
     public static ReadOnlySpan<byte> SummaryKey(
         ByteBuffer buffer, ulong space, ColumnFamily family, ReadOnlySpan<byte> key)
     {
-        Begin(buffer, space, SummariesPart + (int)family);
+        Begin(buffer, space, HeaderPart);
+        buffer.Byte((byte)family);
         buffer.Bytes(key);
         return buffer.Written;
     }
 
     /// <summary>Turns a <see cref="RowKey(ulong, ColumnFamily, ReadOnlySpan{byte})"/>, or the
     /// <see cref="RowsEnd"/>, into the same place among the summaries.</summary>
-    public static byte[] AmongSummaries(byte[] rowKey)
-    {
-        byte[] summaryKey = [.. rowKey];
-        summaryKey[PrefixBytes - 1] += SummariesPart;
-        return summaryKey;
-    }
+    public static byte[] AmongSummaries(byte[] rowKey) =>
+        [.. rowKey.AsSpan(..(PrefixBytes - 1)), HeaderPart, .. rowKey.AsSpan((PrefixBytes - 1)..)];
 
     public static ReadOnlySpan<byte> DeadlineKey(
         ByteBuffer buffer, ulong space, ColumnFamily family, long deadline, ReadOnlySpan<byte> key)

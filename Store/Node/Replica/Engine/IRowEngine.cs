@@ -24,8 +24,8 @@ internal interface IRowEngine : IAsyncDisposable
     (long Least, long Most) FileBytes { get; }
 
     /// <summary>
-    /// Values of this size and more are stored apart from their keys, so each costs a read of its own. A later release
-    /// must not raise it, because only rows of this size are expected to have a stored summary.
+    /// Values of this size and more may be stored apart from their keys, and then cost a read of their own. A later
+    /// release must not raise it, because only rows of this size are expected to have a stored summary.
     /// </summary>
     int LargeValueBytes { get; }
 
@@ -71,6 +71,10 @@ internal interface IEngineReader : IDisposable
 
     /// <summary>Whether the engine's memory alone shows that a key is missing. This never waits for the disk.</summary>
     bool IsKnownMissing(ReadOnlySpan<byte> key);
+
+    /// <summary>Like <see cref="Get"/> for a value that is not empty, if the engine's memory holds it.</summary>
+    /// <returns>False if it has appended nothing, because the key is missing or only the disk can tell.</returns>
+    bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value);
 
     /// <summary>Opens a cursor over a half-open range that is not empty. It sees no later writes.</summary>
     IEngineCursor Cursor(byte[] start, byte[] end);

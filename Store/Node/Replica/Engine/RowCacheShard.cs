@@ -217,7 +217,7 @@ internal sealed class RowCacheShard(int segmentBytes)
         public int Length;
         public bool IsUsed;
 
-        /// <summary>Whether any use has needed more than the summary.</summary>
+        /// <summary>Whether a use since the last sweep has needed more than the summary.</summary>
         public bool IsValueRead;
         public CachedForm Form;
     }

@@ -5,6 +5,7 @@ namespace Orleans.Raft.Node;
 /// <summary>
 /// Reads rows of <see cref="DiskRows"/> into the cache, on the engine's workers. A key that the engine's filters
 /// exclude needs no worker, which saves a new key the two changes of thread.
+/// A summary in the engine's cache needs no worker either.
 /// </summary>
 internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? saved, CacheTicket ticket) : IRowFetch
 {
@@ -110,15 +111,24 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
 
     private void LookUp(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue)
     {
-        if (rows.IsInMemory(family, key, needsValue) || TryCacheAsMissing(family, key)) _hits++;
+        if (rows.IsInMemory(family, key, needsValue) || TryCacheWithoutDisk(family, key, needsValue)) _hits++;
         else (_keys ??= []).Add(new FetchedKey(family, key.ToArray(), needsValue));
     }
 
-    private bool TryCacheAsMissing(ColumnFamily family, ReadOnlySpan<byte> key)
+    private bool TryCacheWithoutDisk(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue)
     {
         // Once one key needs a worker, the fetch waits anyway, so the worker gets the later keys too.
-        if (_keys is not null || _checkedKeys++ >= MaxCheckedKeys || !saved!.IsKnownMissing(family, key)) return false;
-        access.Cache.Put(saved.CacheOwner + (int)family, key, [], ticket);
+        if (_keys is not null || _checkedKeys++ >= MaxCheckedKeys) return false;
+        long owner = saved!.CacheOwner + (int)family;
+        ByteBuffer summary = t_value ??= new ByteBuffer();
+        summary.Clear();
+        if (!needsValue && saved.TryGetSummaryFromMemory(family, key, summary))
+        {
+            access.Cache.Put(owner, key, summary.Written, ticket, CachedForm.Summary);
+            return true;
+        }
+        if (!saved.IsKnownMissing(family, key)) return false;
+        access.Cache.Put(owner, key, [], ticket);
         return true;
     }
 

@@ -260,7 +260,8 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
                 ? long.MaxValue
                 : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
             OrderedMapCursor? cursor = changes[i]?.Cursor();
-            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext()) Cache(owner + i, cursor!);
+            for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
+                Cache(owner + i, (old?.CacheOwner ?? owner) + i, cursor!);
         }
         var saved = new SavedRows(target, KeyClip.Whole, earliest, owner) { HasSummaries = _hasSummaries };
         return saved.WithExactDeadlines();
@@ -270,10 +271,10 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     /// A large value is cached only if its predecessor was read here. So a follower keeps the bases of patches, but no
     /// value that only gets would use.
     /// </summary>
-    private void Cache(long owner, OrderedMapCursor row)
+    private void Cache(long owner, long oldOwner, OrderedMapCursor row)
     {
         if (row.Header == ChangedRows.Tombstone) access.Cache.Put(owner, row.Key, []);
-        else if (IsLarge(row.Value.Length) && !access.Cache.IsValueInUse(owner, row.Key))
+        else if (IsLarge(row.Value.Length) && !access.Cache.IsValueInUse(oldOwner, row.Key))
             access.Cache.Put(owner, row.Key, SummaryValueOf(row), form: CachedForm.Summary);
         else access.Cache.Put(owner, row.Key, EngineFormat.RowValue(_value, row.Header, row.Value));
     }

@@ -76,6 +76,15 @@ internal sealed class RowSource
         return isMissing;
     }
 
+    /// <inheritdoc cref="IEngineReader.TryGetFromMemory"/>
+    public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
+    {
+        ObjectDisposedException.ThrowIf(Volatile.Read(ref _owners) == 0, this);
+        bool isFound = _reader.TryGetFromMemory(key, value);
+        Lease?.Require();
+        return isFound;
+    }
+
     /// <inheritdoc cref="IEngineReader.Cursor"/>
     public IEngineCursor Cursor(byte[] start, byte[] end)
     {

@@ -31,6 +31,10 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
         return CachedForm.Row;
     }
 
+    /// <summary>Appends a row's stored summary to a buffer, if it has one that the engine's memory holds.</summary>
+    public bool TryGetSummaryFromMemory(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored) => HasSummaries
+        && Source.TryGetFromMemory(EngineFormat.SummaryKey(t_key ??= new(), Source.Space, family, key), stored);
+
     /// <inheritdoc cref="IEngineReader.IsKnownMissing"/>
     public bool IsKnownMissing(ColumnFamily family, ReadOnlySpan<byte> key) =>
         Source.IsKnownMissing(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key));

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Node;
 /// </summary>
 /// <remarks>The rows count only once a checkpoint has added its header, whose durable batch covers all of this.</remarks>
 /// <param name="expectedBytes">About how much will be added.</param>
-/// <param name="level">Tells the level of the state that will own the rows, from the first row on.</param>
+/// <param name="level">Returns the state's level. It is first called when a row is added.</param>
 internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long expectedBytes, Func<FeatureLevel> level)
     : IDisposable
 {
