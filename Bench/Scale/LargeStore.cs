@@ -28,7 +28,7 @@ internal sealed class LargeStore(ScaleCluster cluster, ScalePlan plan, Cancellat
         while (isCold && !load.IsCompleted)
         {
             PageCache.Evict(cluster.DataDirectory, "*.sst");
-            PageCache.Evict(cluster.DataDirectory, "*.blob");
+            PageCache.Evict(cluster.DataDirectory, "*.values");
             await Task.WhenAny(load, Task.Delay(TimeSpan.FromSeconds(1), cancellationToken));
         }
         Measurement result = await load;

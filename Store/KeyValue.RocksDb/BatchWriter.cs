@@ -15,9 +15,6 @@ internal sealed class BatchWriter(Database database)
     /// <summary>RocksDB begins no compaction for which it sees no room.</summary>
     private const long CompactionRoomBytes = 512 << 20;
 
-    /// <summary>A durable batch with this many bytes of large values skips RocksDB's log.</summary>
-    private const long MinBlobFileBytes = 1 << 20;
-
     /// <summary>Opening a database takes about this many file descriptors.</summary>
     private const int FilesToOpen = 24;
 
@@ -66,9 +63,8 @@ internal sealed class BatchWriter(Database database)
     {
         try
         {
-            bool isLarge = batch.BlobBytes >= MinBlobFileBytes
-                || batch.Bytes >= DatabaseOptions.OneBufferBytes(database.WriteBufferBytes) / 2;
-            return isLarge && FreeSpace.Of(database.Directory)?.FreeBytes > CompactionRoomBytes + batch.Bytes;
+            return batch.Bytes >= DatabaseOptions.OneBufferBytes(database.WriteBufferBytes) / 2
+                && FreeSpace.Of(database.Directory)?.FreeBytes > CompactionRoomBytes + batch.Bytes;
         }
         // The log is always safe, and the write reports a disk that has failed.
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
@@ -159,7 +155,7 @@ internal sealed class BatchWriter(Database database)
     private void CheckProgress(bool isStopped)
     {
         (long fileBytes, long? freeBytes) = FileShortage.Run(() => (
-            database.FileSizes("*.sst").Sum() + database.FileSizes("*.blob").Sum(),
+            new DirectoryInfo(database.Directory).EnumerateFiles("*.sst").Sum(file => file.Exists ? file.Length : 0),
             FreeSpace.Of(database.Directory)?.FreeBytes));
         if (!isStopped || _activity?.FileBytes != fileBytes)
             _activity = new("RocksDB to compact its files") { FileBytes = fileBytes };

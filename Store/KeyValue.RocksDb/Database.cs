@@ -82,11 +82,6 @@ internal sealed class Database : IDisposable
     public long Property(string name) =>
         Native.rocksdb_property_int(Handle, $"rocksdb.{name}", out ulong value) == 0 ? (long)value : 0;
 
-    /// <summary>The sizes of the files with such a name, from the oldest to the newest.</summary>
-    public IEnumerable<long> FileSizes(string pattern) => new DirectoryInfo(Directory).EnumerateFiles(pattern)
-        .OrderBy(file => file.Name.Length).ThenBy(file => file.Name, StringComparer.Ordinal)
-        .Select(file => file.Exists ? file.Length : 0);
-
     /// <summary>Keeps the database open until the result is disposed.</summary>
     /// <exception cref="FencedException">The database is closed.</exception>
     public Call Enter() => TryEnter() ? new Call(this) : throw Closed();

@@ -8,23 +8,19 @@ internal static class DatabaseOptions
     /// <summary>Large bursts of writing would delay the flushes of the node's log.</summary>
     public const int BytesPerSync = 1 << 20;
 
-    /// <summary>Values of this size go to blob files, so that compactions only move their pointers.</summary>
-    public const int LargeValueBytes = 2048;
-
     private const int WriteBuffers = 3;
 
     /// <summary>The size of one write buffer, given that of all.</summary>
     public static long OneBufferBytes(long writeBufferBytes) => Math.Max(writeBufferBytes / WriteBuffers, 256 << 10);
 
     /// <summary>Makes options, which the caller destroys.</summary>
-    /// <param name="cache">Holds blocks, blobs, indexes and filters, so that it bounds the memory for reading.</param>
+    /// <param name="cache">Holds blocks, indexes and filters, so that it bounds the memory for reading.</param>
     public static nint Create(string directory, nint cache, long writeBufferBytes, bool creates)
     {
         nint start = Native.rocksdb_options_create(), table = Native.rocksdb_block_based_options_create();
         Native.rocksdb_block_based_options_set_block_cache(table, cache);
         Native.rocksdb_options_set_block_based_table_factory(start, table);
         Native.rocksdb_block_based_options_destroy(table);
-        Native.rocksdb_options_set_blob_cache(start, cache);
 
         nint options = Native.rocksdb_options_create(), error = 0;
         Native.rocksdb_get_options_from_string(start, Text(writeBufferBytes, creates), options, ref error);
@@ -36,6 +32,7 @@ internal static class DatabaseOptions
         return options;
     }
 
+    // Blob files stay off; ValueFiles says why.
     private static string Text(long writeBufferBytes, bool creates)
     {
         long buffer = OneBufferBytes(writeBufferBytes);
@@ -49,13 +46,6 @@ internal static class DatabaseOptions
             $"compression=kLZ4Compression;compression_opts={{auto_skip=true}}",
             // A checkpoint makes a small file of one group, so few of these overlap. Each merge rewrites their ranges.
             $"level0_file_num_compaction_trigger=10",
-            // No file leaves level 0 while old blob files are collected, and writes should not wait for that.
-            $"level0_slowdown_writes_trigger=32;level0_stop_writes_trigger=48",
-            // RocksDB's own collection stays off; see BlobCollector.
-            $"enable_blob_files=true;min_blob_size={LargeValueBytes};blob_file_size={FileBytes}",
-            $"blob_compression_type=kLZ4Compression",
-            // Scans and collections read each blob file in order, so the system should read ahead for them.
-            $"advise_random_on_open=false",
             $"target_file_size_base={FileBytes};max_bytes_for_level_base={Math.Max(4 * buffer, 64 << 20)}",
             // The disk guard reserves room for two merges of this size.
             $"max_compaction_bytes={256 << 20};max_background_jobs=3",

@@ -52,9 +52,6 @@ internal static unsafe partial class Native
         nint options, nuint window, nuint deletions, double ratio);
 
     [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_blob_cache(nint options, nint cache);
-
-    [LibraryImport(Library)]
     public static partial nint rocksdb_block_based_options_create();
 
     [LibraryImport(Library)]
@@ -102,29 +99,6 @@ internal static unsafe partial class Native
     [LibraryImport(Library)]
     public static partial void rocksdb_compact_range(
         nint database, ReadOnlySpan<byte> start, nuint startLength, ReadOnlySpan<byte> end, nuint endLength);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compact_range_opt(
-        nint database, nint options, byte* start, nuint startLength, byte* end, nuint endLength);
-
-    [LibraryImport(Library)]
-    public static partial nint rocksdb_compactoptions_create();
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compactoptions_destroy(nint options);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compactoptions_set_allow_write_stall(nint options, byte allows);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compactoptions_set_bottommost_level_compaction(nint options, byte policy);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compactoptions_set_blob_garbage_collection_policy(nint options, int policy);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_compactoptions_set_blob_garbage_collection_age_cutoff(
-        nint options, double share);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int rocksdb_property_int(nint database, string name, out ulong value);
@@ -218,8 +192,7 @@ internal static unsafe partial class Native
     public static partial nint rocksdb_writebatch_data(RocksBatch batch, out nuint length);
 
     [LibraryImport(Library)]
-    public static partial nint rocksdb_writebatch_create_with_params(
-        nuint reservedBytes, nuint maxBytes, nuint protectionBytesPerKey, nuint timestampBytes);
+    public static partial nint rocksdb_writebatch_create();
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_destroy(nint batch);

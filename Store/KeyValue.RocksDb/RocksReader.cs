@@ -47,29 +47,18 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
     }
 
     /// <remarks>
-    /// If RocksDB would need the disk, it reports "incomplete", or in some versions an empty value. So only "not found"
-    /// is an answer. Any other failure is left to <see cref="Get"/>, which the caller tries next.
+    /// If RocksDB would need the disk, it reports "incomplete", or in some versions an empty value. So an empty value is
+    /// no answer. Any other failure is left to <see cref="Get"/>, which the caller tries next.
     /// </remarks>
-    public bool IsKnownMissing(ReadOnlySpan<byte> key) => LookInMemory(key, value: null) == Presence.Missing;
-
     public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
     {
-        int before = value.Length;
-        return LookInMemory(key, value) == Presence.Found && value.Length > before;
-    }
-
-    /// <param name="value">Gets the value; null if nobody needs it.</param>
-    private Presence LookInMemory(ReadOnlySpan<byte> key, ByteBuffer? value)
-    {
-        if (!_database.TryEnterAtOnce()) return Presence.Unknown;
+        if (!_database.TryEnterAtOnce()) return false;
         using var call = new Database.Call(_database);
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         nint error = 0;
         nint found = Native.rocksdb_get_pinned(_database.Handle, _memoryOptions, key, (nuint)key.Length, ref error);
         if (error != 0) Native.rocksdb_free(error);
-        if (found == 0) return error == 0 ? Presence.Missing : Presence.Unknown;
-        Take(found, value);
-        return Presence.Found;
+        return found == 0 ? error == 0 : Take(found, value) > 0;
     }
 
     private void GetOnce(ReadOnlySpan<byte> key, ByteBuffer value)
@@ -82,13 +71,14 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
         if (found != 0) Take(found, value);
     }
 
-    /// <summary>Appends a pinned value to a buffer, if there is one, and frees it.</summary>
-    private static void Take(nint found, ByteBuffer? value)
+    /// <summary>Appends a pinned value to a buffer, frees it, and returns its length.</summary>
+    private static int Take(nint found, ByteBuffer value)
     {
         try
         {
             byte* bytes = Native.rocksdb_pinnableslice_value(found, out nuint length);
-            value?.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
+            value.Bytes(new ReadOnlySpan<byte>(bytes, checked((int)length)));
+            return (int)length;
         }
         finally
         {
@@ -114,12 +104,5 @@ internal sealed unsafe class RocksReader : IEngineReader, IDatabasePart
         Native.rocksdb_readoptions_destroy(_options);
         Native.rocksdb_readoptions_destroy(_memoryOptions);
         if (_snapshot != 0) Native.rocksdb_release_snapshot(_database.Handle, _snapshot);
-    }
-
-    private enum Presence
-    {
-        Unknown,
-        Missing,
-        Found,
     }
 }

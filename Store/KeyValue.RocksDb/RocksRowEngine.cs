@@ -32,6 +32,7 @@ internal sealed class RocksRowEngine : IRowEngine
     private readonly Workers _closer = new("raft-rows-close", mostThreads: 1);
     private readonly SpaceReclaimer _reclaimer;
     private readonly BatchWriter _batches;
+    private readonly ValueFiles _values;
     private readonly WaitCounter _writeWait = new(MeasurePeriod);
     private readonly WaitCounter _readWait = new(MeasurePeriod);
     private readonly Timer _timer;
@@ -47,6 +48,7 @@ internal sealed class RocksRowEngine : IRowEngine
     public RocksRowEngine(Database database, bool flushes)
     {
         (_database, _flushes) = (database, flushes);
+        _values = new ValueFiles(database, _background, flushes);
         Latest = new RocksReader(database, isSnapshot: false);
         _reclaimer = new SpaceReclaimer(database);
         _reclaimer.Resume();
@@ -56,15 +58,15 @@ internal sealed class RocksRowEngine : IRowEngine
 
     public IEngineReader Latest { get; }
 
+    public IValueFiles Values => _values;
+
     public EngineStatus Status => _status;
 
     public (long Least, long Most) FileBytes => (1 << 20, DatabaseOptions.FileBytes);
 
-    public int LargeValueBytes => DatabaseOptions.LargeValueBytes;
-
     public IEngineReader Snapshot() => new RocksReader(_database, isSnapshot: true);
 
-    public IEngineBatch CreateBatch(long expectedBytes = 0) => new RocksBatch(expectedBytes);
+    public IEngineBatch CreateBatch() => new RocksBatch();
 
     public Task WriteAsync(IEngineBatch batch, bool isDurable) => _writer.RunAsync(() =>
     {
@@ -126,11 +128,11 @@ internal sealed class RocksRowEngine : IRowEngine
             _closing ??= _closer.RunAsync(() =>
             {
                 _database.Dispose();
+                _values.CloseAll();
                 return true;
             });
         }
         foreach (Workers workers in new[] { _readers, _background, _writer, _closer }) workers.Release();
-        _reclaimer.Release();
         return new ValueTask(_closing);
     }
 
@@ -169,7 +171,7 @@ internal sealed class RocksRowEngine : IRowEngine
             long memory = buffers + (long)Native.rocksdb_cache_get_usage(_database.Cache)
                 + Property("estimate-table-readers-mem");
             // RocksDB's own log holds about as much as the write buffers.
-            long disk = Property("live-sst-files-size") + Property("live-blob-file-size") + buffers;
+            long disk = Property("live-sst-files-size") + buffers + _values.Bytes;
             bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
             long backlog = Property("estimate-pending-compaction-bytes");
             lock (_lock)

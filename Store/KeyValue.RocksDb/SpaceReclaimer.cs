@@ -5,27 +5,19 @@ namespace Orleans.Raft.KeyValue.RocksDb;
 
 /// <summary>
 /// Compacts the ranges whose data was deleted. A busy database does that by itself in time, but one that is idle, or
-/// too full for writes, would keep the space for ever. It also runs the <see cref="BlobCollector"/>. Thread-safe.
+/// too full for writes, would keep the space for ever. Thread-safe.
 /// </summary>
 internal sealed class SpaceReclaimer(Database database)
 {
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
-    /// <summary>Garbage that was tolerated is judged again at this interval, because the disk may fill.</summary>
-    private static readonly TimeSpan GarbagePeriod = TimeSpan.FromSeconds(5);
-
     private readonly Lock _lock = new();
     private readonly Workers _worker = new("raft-rows-space", mostThreads: 1);
-    private readonly BlobCollector _blobs = new(database);
     private readonly ReclaimNotes _notes = new(database.Directory);
     private readonly List<(byte[] Start, byte[] End, long AskedAt)> _ranges = [];
     private long _writtenAt;
-    private long _workedAt;
-    private (long All, long Garbage) _blobBytes;
     private bool _isWorking;
-
-    private bool IsQuiet => Stopwatch.GetElapsedTime(Volatile.Read(ref _writtenAt)) >= QuietTime;
 
     public void NoteWrite() => Volatile.Write(ref _writtenAt, Stopwatch.GetTimestamp());
 
@@ -49,52 +41,35 @@ internal sealed class SpaceReclaimer(Database database)
         }
     }
 
-    /// <summary>Call it within a call of the database.</summary>
     public void Tick()
     {
-        (long All, long Garbage) blobs =
-            (database.Property("live-blob-file-size"), database.Property("live-blob-file-garbage-size"));
         lock (_lock)
         {
-            bool areBlobsDue = blobs != _blobBytes
-                || (blobs.All > 0 && Stopwatch.GetElapsedTime(_workedAt) >= GarbagePeriod);
-            if (_isWorking || (_ranges.Count == 0 && !areBlobsDue)) return;
-            (_isWorking, _blobBytes, _workedAt) = (true, blobs, Stopwatch.GetTimestamp());
+            if (_isWorking || _ranges.Count == 0) return;
+            _isWorking = true;
         }
-        _ = _worker.RunAsync(ReclaimDue);
+        _ = _worker.RunAsync(CompactDue);
     }
 
-    /// <summary>Lets the worker's thread end.</summary>
-    public void Release() => _worker.Release();
-
-    private bool ReclaimDue()
+    private bool CompactDue()
     {
         try
         {
-            while (TakeDue() is (byte[] start, byte[] end)) Compact(start, end);
-            using Database.Call call = database.Enter();
-            _blobs.CollectIfDue();
+            while (TakeDue() is (byte[] start, byte[] end))
+            {
+                using Database.Call call = database.Enter();
+                // This reports no failure. The next write does, if there was one.
+                Native.rocksdb_compact_range(database.Handle, start, (nuint)start.Length, end, (nuint)end.Length);
+                // This throws if closing has ended the compaction early.
+                using Database.Call finished = database.Enter();
+                lock (_lock) _notes.TrySet(start, end, IsWaiting(start, end));
+            }
             return true;
         }
-        // The engine has closed, or its folder cannot be read, which fails its next write too.
-        catch (Exception failure) when (failure is FencedException or IOException or UnauthorizedAccessException)
+        catch (FencedException)
         {
             return false;
         }
-        finally
-        {
-            lock (_lock) _isWorking = false;
-        }
-    }
-
-    private void Compact(byte[] start, byte[] end)
-    {
-        using Database.Call call = database.Enter();
-        // This reports no failure. The next write does, if there was one.
-        Native.rocksdb_compact_range(database.Handle, start, (nuint)start.Length, end, (nuint)end.Length);
-        // This throws if closing has ended the compaction early.
-        using Database.Call finished = database.Enter();
-        lock (_lock) _notes.TrySet(start, end, IsWaiting(start, end));
     }
 
     private bool IsWaiting(byte[] start, byte[] end) =>
@@ -104,9 +79,10 @@ internal sealed class SpaceReclaimer(Database database)
     {
         lock (_lock)
         {
-            if (_ranges.Count == 0) return null;
-            (byte[] start, byte[] end, long askedAt) = _ranges[0];
-            if (!IsQuiet && Stopwatch.GetElapsedTime(askedAt) < LongestWait) return null;
+            _isWorking = _ranges.Count > 0 && (Stopwatch.GetElapsedTime(Volatile.Read(ref _writtenAt)) >= QuietTime
+                || Stopwatch.GetElapsedTime(_ranges[0].AskedAt) >= LongestWait);
+            if (!_isWorking) return null;
+            (byte[] start, byte[] end, _) = _ranges[0];
             _ranges.RemoveAt(0);
             return (start, end);
         }

@@ -21,10 +21,10 @@ public sealed partial class NoticeTests
         Match entry = Assert.Single(Entry().Matches(_notices), one => NamesOf(one).Any(package.Matches));
         string licence = entry.Groups["licence"].Value;
         Assert.Contains($"\n===== {licence} =====\n", _notices, StringComparison.Ordinal);
-        XElement declared = XDocument.Load(package.Specification).Descendants()
-            .Single(element => element.Name.LocalName == "license");
-        // Other packages bring a file in place of a licence's name.
-        if (declared.Attribute("type")!.Value == "expression") Assert.Contains(licence, declared.Value.Split(" OR "));
+        XElement? declared = XDocument.Load(package.Specification).Descendants()
+            .SingleOrDefault(element => element.Name.LocalName == "license");
+        // Other packages bring a file or a link in place of a licence's name.
+        if (declared?.Attribute("type")!.Value == "expression") Assert.Contains(licence, declared.Value.Split(" OR "));
     });
 
     [Fact]

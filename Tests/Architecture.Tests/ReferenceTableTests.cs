@@ -52,7 +52,7 @@ public class ReferenceTableTests
     /// <summary>What each package brings to all its users, besides Orleans and Microsoft.Extensions.</summary>
     private static readonly Dictionary<string, string[]> Brought = new()
     {
-        ["KeyValue.RocksDb"] = ["RocksDB"],
+        ["KeyValue.RocksDb"] = ["K4os.Compression.LZ4", "RocksDB"],
         ["Backups"] = ["ZstdSharp.Port"],
         ["Backups.S3"] = ["AWSSDK.S3", "AWSSDK.SecurityToken", "AWSSDK.SSO", "AWSSDK.SSOOIDC"],
         ["Backups.Azure"] = ["Azure.Identity", "Azure.Storage.Blobs"],

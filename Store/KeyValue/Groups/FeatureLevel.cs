@@ -54,8 +54,8 @@ internal sealed record FeatureLevel(int Number, string Program)
     /// <summary>The level of 0.9.0. No call or setting of an earlier release may switch it on.</summary>
     public const int Release090 = 8;
 
-    /// <summary>The disk engine's summaries of large rows, which an older program would not keep up to date.</summary>
-    public const int RowSummaries = Release090;
+    /// <summary>The disk engine keeps large values in files of their own, and only pointers in their rows.</summary>
+    public const int ValueFiles = Release090;
 
     /// <summary>
     /// The level of the previous release, which clients and providers take for granted. A cluster rises to it as soon

@@ -569,15 +569,19 @@ internal enum FaultPoint
     DeletedRowsKept,
 
     /// <summary>
-    /// A checkpoint stores the summaries of large rows before their values. Breaks: a stored summary describes the
-    /// stored row.
+    /// Pointers are stored without a flush of their value file. Breaks: a value is durable before its pointer.
     /// </summary>
-    SummaryBeforeValue,
+    PointerBeforeValue,
 
     /// <summary>
-    /// A summary stays when its row shrinks or is deleted. Breaks: a stored summary describes the stored row.
+    /// A value file is collected without a copy of its live values. Breaks: a value is kept while a row points to it.
     /// </summary>
-    StaleSummaryKept,
+    LiveValueReclaimed,
+
+    /// <summary>
+    /// A collected value file is deleted at once. Breaks: a value is kept while a view or a cursor can see its pointer.
+    /// </summary>
+    HeldValuesDeleted,
 
     /// <summary>
     /// Every checkpoint deletes a range that is empty. Breaks: a range deletion, which slows the engine's cursors, is

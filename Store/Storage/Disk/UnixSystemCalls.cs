@@ -64,6 +64,13 @@ internal static partial class UnixSystemCalls
         if (HasLinuxOffsets) _ = posix_fadvise((int)file.DangerousGetHandle(), offset, length, DoNotNeed);
     }
 
+    /// <summary>Lets Linux begin to write a range to the disk. This is only a hint, and makes nothing durable.</summary>
+    public static void StartWriting(SafeFileHandle file, long offset, long length)
+    {
+        const int WithoutWaiting = 2; // SYNC_FILE_RANGE_WRITE
+        if (HasLinuxOffsets) _ = sync_file_range((int)file.DangerousGetHandle(), offset, length, WithoutWaiting);
+    }
+
     /// <summary>
     /// Retries a system call while it returns EINTR. A call that a signal interrupted had no effect, so it does not
     /// count as a failure.
@@ -122,4 +129,8 @@ internal static partial class UnixSystemCalls
     [LibraryImport("libc")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static partial int posix_fadvise(int descriptor, long offset, long length, int advice);
+
+    [LibraryImport("libc")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static partial int sync_file_range(int descriptor, long offset, long length, int flags);
 }

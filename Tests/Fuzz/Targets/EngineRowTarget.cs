@@ -6,7 +6,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Fuzz;
 
 /// <summary>
-/// What the engine holds: the first byte chooses a row's value, a deadline's key, a catalog entry or a row's summary.
+/// What the engine holds: the first byte chooses a row, a deadline's key, a catalog entry, a table of value files or a
+/// record of such a file.
 /// </summary>
 internal sealed class EngineRowTarget : FuzzTarget
 {
@@ -16,14 +17,17 @@ internal sealed class EngineRowTarget : FuzzTarget
 
     public override byte[] Generate(FuzzRandom random)
     {
-        byte kind = (byte)random.Below(4);
+        byte kind = (byte)random.Below(5);
         int number = 1 + random.Below(int.MaxValue - 1);
         byte[] bytes = new byte[1 + random.Below(40)];
         return kind switch
         {
+            0 when number % 2 == 0 => [kind, .. EngineFormat.PointerValue(
+                new ByteBuffer(), new(new((ulong)number), bytes.Length, new ValuePointer((ulong)number, number, 99)))],
             0 => [kind, .. EngineFormat.RowValue(new ByteBuffer(), new RowHeader((ulong)number, number % 3), bytes)],
             1 => [kind, .. EngineFormat.DeadlineKey(new ByteBuffer(), Space, ColumnFamily.Default, number, bytes)],
-            3 => [kind, .. EngineFormat.SummaryValue(new ByteBuffer(), new(new((ulong)number, number % 3), number))],
+            3 => [kind, .. new ValueTable([new((ulong)number, number, 5, 2)], number, number % 2 == 0).Encode()],
+            4 => [kind, .. RecordOf(ColumnFamily.Default, bytes, (ulong)number, isCompressed: false, bytes)],
             _ => [kind, .. EngineFormat.CatalogValue(new GroupId((uint)number), new ReplicaId((ulong)number))],
         };
     }
@@ -33,7 +37,7 @@ internal sealed class EngineRowTarget : FuzzTarget
     {
         try
         {
-            return input is [< 4 and var kind, ..]
+            return input is [< 5 and var kind, ..]
                 ? new Reading(true, Recode(kind, input.AsSpan(1)).ToArray())
                 : Reading.Refused;
         }
@@ -50,19 +54,34 @@ internal sealed class EngineRowTarget : FuzzTarget
 
     public override long AllocationBound(int inputLength) => 16_000 + (8L * inputLength);
 
+    private static byte[] RecordOf(
+        ColumnFamily family, ReadOnlySpan<byte> key, ulong version, bool isCompressed, ReadOnlySpan<byte> value)
+    {
+        byte[] record = [.. new byte[ValueFormat.HeadBytes + key.Length], .. value];
+        ValueFormat.Seal(record, family, key, version, isCompressed);
+        return record;
+    }
+
     private static ReadOnlySpan<byte> Recode(byte kind, ReadOnlySpan<byte> stored)
     {
         if (kind == 0)
         {
-            ReadOnlySpan<byte> value = EngineFormat.ReadRowValue(stored, out RowHeader header);
-            return EngineFormat.RowValue(new ByteBuffer(), header, value);
+            StoredRow row = EngineFormat.ReadStoredRow(stored, out ReadOnlySpan<byte> value);
+            return row.Pointer is null
+                ? EngineFormat.RowValue(new ByteBuffer(), row.Header, value)
+                : EngineFormat.PointerValue(new ByteBuffer(), row);
+        }
+        if (kind == 3) return ValueTable.Decode(stored).Encode();
+        if (kind == 4)
+        {
+            ValueRecord record = ValueFormat.Read(stored);
+            return RecordOf(record.Family ?? default, record.Key, record.Version, record.IsCompressed, record.Value);
         }
         if (kind == 1)
         {
             ReadOnlySpan<byte> key = EngineFormat.ReadDeadlineKey(stored, out long deadline);
             return EngineFormat.DeadlineKey(new ByteBuffer(), Space, ColumnFamily.Default, deadline, key);
         }
-        if (kind == 3) return EngineFormat.SummaryValue(new ByteBuffer(), EngineFormat.ReadSummaryValue(stored));
         RowSpace space = EngineFormat.ReadCatalogEntry(EngineFormat.CatalogKey(Space), stored);
         return EngineFormat.CatalogValue(space.Group, space.Replica);
     }

@@ -144,7 +144,7 @@ public sealed class CheckpointTests
         stage.CutLog(leader);
         stage.Restart(behind);
         stage.Cluster.WaitForEqualReplicas();
-        Assert.False(stage.Cluster.ReplicaOn(behind).State.Rows.TryGet(default, "k0"u8, out _, out _), "the row has returned");
+        Assert.False(stage.Cluster.ReplicaOn(behind).State.Rows.FindSummary(default, "k0"u8) is not null, "the row has returned");
     }
 
     [Fact]

@@ -58,16 +58,16 @@ public sealed class RocksDbTests : IAsyncLifetime
     {
         await FillAsync();
         await WriteAsync(batch => batch.Put(KeyOf(Rows), []), batch => batch.Delete(KeyOf(0)));
-        Assert.True(_engine.Latest.IsKnownMissing(KeyOf(0)));
+        Assert.True(IsKnownMissing(KeyOf(0)));
         IEnumerable<int> present = Enumerable.Range(1, Rows);
-        Assert.DoesNotContain(present, key => _engine.Latest.IsKnownMissing(KeyOf(key)));
+        Assert.DoesNotContain(present, key => IsKnownMissing(KeyOf(key)));
 
         await ReopenAsync();
-        Assert.DoesNotContain(present, key => _engine.Latest.IsKnownMissing(KeyOf(key)));
+        Assert.DoesNotContain(present, key => IsKnownMissing(KeyOf(key)));
         // These reads load the filters.
         for (int key = 1; key <= Rows; key += 100) Assert.NotEmpty(Get(KeyOf(key)));
-        Assert.DoesNotContain(present, key => _engine.Latest.IsKnownMissing(KeyOf(key)));
-        Assert.InRange(present.Count(key => _engine.Latest.IsKnownMissing([.. KeyOf(key), 0])), Rows * 9 / 10, Rows);
+        Assert.DoesNotContain(present, key => IsKnownMissing(KeyOf(key)));
+        Assert.InRange(present.Count(key => IsKnownMissing([.. KeyOf(key), 0])), Rows * 9 / 10, Rows);
     }
 
     /// <summary>Closing flushes nothing, so it loses what a killed process would.</summary>
@@ -333,6 +333,12 @@ public sealed class RocksDbTests : IAsyncLifetime
         using IEngineCursor cursor = reader.Cursor([0], [255]);
         for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext()) count++;
         return count;
+    }
+
+    private bool IsKnownMissing(byte[] key)
+    {
+        var value = new ByteBuffer();
+        return _engine.Latest.TryGetFromMemory(key, value) && value.Length == 0;
     }
 
     private byte[] Get(byte[] key)

@@ -27,7 +27,8 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
             case < 145: await GetAsync(); break;
             case < 160: Scan(_rows.Cursor, _model); break;
             case < 172: await FindDueAsync(); break;
-            case < 188: await GoOnSavingAsync(); break;
+            case < 184: await GoOnSavingAsync(); break;
+            case < 188: await TidyAsync(); break;
             case < 191: _views.Add((_rows.View(), [.. _model])); break;
             case < 194: CheckView(); break;
             case < 196: await CutAsync(); break;
@@ -57,14 +58,15 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
 
     private Row AnyRow(int start, int end)
     {
-        int large = store.Access?.Engine.LargeValueBytes ?? 8;
+        int large = store.Access?.Engine.Values.LargeValueBytes ?? 8;
         byte[] value = new byte[random.Next(20) switch
         {
             0 => random.Next(600),
             < 6 => large + random.Next(-1, 3),
             _ => random.Next(4),
         }];
-        random.NextBytes(value);
+        // The others can be compressed.
+        if (random.Next(4) > 0) random.NextBytes(value);
         return new Row(AnyFamily(), KeyOf(random.Next(start, end)), value,
             new RowHeader((ulong)random.Next(1000), random.Next(3) == 0 ? random.Next(1, 5000) : 0));
     }
@@ -127,14 +129,14 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
             // Runs of neighbours are fetched by a cursor.
             for (int key = random.Next(8) == 0 ? 0 : Keys; key < Keys; key += 1 + (random.Next(4) / 3))
                 fetch.AddKey(key % 50 == 0 ? AnyFamily() : asked.Family, KeyOf(key), needsValue: key % 3 == 0);
-            fetch.AddScan(asked.Family, asked.Key, AnyRow(0, Keys).Key, random.Next(2) == 0, 5, 100);
+            fetch.AddScan(asked.Family, asked.Key, AnyRow(0, Keys).Key, random.Next(2) == 0, 5, 100, needsValues: true);
             await (fetch.Start() ?? Task.CompletedTask);
         }
         Row? expected = _model.Find(row => row.Family == asked.Family && Order(row.Key, asked.Key) == 0);
         RowSummary? summary = _rows.FindSummary(asked.Family, asked.Key);
         Assert.True(summary is null || expected is not null, "a row that is gone has returned");
         Assert.Equal(expected is null ? null : new RowSummary(expected.Header, expected.Value.Length), summary);
-        // A cached value would hide a wrong summary from the next steps.
+        // Some rows must stay cached as pointers.
         if (random.Next(2) == 0) return;
         bool found = _rows.TryGet(asked.Family, asked.Key, out ReadOnlySpan<byte> value, out RowHeader header);
         Assert.True(found == expected is not null, found ? "a row that is gone has returned" : "a row is lost");
@@ -188,11 +190,17 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
     /// <summary>Other calls come between the steps of a checkpoint. Some checkpoints fail.</summary>
     private async Task GoOnSavingAsync()
     {
-        // The first checkpoints are those of the previous release, which stores no summaries.
+        // The first checkpoints are those of the previous release, which has no value files.
         if (++_savingSteps == 40) store.Level = FeatureLevel.Highest;
         if (_saving is null) _saving = store.BeginSaving(_rows);
         else if (_saving.Result is null && random.Next(5) > 0) await RowsUnderTest.WriteAsync(_saving);
         else EndSaving();
+    }
+
+    private async Task TidyAsync()
+    {
+        if (store.Access is { } access) await access.Values.TidyAsync();
+        if (_rows is DiskRows disk) store.RequireExactGarbage(disk);
     }
 
     private void EndSaving()

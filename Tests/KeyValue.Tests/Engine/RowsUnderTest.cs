@@ -30,6 +30,8 @@ internal sealed class RowsUnderTest : IAsyncDisposable
     /// <summary>The level at which checkpoints store the rows.</summary>
     public FeatureLevel Level { get; set; } = FeatureLevel.Of(FeatureLevel.Release080);
 
+    public string RowsFolder => Path.Combine(_directory, DiskEngine.Folder);
+
     public IReplicaStorage Storage { get; private set; } = null!;
 
     public static async Task<RowsUnderTest> OpenAsync(RowsKind kind, long cacheBytes, FaultPoints faults = default)
@@ -59,6 +61,28 @@ internal sealed class RowsUnderTest : IAsyncDisposable
         (rows as DiskRows)?.BeginSaving(() => Access!.Spaces.Create(Storage, isForInstallation: false), Level);
 
     public static Task WriteAsync(RowSaving saving) => saving.WriteAsync(() => [1], isDurable: true);
+
+    /// <summary>Requires that the table of the rows' space counts exactly the values that no stored row points to.
+    /// </summary>
+    public void RequireExactGarbage(DiskRows rows)
+    {
+        if (rows.PinCheckpoint() is not { } source) return;
+        Dictionary<ulong, long> live = source.Values.Table.Files.ToDictionary(use => use.File, _ => 0L);
+        foreach (ColumnFamily family in Enum.GetValues<ColumnFamily>())
+        {
+            using IEngineCursor stored = Access!.Engine.Latest.Cursor(
+                EngineFormat.RowKey(source.Space, family, []), EngineFormat.RowsEnd(source.Space, family));
+            for (bool found = stored.SeekAtOrAfter([]); found; found = stored.MoveNext())
+            {
+                StoredRow row = EngineFormat.ReadStoredRow(stored.Value.Span, out _);
+                if (row.Pointer is not { File: var file }) continue;
+                Assert.True(live.ContainsKey(file), $"the values in file {file} are missing");
+                live[file] += stored.Key.Length - EngineFormat.PrefixBytes + row.ValueBytes;
+            }
+        }
+        Assert.All(source.Values.Table.Files, use => Assert.Equal(live[use.File], use.RowBytes - use.GarbageBytes));
+        source.Release();
+    }
 
     public async ValueTask DisposeAsync()
     {

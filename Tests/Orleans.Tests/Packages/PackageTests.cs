@@ -121,7 +121,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             "prices.json", "silo.json", "silo.state", "store/lock", "store/store", "store/log/00000001.log",
             "seed/a~1/log/00000002.log.tmp", "store/snapshots/g1-r1-5-1-0000abcd.snap",
             "store/rows/000012.sst", "store/rows/000013.log", "store/rows/CURRENT", "store/rows/MANIFEST-000009",
-            "store/rows/000014.blob",
+            "store/rows/000014.values",
         ];
         foreach (string file in files.Select(name => Path.Combine(project, "data", name)))
         {

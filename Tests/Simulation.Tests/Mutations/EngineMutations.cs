@@ -66,14 +66,19 @@ public sealed class EngineMutations
         faults => new CheckpointTests(faults).A_deleted_row_stays_deleted_after_a_restart());
 
     [Fact]
-    public void Detects_a_summary_that_is_durable_before_its_value() => Mutation.IsFound(
-        FaultPoint.SummaryBeforeValue, "a summary was wrong",
-        faults => new RowSummaryTests(faults).A_summary_describes_its_row_wherever_a_checkpoint_is_interrupted());
+    public void Detects_a_pointer_that_is_durable_before_its_value() => Mutation.IsFound(
+        FaultPoint.PointerBeforeValue, "are missing",
+        faults => new LargeValueTests(faults).A_value_survives_wherever_its_checkpoint_or_its_collection_is_interrupted());
 
     [Fact]
-    public void Detects_a_summary_that_outlives_its_value() => Mutation.IsFound(
-        FaultPoint.StaleSummaryKept, "a summary was wrong",
-        faults => new RowSummaryTests(faults).A_summary_goes_when_its_row_shrinks_or_is_deleted());
+    public void Detects_a_live_value_that_is_reclaimed() => Mutation.IsFound(
+        FaultPoint.LiveValueReclaimed, "are missing",
+        faults => new LargeValueTests(faults).Overwritten_values_are_collected_and_the_live_ones_survive_a_power_failure());
+
+    [Fact]
+    public void Detects_a_value_that_is_deleted_under_a_view() => Mutation.IsFound(
+        FaultPoint.HeldValuesDeleted, "are missing",
+        faults => Task.Run(() => ValueFileTests.ReadReplacedValueAsync(faults)).GetAwaiter().GetResult());
 
     [Fact]
     public void Detects_a_range_deletion_in_every_checkpoint() => Mutation.IsFound(

@@ -21,7 +21,12 @@ internal sealed class SimulatedRowEngine : IRowEngine
     {
         (_kind, _file) = (kind, file);
         Latest = new Reader(this, snapshot: null);
+        ValueFiles = new SimulatedValueFiles(this, file.Data);
     }
+
+    public SimulatedValueFiles ValueFiles { get; }
+
+    public IValueFiles Values => ValueFiles;
 
     public IEngineReader Latest { get; }
 
@@ -36,11 +41,17 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>How often cursors have moved.</summary>
     public long CursorSteps { get; private set; }
 
-    /// <summary>The bytes of all values that gets have returned.</summary>
-    public long ReadBytes { get; private set; }
-
-    /// <summary>How many keys the engine holds.</summary>
-    public int Count => _file.Data.Count;
+    /// <summary>How many keys the engine holds, apart from those of its value files.</summary>
+    public int Count
+    {
+        get
+        {
+            int count = _file.Data.Count;
+            OrderedMapCursor files = _file.Data.Cursor();
+            for (bool found = files.SeekAtOrAfter([SimulatedValueFiles.Area]); found; found = files.MoveNext()) count--;
+            return count;
+        }
+    }
 
     /// <summary>Reading a key that ends with these bytes fails, like a block with a wrong checksum.</summary>
     public byte[]? DamagedKey { get; set; }
@@ -51,9 +62,6 @@ internal sealed class SimulatedRowEngine : IRowEngine
     /// <summary>So small that the states of tests use both batches and files, and several of those.</summary>
     public (long Least, long Most) FileBytes => (600, 2000);
 
-    /// <summary>So small that the rows of tests are of both kinds.</summary>
-    public int LargeValueBytes => 8;
-
     public IEngineReader Snapshot()
     {
         RequireOpen();
@@ -61,7 +69,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
         return new Reader(this, _file.Data.Snapshot());
     }
 
-    public IEngineBatch CreateBatch(long expectedBytes = 0) => new SimulatedBatch();
+    public IEngineBatch CreateBatch() => new SimulatedBatch();
 
     public Task WriteAsync(IEngineBatch batch, bool isDurable) =>
         AppendAsync((SimulatedBatch)batch, isDurable ? EngineRecord.DurableBatch : EngineRecord.Batch);
@@ -74,7 +82,10 @@ internal sealed class SimulatedRowEngine : IRowEngine
         _kind.Files++;
     }
 
-    private async Task AppendAsync(SimulatedBatch batch, EngineRecord kind)
+    /// <summary>Value files are written even after damage has stopped the writes of rows.</summary>
+    public Task StoreValueFileAsync(SimulatedBatch batch, EngineRecord kind) => AppendAsync(batch, kind, hasRows: false);
+
+    private async Task AppendAsync(SimulatedBatch batch, EngineRecord kind, bool hasRows = true)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         (Task before, _lastWrite) = (_lastWrite, ended.Task);
@@ -82,11 +93,11 @@ internal sealed class SimulatedRowEngine : IRowEngine
         {
             await before;
             RequireOpen();
-            if (_failure is not null) throw _failure;
+            if (_failure is not null && (hasRows || _failure is not CorruptionException)) throw _failure;
             await _file.CompactAsync();
             RequireOpen();
             await _file.AppendAsync(batch, kind);
-            if (kind != EngineRecord.File) _kind.Batches++;
+            if (hasRows && kind != EngineRecord.File) _kind.Batches++;
         }
         catch (DiskException failure) when (failure.Failure != DiskFailure.Full)
         {
@@ -122,7 +133,7 @@ internal sealed class SimulatedRowEngine : IRowEngine
         return default;
     }
 
-    private void RequireOpen()
+    public void RequireOpen()
     {
         if (_isClosed) throw new FencedException("The engine is closed.");
     }
@@ -174,29 +185,18 @@ internal sealed class SimulatedRowEngine : IRowEngine
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             engine.RequireSound(key);
             byte[]? found;
-            bool exists = snapshot is null ? engine._file.Data.TryGet(key, out found) : snapshot.TryGet(key, out found);
-            if (!exists) return;
-            value.Bytes(found);
-            engine.ReadBytes += found!.Length;
+            if (snapshot is null ? engine._file.Data.TryGet(key, out found) : snapshot.TryGet(key, out found))
+                value.Bytes(found);
         }
 
-        /// <summary>A quarter of the missing keys pass the filters, as a real engine's few do.</summary>
-        public bool IsKnownMissing(ReadOnlySpan<byte> key)
+        /// <summary>A quarter of the keys need the disk, as in a real engine whose filters or cache miss.</summary>
+        public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             if (engine._isClosed || !engine._kind.HasFilters || Crc32C.Compute(key) % 4 == 0) return false;
             if (engine.DamagedKey is { } damaged && key.EndsWith(damaged)) return false;
-            return !(snapshot is null ? engine._file.Data.TryGet(key, out _) : snapshot.TryGet(key, out _));
-        }
-
-        /// <summary>Half of the keys are in the engine's cache.</summary>
-        public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
-        {
-            if (engine._isClosed || !engine._kind.HasFilters || Crc32C.Compute(key) % 2 == 0) return false;
-            if (engine.DamagedKey is { } damaged && key.EndsWith(damaged)) return false;
-            int before = value.Length;
             Get(key, value);
-            return value.Length > before;
+            return true;
         }
 
         public IEngineCursor Cursor(byte[] start, byte[] end)

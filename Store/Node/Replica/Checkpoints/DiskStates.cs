@@ -102,7 +102,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         {
             long[] earliest = Array.ConvertAll(totals, family => family.Deadlines == 0 ? long.MaxValue : 0);
             SavedRows saved = new SavedRows(source, KeyClip.Whole, earliest, _access.Cache.NewOwner())
-                .WithExactDeadlines().WithSummariesFound();
+                .WithExactDeadlines();
             return new DiskRows(_access, saved with { Source = source.Share() }, totals);
         });
         if (state.LastApplied.Index >= file.Last.Index) return state;

@@ -6,8 +6,8 @@ using Orleans.Raft.Storage;
 namespace Orleans.Raft.Node;
 
 /// <summary>
-/// Owns a node's engine. It deletes the spaces that are outdated. When the last space has gone, it replaces an engine
-/// that is damaged, and deletes one that is no longer wanted. Thread-safe.
+/// Owns a node's engine. It deletes the spaces that are outdated, and has value files collected. When the last space
+/// has gone, it replaces an engine that is damaged, and deletes one that is no longer wanted. Thread-safe.
 /// </summary>
 internal sealed partial class EngineKeeper(
     EngineAccess access, EngineSetup setup, INodeStorage storage, NodeName name, ILogger logger)
@@ -30,8 +30,9 @@ internal sealed partial class EngineKeeper(
         try
         {
             var access = new EngineAccess(engine, setup.RowCacheBytes, owners, faults);
-            foreach (RowSpace space in await engine.RunAsync(() => ReadCatalog(engine), isUrgent: true))
-                access.Spaces.Recover(space, storage.FindReplica(space.Group));
+            List<RowSpace> spaces = await engine.RunAsync(() => ReadCatalog(engine), isUrgent: true);
+            foreach (RowSpace space in spaces) access.Spaces.Recover(space, storage.FindReplica(space.Group));
+            await access.Values.RecoverAsync(spaces);
             return access;
         }
         catch
@@ -62,6 +63,13 @@ internal sealed partial class EngineKeeper(
         using IEngineCursor cursor = engine.Latest.Cursor(EngineFormat.CatalogStart, EngineFormat.CatalogEnd);
         for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext())
             spaces.Add(EngineFormat.ReadCatalogEntry(cursor.Key.Span, cursor.Value.Span));
+        var table = new ByteBuffer();
+        foreach (RowSpace space in spaces)
+        {
+            table.Clear();
+            engine.Latest.Get(EngineFormat.ValueTableKey(space.Id), table);
+            space.Values.Commit(ValueTable.Decode(table.Written));
+        }
         return spaces;
     }
 
@@ -85,6 +93,7 @@ internal sealed partial class EngineKeeper(
             if (outdated.Count > 0 && damage is null) await DeleteAsync(outdated);
             outdated.ForEach(access.Spaces.Remove);
             if (access.Spaces.IsEmpty && (damage is not null || setup.Target == StoreEngine.Memory)) await RenewAsync();
+            else if (damage is null && await access.Values.TidyAsync()) ContinueAtOnce();
         }
         catch (FencedException)
         {
@@ -94,6 +103,11 @@ internal sealed partial class EngineKeeper(
         {
             LogNotDeleted(logger, name, failure.Message);
         }
+    }
+
+    private void ContinueAtOnce()
+    {
+        lock (_lock) _dueAt = TimeSpan.Zero;
     }
 
     private async Task DeleteAsync(List<RowSpace> spaces)
@@ -106,7 +120,10 @@ internal sealed partial class EngineKeeper(
         }
         await access.WriteAsync(batch, isDurable: false);
         foreach (RowSpace space in spaces)
+        {
             access.Engine.Reclaim(EngineFormat.SpaceStart(space.Id), EngineFormat.SpaceEnd(space.Id));
+            access.Values.Retire(space);
+        }
     }
 
     /// <summary>Deletes the engine, which holds nothing of value, and creates a new one if the node needs it.</summary>

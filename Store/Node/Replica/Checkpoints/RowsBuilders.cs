@@ -62,10 +62,7 @@ internal sealed class DiskRowsBuilder(
         await WriteAsync(_filler.FinishAsync);
         _isFinished = true;
         var source = new RowSource(access.Engine, lease);
-        var saved = new SavedRows(source, KeyClip.Whole, _filler.Earliest, access.Cache.NewOwner())
-        {
-            HasSummaries = _filler.HasSummaries,
-        };
+        var saved = new SavedRows(source, KeyClip.Whole, _filler.Earliest, access.Cache.NewOwner());
         return new DiskRows(access, saved, _filler.Totals);
     }
 

@@ -16,9 +16,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     [ThreadStatic]
     private static ByteBuffer? t_value;
 
-    [ThreadStatic]
-    private static ByteBuffer? t_summary;
-
     private readonly EngineAccess _access;
     private readonly ChangedRows[] _families;
 
@@ -89,13 +86,14 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
 
         ByteBuffer stored = t_value ??= new ByteBuffer();
         stored.Clear();
-        if (!_access.Cache.TryGet(saved.CacheOwner + (int)family, key, stored))
+        long owner = saved.CacheOwner + (int)family;
+        if (!_access.Cache.TryGet(owner, key, stored))
         {
             _access.CountUnfetched();
-            saved.Get(family, key, stored);
-            _access.Cache.Put(saved.CacheOwner + (int)family, key, stored.Written);
+            saved.GetWhole(family, key, cached: null, stored);
+            _access.Cache.Put(owner, key, stored.Written);
         }
-        if (stored.Length > 0) value = EngineFormat.ReadRowValue(stored.Written, out header);
+        if (stored.Length > 0) header = EngineFormat.ReadStoredRow(stored.Written, out value).Header;
         return stored.Length > 0;
     }
 
@@ -104,14 +102,18 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         if (_families[(int)family].TryGet(key, out byte[]? changed, out RowHeader header))
             return header == ChangedRows.Tombstone ? null : new RowSummary(header, changed!.Length);
         if (_saved is not { } saved || !saved.Clip.Contains(family, key)) return null;
-        if (_access.Cache.TryGetSummary(saved.CacheOwner + (int)family, key, out RowSummary? cached)) return cached;
 
-        _access.CountUnfetched();
-        ByteBuffer stored = t_summary ??= new ByteBuffer();
-        stored.Clear();
-        CachedForm form = saved.GetSummaryOrRow(family, key, stored);
-        _access.Cache.Put(saved.CacheOwner + (int)family, key, stored.Written, form: form);
-        return form.Summarize(stored.Written);
+        long owner = saved.CacheOwner + (int)family;
+        if (!_access.Cache.TryGetRow(owner, key, out StoredRow? row))
+        {
+            _access.CountUnfetched();
+            ByteBuffer stored = t_value ??= new ByteBuffer();
+            stored.Clear();
+            saved.GetStored(family, key, stored);
+            _access.Cache.Put(owner, key, stored.Written);
+            row = stored.Length == 0 ? null : EngineFormat.ReadStoredRow(stored.Written, out _);
+        }
+        return row is { } found ? new RowSummary(found.Header, found.ValueBytes) : null;
     }
 
     /// <summary>Whether a row or its summary can be found without the disk. If it is cached, it then counts as used.
@@ -225,7 +227,6 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         {
             Totals = Array.ConvertAll(_families, family => family.Totals),
             Level = level,
-            ChangedBytes = UnsavedBytes,
             HasShrunk = hasShrunk,
             RemovedBytes = RemovedBytes,
         };

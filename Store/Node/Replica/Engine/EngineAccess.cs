@@ -35,6 +35,8 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
 
     public SpaceCatalog Spaces { get; } = new(faults);
 
+    public ValueStore Values => field ?? Interlocked.CompareExchange(ref field, new ValueStore(this), null) ?? field;
+
     /// <summary>Paces the copy that gives a split-off group its own space; null outside a node.</summary>
     public CopyPace? CopyPace { get; set; }
 

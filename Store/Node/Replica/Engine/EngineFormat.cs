@@ -11,16 +11,15 @@ namespace Orleans.Raft.Node;
 /// <code>
 /// 0, space 8                                   -> version 1, group 4, replica 8
 /// 1, space 8, family, key                      -> version varint, deadline varint, value
+///                                              or version + 2^63 varint, deadline varint, pointer
 /// 1, space 8, 3 + family, deadline 8, key      -> nothing
 /// 1, space 8, 6                                -> the header of the last checkpoint
-/// 1, space 8, 6, family, key                   -> version varint, deadline varint, the value's length varint
+/// 1, space 8, 6, 0                             -> the space's <see cref="ValueTable"/>, if it has value files
 /// </code>
 /// </summary>
 /// <remarks>
-/// The last kind is the summary of a row with a large value, which saves a write from reading that value. Invariant: a
-/// summary describes the row with its key. A large row has no summary if it was stored below
-/// <see cref="FeatureLevel.RowSummaries"/>. The summaries lie before the <see cref="SpaceEnd"/> of earlier releases, so
-/// that none can outlive its space and meet the next one with that number.
+/// A pointer is four varints: the length of the value, and the file, offset and length of its record
+/// (<see cref="ValueFormat"/>). Only a state at <see cref="FeatureLevel.ValueFiles"/> or above has pointers.
 /// </remarks>
 internal static class EngineFormat
 {
@@ -32,6 +31,7 @@ internal static class EngineFormat
     private const byte Catalog = 0;
     private const byte Spaces = 1;
     private const byte HeaderPart = 2 * IRows.Families;
+    private const ulong PointerMark = 1UL << 63;
 
     public static byte[] CatalogStart => [Catalog];
 
@@ -41,12 +41,11 @@ internal static class EngineFormat
 
     public static byte[] HeaderKey(ulong space) => Prefix(space, HeaderPart);
 
+    public static byte[] ValueTableKey(ulong space) => [.. HeaderKey(space), 0];
+
     public static byte[] SpaceStart(ulong space) => Prefix(space, 0);
 
     public static byte[] SpaceEnd(ulong space) => Prefix(space, HeaderPart + 1);
-
-    /// <summary>The summaries of all families reach from here to <see cref="SpaceEnd"/>.</summary>
-    public static byte[] SummariesStart(ulong space) => [.. HeaderKey(space), 0];
 
     /// <param name="key">Empty for the start of the family.</param>
     public static byte[] RowKey(ulong space, ColumnFamily family, ReadOnlySpan<byte> key) =>
@@ -61,20 +60,6 @@ internal static class EngineFormat
         buffer.Bytes(key);
         return buffer.Written;
     }
-
-    public static ReadOnlySpan<byte> SummaryKey(
-        ByteBuffer buffer, ulong space, ColumnFamily family, ReadOnlySpan<byte> key)
-    {
-        Begin(buffer, space, HeaderPart);
-        buffer.Byte((byte)family);
-        buffer.Bytes(key);
-        return buffer.Written;
-    }
-
-    /// <summary>Turns a <see cref="RowKey(ulong, ColumnFamily, ReadOnlySpan{byte})"/>, or the
-    /// <see cref="RowsEnd"/>, into the same place among the summaries.</summary>
-    public static byte[] AmongSummaries(byte[] rowKey) =>
-        [.. rowKey.AsSpan(..(PrefixBytes - 1)), HeaderPart, .. rowKey.AsSpan((PrefixBytes - 1)..)];
 
     public static ReadOnlySpan<byte> DeadlineKey(
         ByteBuffer buffer, ulong space, ColumnFamily family, long deadline, ReadOnlySpan<byte> key)
@@ -106,36 +91,38 @@ internal static class EngineFormat
         return buffer.Written;
     }
 
-    /// <summary>Returns the application's value in a <see cref="RowValue"/>.</summary>
-    public static ReadOnlySpan<byte> ReadRowValue(ReadOnlySpan<byte> stored, out RowHeader header)
+    /// <summary>Encodes a row whose value lies in a value file.</summary>
+    public static ReadOnlySpan<byte> PointerValue(ByteBuffer buffer, StoredRow row)
     {
-        var reader = new ByteReader(stored);
-        if (!reader.TryPositive(out long version) || !reader.TryPositive(out long deadline))
-            throw EngineDamage.Found("a row has no version");
-        header = new RowHeader((ulong)version, deadline);
-        return reader.Rest;
-    }
-
-    /// <summary>Returns the summary of a <see cref="RowValue"/>.</summary>
-    public static RowSummary SummaryOf(ReadOnlySpan<byte> stored)
-    {
-        int valueBytes = ReadRowValue(stored, out RowHeader header).Length;
-        return new RowSummary(header, valueBytes);
-    }
-
-    public static ReadOnlySpan<byte> SummaryValue(ByteBuffer buffer, RowSummary summary)
-    {
-        RowValue(buffer, summary.Header, []);
-        buffer.Varint((ulong)summary.ValueBytes);
+        ValuePointer pointer = row.Pointer!.Value;
+        RowValue(buffer, row.Header with { Version = row.Header.Version | PointerMark }, []);
+        buffer.Varint((ulong)row.ValueBytes);
+        buffer.Varint(pointer.File);
+        buffer.Varint((ulong)pointer.Offset);
+        buffer.Varint((ulong)pointer.RecordBytes);
         return buffer.Written;
     }
 
-    public static RowSummary ReadSummaryValue(ReadOnlySpan<byte> stored)
+    /// <summary>Whether stored bytes are a <see cref="PointerValue"/>. Only its first varint takes ten bytes.</summary>
+    public static bool IsPointer(ReadOnlySpan<byte> stored) =>
+        stored.Length > 9 && stored[..9].IndexOfAnyInRange((byte)0, (byte)0x7F) < 0;
+
+    /// <summary>Reads a <see cref="RowValue"/> or a <see cref="PointerValue"/>.</summary>
+    /// <param name="value">The application's value; empty if the row has a pointer instead.</param>
+    public static StoredRow ReadStoredRow(ReadOnlySpan<byte> stored, out ReadOnlySpan<byte> value)
     {
-        var reader = new ByteReader(ReadRowValue(stored, out RowHeader header));
-        if (!reader.TryVarint(out ulong valueBytes) || valueBytes > int.MaxValue || !reader.IsAtEnd)
-            throw EngineDamage.Found("the summary of a row is malformed");
-        return new RowSummary(header, (int)valueBytes);
+        var reader = new ByteReader(stored);
+        if (!reader.TryVarint(out ulong version) || !reader.TryPositive(out long deadline))
+            throw EngineDamage.Found("a row has no version");
+        var header = new RowHeader(version & ~PointerMark, deadline);
+        value = version < PointerMark ? reader.Rest : [];
+        if (version < PointerMark) return new StoredRow(header, value.Length, Pointer: null);
+
+        if (!reader.TryPositive(out long valueBytes) || !reader.TryVarint(out ulong file)
+            || !reader.TryPositive(out long offset) || !reader.TryPositive(out long recordBytes) || !reader.IsAtEnd
+            || (ulong)valueBytes + (ulong)recordBytes > int.MaxValue)
+            throw EngineDamage.Found("the pointer to a large value is malformed");
+        return new StoredRow(header, (int)valueBytes, new ValuePointer(file, offset, (int)recordBytes));
     }
 
     public static byte[] CatalogValue(GroupId group, ReplicaId replica)

@@ -8,6 +8,8 @@ internal sealed class GapCursor(IRowCursor rows, KeyGaps gaps) : IRowCursor
 
     public ReadOnlyMemory<byte> Value => rows.Value;
 
+    public int ValueBytes => rows.ValueBytes;
+
     public RowHeader Header => rows.Header;
 
     public bool SeekAtOrAfter(ReadOnlySpan<byte> key) => SkipForwards(rows.SeekAtOrAfter(key));

@@ -17,23 +17,19 @@ internal interface IRowEngine : IAsyncDisposable
     /// <summary>Reads the latest data. Unlike a snapshot, it keeps no old data alive, and needs no disposal.</summary>
     IEngineReader Latest { get; }
 
+    /// <summary>The files of large values. They belong to the engine, and close with it.</summary>
+    IValueFiles Values { get; }
+
     /// <summary>Recent figures. Reading them never waits.</summary>
     EngineStatus Status { get; }
 
     /// <summary>The least bytes for which a file is cheaper than batches, and the size at which a file should end.</summary>
     (long Least, long Most) FileBytes { get; }
 
-    /// <summary>
-    /// Values of this size and more may be stored apart from their keys, and then cost a read of their own. A later
-    /// release must not raise it, because only rows of this size are expected to have a stored summary.
-    /// </summary>
-    int LargeValueBytes { get; }
-
     /// <summary>Opens a reader of the data as it is now.</summary>
     IEngineReader Snapshot();
 
-    /// <param name="expectedBytes">About how large the batch will be, so that it need not be copied as it grows.</param>
-    IEngineBatch CreateBatch(long expectedBytes = 0);
+    IEngineBatch CreateBatch();
 
     /// <summary>
     /// Writes a batch atomically, after all earlier ones. A crash loses only the latest batches, and none up to the
@@ -69,11 +65,8 @@ internal interface IEngineReader : IDisposable
     /// <summary>Appends a key's value to a buffer; nothing if the key is missing.</summary>
     void Get(ReadOnlySpan<byte> key, ByteBuffer value);
 
-    /// <summary>Whether the engine's memory alone shows that a key is missing. This never waits for the disk.</summary>
-    bool IsKnownMissing(ReadOnlySpan<byte> key);
-
-    /// <summary>Like <see cref="Get"/> for a value that is not empty, if the engine's memory holds it.</summary>
-    /// <returns>False if it has appended nothing, because the key is missing or only the disk can tell.</returns>
+    /// <summary>Like <see cref="Get"/>, but it never waits for the disk.</summary>
+    /// <returns>False if the engine's memory alone cannot tell. It has then appended nothing.</returns>
     bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value);
 
     /// <summary>Opens a cursor over a half-open range that is not empty. It sees no later writes.</summary>

@@ -24,6 +24,8 @@ internal sealed class LayeredCursor : IRowCursor
 
     public ReadOnlyMemory<byte> Value => Current.Value;
 
+    public int ValueBytes => Current.ValueBytes;
+
     public RowHeader Header { get; private set; }
 
     private IRowCursor Current => _current ?? throw new InvalidOperationException("The cursor is not on a row.");

@@ -28,8 +28,6 @@ internal static class NeighbourRead
         bool found = cursor?.SeekAtOrAfter(keys[0].Key) == true;
         for (int i = 0; i <= last; i++)
         {
-            // The cursor reads each value that it passes, and a large one costs more than a get of its summary.
-            if (found && cursor!.Value.Length >= access.Engine.LargeValueBytes && IsReached(keys[i].Key)) return i;
             byte[] key = keys[i].Key;
             if (IsBehind(key)) found = cursor!.MoveNext();
             if (IsBehind(key))
@@ -38,12 +36,12 @@ internal static class NeighbourRead
                 found = cursor!.SeekAtOrAfter(key);
             }
             bool exists = found && cursor!.Key.Span.SequenceEqual(key);
+            // A write must not read a large value.
+            if (exists && cursor!.ValueBytes >= access.Engine.Values.LargeValueBytes) return i;
             access.Cache.Put(saved.CacheOwner + (int)family, key,
                 exists ? EngineFormat.RowValue(stored, cursor!.Header, cursor.Value.Span) : [], ticket);
         }
         return last + 1;
-
-        bool IsReached(byte[] key) => cursor!.Key.Span.SequenceCompareTo(key) <= 0;
 
         bool IsBehind(byte[] key) => found && cursor!.Key.Span.SequenceCompareTo(key) < 0;
     }

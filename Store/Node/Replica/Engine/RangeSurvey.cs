@@ -24,7 +24,7 @@ internal sealed class RangeSurvey(ColumnFamily family, KeyRange range, int mostL
         bool found = cursor.SeekAtOrAfter(range.Start.Span);
         for (; found && range.Contains(cursor.Key.Span); found = cursor.MoveNext())
         {
-            var row = RowTotals.OfRow(cursor.Key.Length + cursor.Value.Length, cursor.Header);
+            var row = RowTotals.OfRow(cursor.Key.Length + cursor.ValueBytes, cursor.Header);
             survey.Totals += row;
             if (survey.Totals.Count > mostListed) survey.Rows = null;
             survey.Rows?.Add(cursor.Key.ToArray(), row);

@@ -57,26 +57,26 @@ internal sealed class RowCache
     public void FetchRow(ulong hash) => ShardOf(hash).FetchRow(hash);
 
     /// <summary>Whether a key is cached. If so, it counts as used and stays longer.</summary>
-    /// <param name="needsValue">Whether a summary is not enough.</param>
-    public bool Touch(long owner, ReadOnlySpan<byte> key, bool needsValue = true)
+    /// <param name="needsValue">Whether a pointer is not enough.</param>
+    public bool Touch(long owner, ReadOnlySpan<byte> key, bool needsValue)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
         return ShardOf(hash).Touch(hash, owner, key, needsValue);
     }
 
-    /// <summary>Appends a key's cached value to a buffer; false if that value is not cached.</summary>
+    /// <summary>Appends a key's cached row to a buffer; false if it is not cached with its value.</summary>
     public bool TryGet(long owner, ReadOnlySpan<byte> key, ByteBuffer value)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
         return ShardOf(hash).TryGet(hash, owner, key, value);
     }
 
-    /// <summary>Reads a key's summary from either form; false if the key is not cached.</summary>
-    /// <param name="summary">Null if the key is known to be missing.</param>
-    public bool TryGetSummary(long owner, ReadOnlySpan<byte> key, out RowSummary? summary)
+    /// <summary>Describes a key's cached row without a copy of its value; false if the key is not cached.</summary>
+    /// <param name="row">Null if the key is known to be missing.</param>
+    public bool TryGetRow(long owner, ReadOnlySpan<byte> key, out StoredRow? row)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
-        return ShardOf(hash).TryGetSummary(hash, owner, key, out summary);
+        return ShardOf(hash).TryGetRow(hash, owner, key, out row);
     }
 
     /// <summary>Whether a key's value is cached, and has been read since it was cached or last swept.</summary>
@@ -88,13 +88,12 @@ internal sealed class RowCache
 
     /// <summary>Replaces a key's value. If the value is too large for the cache, the old one is only removed.</summary>
     /// <param name="ticket">
-    /// A worker's ticket. If it was voided, nothing changes. A worker's summary never replaces what is cached.
+    /// A worker's ticket. If it was voided, nothing changes. A worker's pointer never replaces what is cached.
     /// </param>
-    public void Put(long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket = null,
-        CachedForm form = CachedForm.Row)
+    public void Put(long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket = null)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
-        ShardOf(hash).Put(hash, owner, key, value, ticket, form);
+        ShardOf(hash).Put(hash, owner, key, value, ticket);
     }
 
     private RowCacheShard ShardOf(ulong hash) => _shards[(int)hash & (_shards.Length - 1)];

@@ -68,9 +68,9 @@ internal sealed class RowCacheShard(int segmentBytes)
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (row.IsEmpty || (needsValue && HeadOf(row).Form != CachedForm.Row)) return false;
+            if (row.IsEmpty) return false;
             HeadOf(row).IsUsed = true;
-            return true;
+            return !needsValue || !HeadOf(row).IsPointer;
         }
     }
 
@@ -79,7 +79,7 @@ internal sealed class RowCacheShard(int segmentBytes)
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (row.IsEmpty || HeadOf(row).Form != CachedForm.Row) return false;
+            if (row.IsEmpty || HeadOf(row).IsPointer) return false;
             ReadOnlySpan<byte> stored = row[(HeadBytes + key.Length)..];
             HeadOf(row).IsValueRead = !stored.IsEmpty;
             value.Bytes(stored);
@@ -87,12 +87,13 @@ internal sealed class RowCacheShard(int segmentBytes)
         }
     }
 
-    public bool TryGetSummary(ulong hash, long owner, ReadOnlySpan<byte> key, out RowSummary? summary)
+    public bool TryGetRow(ulong hash, long owner, ReadOnlySpan<byte> key, out StoredRow? found)
     {
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            summary = row.IsEmpty ? null : HeadOf(row).Form.Summarize(row[(HeadBytes + key.Length)..]);
+            bool exists = row.Length > HeadBytes + key.Length;
+            found = exists ? EngineFormat.ReadStoredRow(row[(HeadBytes + key.Length)..], out _) : null;
             return !row.IsEmpty;
         }
     }
@@ -102,20 +103,20 @@ internal sealed class RowCacheShard(int segmentBytes)
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            return !row.IsEmpty && HeadOf(row).IsValueRead;
+            return !row.IsEmpty && HeadOf(row) is { IsValueRead: true, IsPointer: false };
         }
     }
 
-    public void Put(
-        ulong hash, long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket, CachedForm form)
+    public void Put(ulong hash, long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket)
     {
         int length = HeadBytes + key.Length + value.Length;
+        bool isPointer = EngineFormat.IsPointer(value);
         lock (_lock)
         {
             if (ticket is { IsVoid: true }) return;
             Span<byte> row = Find(hash, owner, key);
             // Another worker may just have fetched the value for a read.
-            if (ticket is not null && form == CachedForm.Summary && !row.IsEmpty) return;
+            if (ticket is not null && isPointer && !row.IsEmpty) return;
             Head old = row.IsEmpty ? default : HeadOf(row);
             if (row.Length != length)
             {
@@ -124,7 +125,7 @@ internal sealed class RowCacheShard(int segmentBytes)
                 row = Append(hash, length);
                 key.CopyTo(row[HeadBytes..]);
             }
-            HeadOf(row) = old with { Owner = owner, KeyLength = key.Length, Length = length, Form = form };
+            HeadOf(row) = old with { Owner = owner, KeyLength = key.Length, Length = length, IsPointer = isPointer };
             value.CopyTo(row[(HeadBytes + key.Length)..]);
         }
     }
@@ -217,9 +218,9 @@ internal sealed class RowCacheShard(int segmentBytes)
         public int Length;
         public bool IsUsed;
 
-        /// <summary>Whether a use since the last sweep has needed more than the summary.</summary>
+        /// <summary>Whether a use since the last sweep has needed the value.</summary>
         public bool IsValueRead;
-        public CachedForm Form;
+        public bool IsPointer;
     }
 
     private sealed class Segment(int bytes)

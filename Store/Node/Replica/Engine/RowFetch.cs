@@ -4,8 +4,8 @@ namespace Orleans.Raft.Node;
 
 /// <summary>
 /// Reads rows of <see cref="DiskRows"/> into the cache, on the engine's workers. A key that the engine's filters
-/// exclude needs no worker, which saves a new key the two changes of thread.
-/// A summary in the engine's cache needs no worker either.
+/// exclude needs no worker, which saves a new key the two changes of thread. A pointer in the engine's cache needs no
+/// worker either.
 /// </summary>
 internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? saved, CacheTicket ticket) : IRowFetch
 {
@@ -56,9 +56,10 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         if (_held == KeysPerLookup) LookUpHeld();
     }
 
-    /// <remarks>Ranges are not cached as rows. Reading one leaves it in the engine's own cache.</remarks>
+    /// <remarks>Ranges are not cached as rows. Reading one leaves it in the engine's cache and the system's.
+    /// </remarks>
     public void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isReverse,
-        int mostRows, int mostBytes)
+        int mostRows, int mostBytes, bool needsValues)
     {
         if (saved is null) return;
         KeyClip clip = end.IsEmpty ? saved.Clip.From(start) : saved.Clip.From(start).Below(end);
@@ -68,7 +69,8 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
             bool found = cursor is not null && (isReverse ? cursor.SeekBefore([]) : cursor.SeekAtOrAfter([]));
             for (; found && mostRows > 0 && mostBytes > 0 && _scannedBytes < MostScannedBytes; mostRows--)
             {
-                int bytes = cursor!.Key.Length + cursor.Value.Length;
+                // Only the use of a large value reads it.
+                int bytes = cursor!.Key.Length + (needsValues ? cursor.Value.Length : cursor.ValueBytes);
                 mostBytes -= bytes;
                 _scannedBytes += bytes;
                 found = isReverse ? cursor.MovePrevious() : cursor.MoveNext();
@@ -120,16 +122,14 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         // Once one key needs a worker, the fetch waits anyway, so the worker gets the later keys too.
         if (_keys is not null || _checkedKeys++ >= MaxCheckedKeys) return false;
         long owner = saved!.CacheOwner + (int)family;
-        ByteBuffer summary = t_value ??= new ByteBuffer();
-        summary.Clear();
-        if (!needsValue && saved.TryGetSummaryFromMemory(family, key, summary))
-        {
-            access.Cache.Put(owner, key, summary.Written, ticket, CachedForm.Summary);
-            return true;
-        }
-        if (!saved.IsKnownMissing(family, key)) return false;
-        access.Cache.Put(owner, key, [], ticket);
-        return true;
+        bool hasCachedPointer = needsValue && access.Cache.TryGetRow(owner, key, out _);
+        ByteBuffer stored = t_value ??= new ByteBuffer();
+        stored.Clear();
+        if (hasCachedPointer || !saved.TryGetStoredFromMemory(family, key, stored)) return false;
+        // Small rows are left to the workers, so that a node with many cores reads them side by side.
+        if (stored.Length > 0 && !EngineFormat.IsPointer(stored.Written)) return false;
+        access.Cache.Put(owner, key, stored.Written, ticket);
+        return stored.Length == 0 || !needsValue;
     }
 
     private async Task ReadAsync(List<FetchedKey> keys)
@@ -172,11 +172,18 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         int found = 0;
         foreach ((ColumnFamily family, byte[] key, bool needsValue) in keys)
         {
+            long owner = saved!.CacheOwner + (int)family;
             stored.Clear();
-            CachedForm form = CachedForm.Row;
-            if (needsValue) saved!.Get(family, key, stored);
-            else form = saved!.GetSummaryOrRow(family, key, stored);
-            access.Cache.Put(saved.CacheOwner + (int)family, key, stored.Written, ticket, form);
+            if (needsValue)
+            {
+                access.Cache.TryGetRow(owner, key, out StoredRow? cached);
+                saved.GetWhole(family, key, cached, stored);
+            }
+            else
+            {
+                saved.GetStored(family, key, stored);
+            }
+            access.Cache.Put(owner, key, stored.Written, ticket);
             if (stored.Length > 0) found++;
         }
         access.CountReadRows(found);

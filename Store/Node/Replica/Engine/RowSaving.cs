@@ -20,16 +20,15 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     private readonly ByteBuffer _value = new();
     private readonly List<(byte[] Start, byte[] End)> _gaps = [];
 
+    // The rows that have got a pointer, in the order of the changes.
+    private readonly Queue<StoredRow> _pointers = new();
+
     // Whether the space is in the engine's catalog.
     private bool _isNamed;
-    private bool _hasSummaries;
 
     public required RowTotals[] Totals { get; init; }
 
     public required FeatureLevel Level { get; init; }
-
-    /// <summary>About the size of the changes.</summary>
-    public required long ChangedBytes { get; init; }
 
     /// <summary>Whether so many rows have gone that their space is worth reclaiming.</summary>
     public required bool HasShrunk { get; init; }
@@ -49,23 +48,31 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     /// <param name="isDurable">False only as a deliberate bug.</param>
     public async Task WriteAsync(Func<byte[]> header, bool isDurable)
     {
+        if (target.Values.Damage is { } damage) throw damage;
         _isNamed = old is not null;
-        _hasSummaries = old is { HasSummaries: true };
         if (old is not null && old.Source != target) await CopyAsync(old);
-        if (access.Faults.Has(FaultPoint.SummaryBeforeValue)) await WriteBatchAsync(isDurable, AddOnlySummaries);
 
-        bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
-        await WriteBatchAsync(isDurable, batch =>
+        long dataBytes = Totals.Sum(family => family.Bytes);
+        using var values = new ValueWriter(access, Lease.Space, dataBytes)
         {
-            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, (ColumnFamily)i);
+            HasShrunk = HasShrunk || RemovedBytes > dataBytes / 10,
+        };
+        bool isHeaderLate = access.Faults.Has(FaultPoint.RowsWithoutAppliedEntry);
+        target.Values.CacheOwner = null;
+        await WriteBatchAsync(values, isDurable, batch =>
+        {
+            for (int i = 0; i < IRows.Families; i++) AddChanges(batch, values, (ColumnFamily)i);
             // The node may stop right after this batch, so ask before it too.
             Reclaim();
-            if (!isHeaderLate) batch.Put(EngineFormat.HeaderKey(Space), header());
+            if (!isHeaderLate) AddHeader(batch);
         });
-        if (isHeaderLate) await WriteBatchAsync(isDurable, batch => batch.Put(EngineFormat.HeaderKey(Space), header()));
+        if (isHeaderLate) await WriteBatchAsync(values, isDurable, AddHeader);
 
-        Result = await access.Engine.RunAsync(Finish, isUrgent: false);
+        Result = await access.Engine.RunAsync(() => Finish(values), isUrgent: false);
+        target.Values.CacheOwner = Result.CacheOwner;
         Reclaim();
+
+        void AddHeader(IEngineBatch batch) => batch.Put(EngineFormat.HeaderKey(Space), header());
     }
 
     public void Dispose()
@@ -80,9 +87,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         else foreach ((byte[] start, byte[] end) in _gaps) access.Engine.Reclaim(start, end);
     }
 
-    private async Task WriteBatchAsync(bool isDurable, Action<IEngineBatch> fill)
+    private async Task WriteBatchAsync(ValueWriter values, bool isDurable, Action<IEngineBatch> fill)
     {
-        using IEngineBatch batch = access.Engine.CreateBatch(ChangedBytes);
+        using IEngineBatch batch = access.Engine.CreateBatch();
         // Later checkpoints leave the space's name out, because this lowest key would make all new files overlap.
         if (!_isNamed)
             batch.Put(EngineFormat.CatalogKey(Space), EngineFormat.CatalogValue(Lease.Space.Group, Lease.Space.Replica));
@@ -91,8 +98,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             fill(batch);
             return true;
         }, isUrgent: false);
-        Lease.Require();
-        await access.WriteAsync(batch, isDurable);
+        await values.CommitAsync(batch, Lease, isDurable);
     }
 
     private async Task CopyAsync(SavedRows from)
@@ -117,88 +123,67 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             }
         }
         await filler.FinishAsync();
-        _hasSummaries = filler.HasSummaries;
 
         bool CopySome(IRowCursor cursor, ColumnFamily family)
         {
             for (long bytes = 0; bytes < CopiedBytes;)
             {
                 filler.Add(family, cursor.Key.Span, cursor.Value.Span, cursor.Header);
-                bytes += EngineFormat.PrefixBytes + cursor.Key.Length + cursor.Value.Length;
+                bytes += EngineFormat.PrefixBytes + cursor.Key.Length + cursor.ValueBytes;
                 if (!cursor.MoveNext()) return false;
             }
             return true;
         }
     }
 
-    private void AddChanges(IEngineBatch batch, ColumnFamily family)
+    private void AddChanges(IEngineBatch batch, ValueWriter values, ColumnFamily family)
     {
         if (old is { Clip.IsWhole: false } && old.Source == target && !access.Faults.Has(FaultPoint.CutRowsKept))
-            DeleteOutsideClip(batch, family, old);
+            DeleteOutsideClip(batch, values, family, old);
 
         if (access.Faults.Has(FaultPoint.EmptyRangeDeleted))
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
         bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
-        bool mayHaveSummaries = old is not null && _hasSummaries;
+        bool mayHavePointers = target.Values.Table.Files.Length > 0;
         if (changes[(int)family]?.Cursor() is not { } cursor) return;
         for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
         {
-            bool mayLeaveSummary = mayHaveSummaries && !GetsSummary(cursor);
-            if ((mayHaveDeadlines || mayLeaveSummary) && FindOld(family, cursor.Key) is { } replaced)
-                DeleteCompanions(batch, family, cursor, replaced);
-            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, family, cursor);
+            if ((mayHaveDeadlines || mayHavePointers) && FindOld(family, cursor.Key) is { } replaced)
+                Forget(batch, values, family, cursor.Key, replaced);
+            if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, values, family, cursor);
             else if (!access.Faults.Has(FaultPoint.DeletedRowsKept))
                 batch.Delete(EngineFormat.RowKey(_key, Space, family, cursor.Key));
         }
     }
 
-    private bool IsLarge(int valueBytes) => valueBytes >= access.Engine.LargeValueBytes;
-
-    private bool GetsSummary(OrderedMapCursor row) =>
-        IsLarge(row.Value.Length) && Level.Number >= FeatureLevel.RowSummaries;
-
-    /// <summary>Deletes the deadline of a row that is replaced, and its summary unless the new row gets one.</summary>
-    private void DeleteCompanions(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row, RowSummary replaced)
+    /// <summary>Deletes the deadline of a row that is replaced, and counts its large value as garbage.</summary>
+    private void Forget(IEngineBatch batch, ValueWriter values, ColumnFamily family, byte[] key, StoredRow row)
     {
-        if (replaced.Header.DeadlineMilliseconds is not 0 and var deadline)
-            batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, row.Key));
-        bool leavesSummary = _hasSummaries && IsLarge(replaced.ValueBytes) && !GetsSummary(row);
-        if (leavesSummary && !access.Faults.Has(FaultPoint.StaleSummaryKept))
-            batch.Delete(EngineFormat.SummaryKey(_key, Space, family, row.Key));
+        if (row.Header.DeadlineMilliseconds is not 0 and var deadline)
+            batch.Delete(EngineFormat.DeadlineKey(_key, Space, family, deadline, key));
+        if (row.Pointer is { } pointer) values.CountGarbage(pointer, key.Length + row.ValueBytes);
     }
 
-    private void AddRow(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row)
+    private void AddRow(IEngineBatch batch, ValueWriter values, ColumnFamily family, OrderedMapCursor row)
     {
         (byte[] key, RowHeader header) = (row.Key, row.Header);
-        batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, row.Value));
+        if (values.Takes(row.Value.Length, Level))
+        {
+            StoredRow stored = values.Add(family, key, row.Value, header);
+            _pointers.Enqueue(stored);
+            batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.PointerValue(_value, stored));
+        }
+        else
+        {
+            batch.Put(EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, row.Value));
+        }
         if (header.DeadlineMilliseconds != 0)
             batch.Put(EngineFormat.DeadlineKey(_key, Space, family, header.DeadlineMilliseconds, key), []);
-        if (GetsSummary(row)) AddSummary(batch, family, row);
-    }
-
-    private void AddSummary(IEngineBatch batch, ColumnFamily family, OrderedMapCursor row)
-    {
-        batch.Put(EngineFormat.SummaryKey(_key, Space, family, row.Key), SummaryValueOf(row));
-        _hasSummaries = true;
-    }
-
-    private ReadOnlySpan<byte> SummaryValueOf(OrderedMapCursor row) =>
-        EngineFormat.SummaryValue(_value, new RowSummary(row.Header, row.Value.Length));
-
-    /// <summary>Only a deliberate bug writes the summaries apart from their rows.</summary>
-    private void AddOnlySummaries(IEngineBatch batch)
-    {
-        for (int i = 0; i < IRows.Families; i++)
-        {
-            OrderedMapCursor? row = changes[i]?.Cursor();
-            for (bool found = row?.SeekFirst() == true; found; found = row!.MoveNext())
-                if (GetsSummary(row!)) AddSummary(batch, (ColumnFamily)i, row!);
-        }
     }
 
     /// <summary>Deletes the rows that were split off or removed. Some may have come back as changes.</summary>
-    private void DeleteOutsideClip(IEngineBatch batch, ColumnFamily family, SavedRows saved)
+    private void DeleteOutsideClip(IEngineBatch batch, ValueWriter values, ColumnFamily family, SavedRows saved)
     {
         // Every range deletion slows the engine's cursors until it is compacted, so leave out those without effect.
         byte[] first = EngineFormat.RowKey(Space, family, saved.Clip.Start);
@@ -224,35 +209,50 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
         void DeleteIfAny(byte[] start, byte[] end)
         {
             if (!IsBelow(start, end)) return;
-            DeleteKeysIfAny(start, end);
-            if (saved.HasSummaries)
-                DeleteKeysIfAny(EngineFormat.AmongSummaries(start), EngineFormat.AmongSummaries(end));
-        }
-
-        void DeleteKeysIfAny(byte[] start, byte[] end)
-        {
             using IEngineCursor rows = target.Cursor(start, end);
-            if (rows.SeekAtOrAfter(start)) batch.DeleteRange(start, end);
+            if (!rows.SeekAtOrAfter(start)) return;
+            batch.DeleteRange(start, end);
+            if (target.Values.Table.Files.Length > 0) CountGarbage(rows, values);
         }
 
         static bool IsBelow(byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other) < 0;
     }
 
-    private RowSummary? FindOld(ColumnFamily family, byte[] key)
+    /// <summary>Counts the large values from a cursor's row to its end. This reads none of them.</summary>
+    private static void CountGarbage(IEngineCursor rows, ValueWriter values)
     {
-        if (!old!.Clip.Contains(family, key)) return null;
-        long owner = old.CacheOwner + (int)family;
-        if (old.Source == target && access.Cache.TryGetSummary(owner, key, out RowSummary? cached)) return cached;
-        _value.Clear();
-        CachedForm form = old.GetSummaryOrRow(family, key, _value);
-        return form.Summarize(_value.Written);
+        do
+        {
+            StoredRow row = EngineFormat.ReadStoredRow(rows.Value.Span, out _);
+            int rowBytes = rows.Key.Length - EngineFormat.PrefixBytes + row.ValueBytes;
+            if (row.Pointer is { } pointer) values.CountGarbage(pointer, rowBytes);
+        }
+        while (rows.MoveNext());
     }
 
-    /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
-    private SavedRows Finish()
+    /// <summary>The row that a change replaces in the target space; null if there is none.</summary>
+    private StoredRow? FindOld(ColumnFamily family, byte[] key)
     {
-        // Without its clip, the cache would return rows that were just deleted.
-        long owner = old is { Clip.IsWhole: true } ? old.CacheOwner : access.Cache.NewOwner();
+        if (!old!.Clip.Contains(family, key)) return null;
+        if (old.Source == target && access.Cache.TryGetRow(old.CacheOwner + (int)family, key, out StoredRow? cached)
+            && (cached is null || TellsPointer(cached.Value)))
+            return cached;
+        _value.Clear();
+        target.Get(EngineFormat.RowKey(_key, Space, family, key), _value);
+        return _value.Length == 0 ? null : EngineFormat.ReadStoredRow(_value.Written, out _);
+    }
+
+    /// <summary>The cache may hold a large value in the place of its pointer, or a pointer that has moved.</summary>
+    private bool TellsPointer(StoredRow cached) => cached.Pointer is { } pointer
+        ? target.Values.Table.Has(pointer.File)
+        : cached.ValueBytes < access.Engine.Values.LargeValueBytes || target.Values.Table.Files.Length == 0;
+
+    /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
+    private SavedRows Finish(ValueWriter values)
+    {
+        // The cache would otherwise return rows that were just deleted, or pointers into another space.
+        bool keepsCache = old is { Clip.IsWhole: true } && old.Source == target;
+        long owner = keepsCache ? old!.CacheOwner : access.Cache.NewOwner();
         long[] earliest = new long[IRows.Families];
         for (int i = 0; i < earliest.Length; i++)
         {
@@ -261,21 +261,23 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
                 : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
             OrderedMapCursor? cursor = changes[i]?.Cursor();
             for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
-                Cache(owner + i, (old?.CacheOwner ?? owner) + i, cursor!);
+                access.Cache.Put(owner + i, cursor!.Key, CachedFormOf(cursor, (old?.CacheOwner ?? owner) + i, values));
         }
-        var saved = new SavedRows(target, KeyClip.Whole, earliest, owner) { HasSummaries = _hasSummaries };
-        return saved.WithExactDeadlines();
+        return new SavedRows(target, KeyClip.Whole, earliest, owner).WithExactDeadlines();
     }
 
     /// <summary>
     /// A large value is cached only if its predecessor was read here. So a follower keeps the bases of patches, but no
     /// value that only gets would use.
     /// </summary>
-    private void Cache(long owner, long oldOwner, OrderedMapCursor row)
+    private ReadOnlySpan<byte> CachedFormOf(OrderedMapCursor row, long oldOwner, ValueWriter values)
     {
-        if (row.Header == ChangedRows.Tombstone) access.Cache.Put(owner, row.Key, []);
-        else if (IsLarge(row.Value.Length) && !access.Cache.IsValueInUse(oldOwner, row.Key))
-            access.Cache.Put(owner, row.Key, SummaryValueOf(row), form: CachedForm.Summary);
-        else access.Cache.Put(owner, row.Key, EngineFormat.RowValue(_value, row.Header, row.Value));
+        if (row.Header == ChangedRows.Tombstone) return [];
+        if (values.Takes(row.Value.Length, Level))
+        {
+            StoredRow stored = _pointers.Dequeue();
+            if (!access.Cache.IsValueInUse(oldOwner, row.Key)) return EngineFormat.PointerValue(_value, stored);
+        }
+        return EngineFormat.RowValue(_value, row.Header, row.Value);
     }
 }

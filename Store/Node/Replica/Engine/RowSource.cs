@@ -11,16 +11,30 @@ internal sealed class RowSource
 {
     private readonly IRowEngine _engine;
     private readonly IEngineReader _reader;
+    private readonly RowSpace _space;
+
+    // A snapshot keeps the value files that its rows point to.
+    private readonly long _hold;
     private int _owners = 1;
 
     /// <param name="lease">Belongs to this source from now on.</param>
     public RowSource(IRowEngine engine, SpaceLease lease)
-        : this(engine, engine.Latest, lease.Space.Id) => Lease = lease;
+    {
+        (_engine, _reader, _space) = (engine, engine.Latest, lease.Space);
+        Lease = lease;
+    }
 
-    private RowSource(IRowEngine engine, IEngineReader reader, ulong space) =>
-        (_engine, _reader, Space) = (engine, reader, space);
+    private RowSource(IRowEngine engine, RowSpace space)
+    {
+        (_engine, _space) = (engine, space);
+        // If this fails, the engine is closed, and no file is deleted any more.
+        _hold = space.Values.Hold();
+        _reader = engine.Snapshot();
+    }
 
-    public ulong Space { get; }
+    public ulong Space => _space.Id;
+
+    public SpaceValues Values => _space.Values;
 
     /// <summary>Null for a snapshot.</summary>
     public SpaceLease? Lease { get; }
@@ -39,7 +53,7 @@ internal sealed class RowSource
     public RowSource Pin()
     {
         if (Lease is null) return Share();
-        var pinned = new RowSource(_engine, _engine.Snapshot(), Space);
+        var pinned = new RowSource(_engine, _space);
         try
         {
             Lease.Require();
@@ -55,8 +69,13 @@ internal sealed class RowSource
     public void Release()
     {
         if (Interlocked.Decrement(ref _owners) > 0) return;
-        if (Lease is null) _reader.Dispose();
-        else Lease.Release();
+        if (Lease is not null)
+        {
+            Lease.Release();
+            return;
+        }
+        _reader.Dispose();
+        Values.Release(_hold);
     }
 
     /// <inheritdoc cref="IEngineReader.Get"/>
@@ -67,23 +86,18 @@ internal sealed class RowSource
         Lease?.Require();
     }
 
-    /// <inheritdoc cref="IEngineReader.IsKnownMissing"/>
-    public bool IsKnownMissing(ReadOnlySpan<byte> key)
-    {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _owners) == 0, this);
-        bool isMissing = _reader.IsKnownMissing(key);
-        Lease?.Require();
-        return isMissing;
-    }
-
     /// <inheritdoc cref="IEngineReader.TryGetFromMemory"/>
     public bool TryGetFromMemory(ReadOnlySpan<byte> key, ByteBuffer value)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _owners) == 0, this);
-        bool isFound = _reader.TryGetFromMemory(key, value);
+        bool isKnown = _reader.TryGetFromMemory(key, value);
         Lease?.Require();
-        return isFound;
+        return isKnown;
     }
+
+    /// <summary>Appends the value that a row points to. The caller has a hold that keeps its file.</summary>
+    public void ReadValue(ColumnFamily family, ReadOnlySpan<byte> key, in StoredRow row, ByteBuffer value) =>
+        ValueFormat.ReadValue(_engine.Values, family, key, in row, value);
 
     /// <inheritdoc cref="IEngineReader.Cursor"/>
     public IEngineCursor Cursor(byte[] start, byte[] end)

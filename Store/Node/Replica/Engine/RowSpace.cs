@@ -24,6 +24,12 @@ internal sealed class RowSpace(ulong id, GroupId group, ReplicaId replica)
     /// <summary>Completes when the last work on the space has ended. It never fails.</summary>
     public Task Work { get; set; } = Task.CompletedTask;
 
+    /// <summary>Whether any of that work stores rows, as a checkpoint does.</summary>
+    public bool IsWritten { get; set; }
+
+    /// <summary>Thread-safe by itself.</summary>
+    public SpaceValues Values { get; } = new();
+
     /// <summary>Whether the log neither names this space nor ever can.</summary>
     /// <param name="recorded">The group's snapshot that the log has durably recorded.</param>
     public bool IsOutdatedBy(SnapshotFile? recorded) =>

@@ -31,7 +31,7 @@ internal readonly record struct RowTotals(long Count, long Bytes, long Deadlines
             using IRowCursor cursor = view.Cursor((ColumnFamily)i);
             bool found = cursor.SeekAtOrAfter(range.Start.Span);
             for (; found && range.Contains(cursor.Key.Span); found = cursor.MoveNext())
-                totals[i] += OfRow(cursor.Key.Length + cursor.Value.Length, cursor.Header);
+                totals[i] += OfRow(cursor.Key.Length + cursor.ValueBytes, cursor.Header);
         }
         return totals;
     }

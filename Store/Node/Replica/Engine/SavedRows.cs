@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Node;
@@ -6,38 +5,45 @@ namespace Orleans.Raft.Node;
 /// <summary>The rows of a state's last checkpoint, below the changes in memory.</summary>
 /// <param name="Earliest">For each family, a lower bound of the deadlines.</param>
 /// <param name="CacheOwner">
-/// See <see cref="RowCache.NewOwner"/>. Invariant: a cached key inside the clip has its stored value or summary,
-/// unless a change in memory hides it.
+/// See <see cref="RowCache.NewOwner"/>. Invariant: a cached key inside the clip has its stored row, unless a change
+/// in memory hides it. A large value is cached whole, or as a pointer whose file may have been collected since.
 /// </param>
 internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest, long CacheOwner)
 {
     [ThreadStatic]
     private static ByteBuffer? t_key;
 
-    /// <summary>Whether any row may have a stored summary. If not, nobody looks for one.</summary>
-    public bool HasSummaries { get; init; }
+    /// <summary>Appends a row as the engine has it, with a pointer or a value; nothing if it is missing.</summary>
+    public void GetStored(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored) =>
+        Source.Get(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key), stored);
 
-    /// <summary>Appends a row's <see cref="EngineFormat.RowValue"/> to a buffer; nothing if it is missing.</summary>
-    public void Get(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer value) =>
-        Source.Get(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key), value);
+    /// <summary>Like <see cref="GetStored"/>; false if that would need the disk.</summary>
+    public bool TryGetStoredFromMemory(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored) =>
+        Source.TryGetFromMemory(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key), stored);
 
-    /// <summary>Fills an empty buffer with a row's stored summary, or else as <see cref="Get"/> does.</summary>
-    public CachedForm GetSummaryOrRow(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored)
+    /// <summary>Fills an empty buffer with a row's <see cref="EngineFormat.RowValue"/>, unless it is missing.</summary>
+    /// <param name="cached">What the cache has of the row, which may save a look for its pointer.</param>
+    public void GetWhole(ColumnFamily family, ReadOnlySpan<byte> key, StoredRow? cached, ByteBuffer whole)
     {
-        if (HasSummaries)
-            Source.Get(EngineFormat.SummaryKey(t_key ??= new ByteBuffer(), Source.Space, family, key), stored);
-        if (stored.Length > 0) return CachedForm.Summary;
-        Get(family, key, stored);
-        return CachedForm.Row;
+        if (cached is { Pointer: not null } known && TryFollow(family, key, in known, whole)) return;
+        GetStored(family, key, whole);
+        if (!EngineFormat.IsPointer(whole.Written)) return;
+        if (TryFollow(family, key, EngineFormat.ReadStoredRow(whole.Written, out _), whole)) return;
+
+        // The file has just been collected or created. Under a hold, any pointer that the engine has can be followed.
+        long hold = Source.Values.Hold();
+        try
+        {
+            whole.Clear();
+            GetStored(family, key, whole);
+            if (!EngineFormat.IsPointer(whole.Written)) return;
+            Follow(family, key, EngineFormat.ReadStoredRow(whole.Written, out _), whole);
+        }
+        finally
+        {
+            Source.Values.Release(hold);
+        }
     }
-
-    /// <summary>Appends a row's stored summary to a buffer, if it has one that the engine's memory holds.</summary>
-    public bool TryGetSummaryFromMemory(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored) => HasSummaries
-        && Source.TryGetFromMemory(EngineFormat.SummaryKey(t_key ??= new(), Source.Space, family, key), stored);
-
-    /// <inheritdoc cref="IEngineReader.IsKnownMissing"/>
-    public bool IsKnownMissing(ColumnFamily family, ReadOnlySpan<byte> key) =>
-        Source.IsKnownMissing(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key));
 
     /// <summary>Opens a cursor; null if the clip is empty.</summary>
     public IRowCursor? Cursor(ColumnFamily family)
@@ -47,7 +53,7 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
         byte[] end = Clip.End is null
             ? EngineFormat.RowsEnd(space, family)
             : EngineFormat.RowKey(space, family, Clip.End);
-        var rows = new RowCursor(Source.Cursor(EngineFormat.RowKey(space, family, Clip.Start), end), space, family, end);
+        var rows = new SavedRowCursor(Source, family, EngineFormat.RowKey(space, family, Clip.Start), end);
         return Clip.GapsOf(family) is { IsEmpty: false } gaps ? new GapCursor(rows, gaps) : rows;
     }
 
@@ -83,43 +89,23 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
         })],
     };
 
-    /// <summary>Sets <see cref="HasSummaries"/> by a look at the space.</summary>
-    public SavedRows WithSummariesFound()
+    private bool TryFollow(ColumnFamily family, ReadOnlySpan<byte> key, in StoredRow row, ByteBuffer whole)
     {
-        byte[] start = EngineFormat.SummariesStart(Source.Space);
-        using IEngineCursor summaries = Source.Cursor(start, EngineFormat.SpaceEnd(Source.Space));
-        return this with { HasSummaries = summaries.SeekAtOrAfter(start) };
-    }
-
-    private sealed class RowCursor(IEngineCursor cursor, ulong space, ColumnFamily family, byte[] end) : IRowCursor
-    {
-        public ReadOnlyMemory<byte> Key { get; private set; }
-
-        public ReadOnlyMemory<byte> Value { get; private set; }
-
-        public RowHeader Header { get; private set; }
-
-        public bool SeekAtOrAfter(ReadOnlySpan<byte> key) =>
-            Read(cursor.SeekAtOrAfter(EngineFormat.RowKey(space, family, key)));
-
-        public bool SeekBefore(ReadOnlySpan<byte> key) =>
-            Read(cursor.SeekBefore(key.IsEmpty ? end : EngineFormat.RowKey(space, family, key)));
-
-        public bool MoveNext() => Read(cursor.MoveNext());
-
-        public bool MovePrevious() => Read(cursor.MovePrevious());
-
-        public void Dispose() => cursor.Dispose();
-
-        [MethodImpl(MethodImplOptions.AggressiveOptimization)] // A snapshot runs this for every row, before tiered JIT would optimise it.
-        private bool Read(bool found)
+        if (Source.Values.TryHold(row.Pointer!.Value.File) is not { } hold) return false;
+        try
         {
-            if (!found) return false;
-            Key = cursor.Key[EngineFormat.PrefixBytes..];
-            ReadOnlyMemory<byte> stored = cursor.Value;
-            int length = EngineFormat.ReadRowValue(stored.Span, out RowHeader header).Length;
-            (Value, Header) = (stored[^length..], header);
+            Follow(family, key, in row, whole);
             return true;
         }
+        finally
+        {
+            Source.Values.Release(hold);
+        }
+    }
+
+    private void Follow(ColumnFamily family, ReadOnlySpan<byte> key, in StoredRow row, ByteBuffer whole)
+    {
+        EngineFormat.RowValue(whole, row.Header, []);
+        Source.ReadValue(family, key, in row, whole);
     }
 }

@@ -138,24 +138,17 @@ internal sealed class SpaceCatalog(FaultPoints faults)
     /// <inheritdoc cref="SpaceLease.WriteAsync"/>
     public async Task<SnapshotFile?> WriteAsync(SpaceLease lease, Func<Task<SnapshotFile?>> work)
     {
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_lock)
+        SnapshotFile? file = null;
+        await RunInTurnAsync(lease, isWriting: true, async () =>
         {
-            lease.Require();
-            Invariant.Require(lease.Space.Work.IsCompleted, "cannot write to a space twice at once");
-            lease.Space.Work = ended.Task;
-        }
-        try
-        {
-            SnapshotFile? file = await work();
+            file = await work();
             lock (_lock) lease.Space.File = file ?? lease.Space.File;
-            return file;
-        }
-        finally
-        {
-            ended.SetResult();
-        }
+        });
+        return file;
     }
+
+    /// <summary>Runs work that only moves large values. It takes turns with the work that writes rows.</summary>
+    public Task CollectAsync(SpaceLease lease, Func<Task> work) => RunInTurnAsync(lease, isWriting: false, work);
 
     public void EndLeases()
     {
@@ -175,6 +168,30 @@ internal sealed class SpaceCatalog(FaultPoints faults)
     {
         if (!storage.IsCurrent)
             throw new FencedException($"{storage.Group} {storage.Replica} was opened again or removed.");
+    }
+
+    private async Task RunInTurnAsync(SpaceLease lease, bool isWriting, Func<Task> work)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        RowSpace space = lease.Space;
+        Task earlier;
+        lock (_lock)
+        {
+            lease.Require();
+            Invariant.Require(!(isWriting && space.IsWritten), "cannot write to a space twice at once");
+            (earlier, space.Work) = (space.Work, ended.Task);
+            space.IsWritten |= isWriting;
+        }
+        try
+        {
+            await earlier;
+            await work();
+        }
+        finally
+        {
+            lock (_lock) space.IsWritten &= !isWriting;
+            ended.SetResult();
+        }
     }
 
     private List<RowSpace> Of(GroupId group) => _groups.GetValueOrDefault(group) ?? [];

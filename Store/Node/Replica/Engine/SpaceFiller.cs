@@ -17,12 +17,10 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     public const int BatchBytes = 2 << 20;
 
     private readonly bool _usesFiles = expectedBytes >= access.Engine.FileBytes.Least;
-    private readonly int _largeValueBytes = access.Engine.LargeValueBytes;
-
-    // A file for the rows of each family, and then one for the summaries of each.
-    private readonly (IEngineFile? File, long Bytes)[] _files = new (IEngineFile?, long)[2 * IRows.Families];
+    private readonly (IEngineFile? File, long Bytes)[] _files = new (IEngineFile?, long)[IRows.Families];
     private readonly ByteBuffer _key = new();
     private readonly ByteBuffer _value = new();
+    private readonly ValueWriter _values = new(access, lease.Space, expectedBytes);
     private IEngineBatch? _batch;
     private long _batchBytes;
     private bool _isNamed;
@@ -32,9 +30,6 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     /// <inheritdoc cref="SavedRows.Earliest"/>
     public long[] Earliest { get; } = [.. Enumerable.Repeat(long.MaxValue, IRows.Families)];
 
-    /// <inheritdoc cref="SavedRows.HasSummaries"/>
-    public bool HasSummaries { get; private set; }
-
     private ulong Space => lease.Space.Id;
 
     /// <summary>Adds a row whose key is above the earlier ones of its family. Call it within <see cref="RunAsync"/>.</summary>
@@ -42,13 +37,19 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     public void Add(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
     {
         Totals[(int)family] += RowTotals.OfRow(key.Length + value.Length, header);
-        AddSorted(
-            (int)family, EngineFormat.RowKey(_key, Space, family, key), EngineFormat.RowValue(_value, header, value));
-        if (value.Length >= _largeValueBytes && level().Number >= FeatureLevel.RowSummaries)
+        ReadOnlySpan<byte> storedKey = EngineFormat.RowKey(_key, Space, family, key);
+        ReadOnlySpan<byte> storedValue = _values.Takes(value.Length, level())
+            ? EngineFormat.PointerValue(_value, _values.Add(family, key, value, header))
+            : EngineFormat.RowValue(_value, header, value);
+        if (_usesFiles)
         {
-            ReadOnlySpan<byte> summary = EngineFormat.SummaryValue(_value, new RowSummary(header, value.Length));
-            AddSorted(IRows.Families + (int)family, EngineFormat.SummaryKey(_key, Space, family, key), summary);
-            HasSummaries = true;
+            ref (IEngineFile? File, long Bytes) open = ref _files[(int)family];
+            (open.File ??= access.Engine.CreateFile()).Put(storedKey, storedValue);
+            open.Bytes += storedKey.Length + storedValue.Length;
+        }
+        else
+        {
+            AddToBatch(storedKey, storedValue);
         }
         if (header.DeadlineMilliseconds == 0) return;
         // Deadlines arrive in no order, so they cannot go into a file.
@@ -60,6 +61,7 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     public async Task<T> RunAsync<T>(Func<T> add)
     {
         T result = await access.Engine.RunAsync(add, isUrgent: false);
+        await _values.FlushFullFilesAsync();
         await StoreAsync(access.Engine.FileBytes.Most, BatchBytes);
         return result;
     }
@@ -67,6 +69,7 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     /// <summary>Stores the rest. The space is in the engine's catalog afterwards, even without rows.</summary>
     public async Task FinishAsync()
     {
+        await _values.CommitWithoutTableAsync();
         await StoreAsync(leastFileBytes: 0, leastBatchBytes: 0);
         await NameAsync();
     }
@@ -74,20 +77,8 @@ internal sealed class SpaceFiller(EngineAccess access, SpaceLease lease, long ex
     public void Dispose()
     {
         _batch?.Dispose();
+        _values.Dispose();
         foreach ((IEngineFile? file, _) in _files) file?.Dispose();
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void AddSorted(int file, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
-    {
-        if (!_usesFiles)
-        {
-            AddToBatch(key, value);
-            return;
-        }
-        ref (IEngineFile? File, long Bytes) open = ref _files[file];
-        (open.File ??= access.Engine.CreateFile()).Put(key, value);
-        open.Bytes += key.Length + value.Length;
     }
 
     private void AddToBatch(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)

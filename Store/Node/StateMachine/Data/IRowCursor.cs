@@ -12,6 +12,9 @@ internal interface IRowCursor : IDisposable
     /// <summary>The current value, valid until the next move.</summary>
     ReadOnlyMemory<byte> Value { get; }
 
+    /// <summary>The length of <see cref="Value"/>, for which a large value need not be read.</summary>
+    int ValueBytes { get; }
+
     RowHeader Header { get; }
 
     /// <summary>Goes to the first key that is not below the given one.</summary>

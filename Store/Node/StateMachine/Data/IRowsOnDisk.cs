@@ -43,7 +43,7 @@ internal interface IRowFetch
 
     /// <summary>Adds the first rows of a range, up to a number of rows or bytes.</summary>
     void AddScan(ColumnFamily family, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isReverse,
-        int mostRows, int mostBytes);
+        int mostRows, int mostBytes, bool needsValues);
 
     /// <summary>Prepares <see cref="IRows.CutFrom"/>. The rows should not change until then.</summary>
     void AddCut(ReadOnlySpan<byte> key);

@@ -7,6 +7,8 @@ internal sealed class MapRowCursor(OrderedMapCursor cursor) : IRowCursor
 
     public ReadOnlyMemory<byte> Value => cursor.Value;
 
+    public int ValueBytes => cursor.Value.Length;
+
     public RowHeader Header => cursor.Header;
 
     public bool SeekAtOrAfter(ReadOnlySpan<byte> key) => cursor.SeekAtOrAfter(key);

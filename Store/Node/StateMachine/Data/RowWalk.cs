@@ -43,7 +43,7 @@ internal sealed class RowWalk : IDisposable
                 if (belowMiddle > 0 && below - half >= half - belowMiddle) break;
                 (middle, belowMiddle) = (walk.Row.Key.ToArray(), below);
             }
-            below += walk.Row.Key.Length + walk.Row.Value.Length;
+            below += walk.Row.Key.Length + walk.Row.ValueBytes;
         }
         return belowMiddle > 0 ? middle : null;
     }

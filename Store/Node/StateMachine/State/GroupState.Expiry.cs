@@ -56,7 +56,7 @@ internal sealed partial class GroupState
         for (; found && rows > 0 && bytes > 0; rows--)
         {
             if (IsDue(cursor.Header, timeMilliseconds)) return true;
-            bytes -= cursor.Key.Length + cursor.Value.Length;
+            bytes -= cursor.Key.Length + cursor.ValueBytes;
             found = cursor.Move(in read);
         }
         return false;

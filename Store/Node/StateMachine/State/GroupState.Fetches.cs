@@ -47,7 +47,8 @@ internal sealed partial class GroupState
             if (IsAnsweredByTotals(in reads) && Transactions.Locks.Count == 0 && !MayBeOverdue(reads.Family)) continue;
             if (reads.IsScan)
                 fetch.AddScan(reads.Family, reads.Start, reads.End, reads.IsReverse,
-                    reads.Limit == 0 ? int.MaxValue : reads.Limit, PageBytesOf(in reads));
+                    reads.Limit == 0 ? int.MaxValue : reads.Limit, PageBytesOf(in reads),
+                    needsValues: !reads.IsCount && !reads.IsKeysOnly);
             else
                 fetch.AddKey(reads.Family, reads.Key, needsValue: true);
         }
@@ -113,7 +114,7 @@ internal sealed partial class GroupState
                     fetch.AddKey(row.Family, row.Key, needsValue: false);
                 // A load looks for the group's last key.
                 for (int i = 0; i < IRows.Families; i++)
-                    fetch.AddScan((ColumnFamily)i, [], [], isReverse: true, mostRows: 1, mostBytes: 1);
+                    fetch.AddScan((ColumnFamily)i, [], [], isReverse: true, mostRows: 1, mostBytes: 1, needsValues: false);
                 break;
             case OperationKind.Expire:
                 for (int i = 0; i < IRows.Families; i++)
@@ -137,7 +138,8 @@ internal sealed partial class GroupState
         }
         // One row more than the client read shows that the range has changed.
         int rows = (int)condition.RowCount + 1;
-        fetch.AddScan(condition.Family, condition.Key, condition.End, isReverse: false, rows, Limits.MaxBatchBytes);
+        fetch.AddScan(condition.Family, condition.Key, condition.End, isReverse: false, rows, Limits.MaxBatchBytes,
+            needsValues: false);
     }
 
     private static void AddRowsOf(in ParsedWrite write, IRowFetch fetch)

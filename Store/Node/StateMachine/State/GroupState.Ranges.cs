@@ -85,7 +85,7 @@ internal sealed partial class GroupState
         for (; found && rows < maxRows && bytes < maxBytes && !cursor.HasReached(in scan, locked); rows++)
         {
             if (!scan.IsCount && !answers.TryAddRow(cursor.Key.Span, [], maxBytes)) break;
-            bytes += cursor.Key.Length + cursor.Value.Length;
+            bytes += cursor.Key.Length + cursor.ValueBytes;
             found = cursor.Move(in scan);
         }
         if (!scan.IsCount) answers.EndPage(more: found || locked is not null);

@@ -116,7 +116,7 @@ internal sealed partial class GroupState
         for (bool found = cursor.SeekAtOrAfter(range.Key);
             found && (range.End.IsEmpty || cursor.Key.Span.SequenceCompareTo(range.End) < 0); found = cursor.MoveNext())
         {
-            int size = cursor.Key.Length + cursor.Value.Length;
+            int size = cursor.Key.Length + cursor.ValueBytes;
             Transactions.CheckedBytes += CheckedRowBytes + size;
             if (++rows > range.RowCount || (bytes += size) > Limits.MaxBatchBytes) return AnswerStatus.Conflict;
             if (isPrepare && IsDue(cursor.Header, GroupTimeMilliseconds)) return LockedAnswer.Status;

@@ -77,7 +77,7 @@ internal sealed class ImageChanges
             if (isListed) next++;
             bool hasChanged = isListed || walk.Row.Header.Version > _knownUpTo
                 || (range < _ranges.Length && _ranges[range].Contains(row.Key.Span));
-            if (!hasChanged) passed += row.Key.Length + walk.Row.Value.Length;
+            if (!hasChanged) passed += row.Key.Length + walk.Row.ValueBytes;
             bool endsPage = passed > MostPassedBytes;
             if (((hasChanged || endsPage) && !page.TryAdd(walk)) || endsPage) return page.Bytes;
         }

@@ -93,7 +93,7 @@ internal static class UsageReader
                 (long rowsBefore, long bytesBefore) = (allRows, allBytes);
                 do
                 {
-                    (allRows, allBytes) = (allRows + 1, allBytes + cursor.Key.Length + cursor.Value.Length);
+                    (allRows, allBytes) = (allRows + 1, allBytes + cursor.Key.Length + cursor.ValueBytes);
                     isOnRow = cursor.MoveNext();
                 }
                 while (isOnRow && !IsFull() && cursor.Key.Span.StartsWith(listed)
