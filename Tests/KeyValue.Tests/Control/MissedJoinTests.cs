@@ -52,10 +52,12 @@ public sealed class MissedJoinTests
         Assert.False(joins.TryAccept(header, newDisk with { Name = node.Name }, record, meta));
         Assert.False(joins.TryAccept(header, newDisk, record, meta with { HighestReplica = newDisk.Replica }));
         Assert.False(joins.TryAccept(header, newDisk, record with { Expelled = [new(NodeAt(9), default)] }, meta));
-        Assert.False(joins.TryAccept(header, newDisk with { ExpelledCount = 1 }, record with { Expelled = [new(NodeAt(2), header.From)] }, meta));
+        Assert.False(joins.TryAccept(header, newDisk with { ExpelledCount = 1 },
+            record with { Expelled = [new(NodeAt(2), header.From)] }, meta));
         Assert.True(joins.TryAccept(header, newDisk, record, meta));
         Assert.False(joins.TryAccept(header, newDisk with { Replica = new ReplicaId(4) }, record, meta));
-        Assert.Equal([record.Members[0], new(NodeAt(2), header.From), record.Members[2]], newDisk.AddTo(record.Members, header.From));
+        Assert.Equal([record.Members[0], new(NodeAt(2), header.From), record.Members[2]],
+            newDisk.AddTo(record.Members, header.From));
     }
 
     /// <summary>While node-3 is down or cut off, node-4 takes the place of node-2. Then node-1 and node-2 die.</summary>
@@ -68,7 +70,8 @@ public sealed class MissedJoinTests
         cluster.RunUntil(() => cluster.IsFormed(NodeAt(4)), Seconds(30), "node-4 has joined");
         cluster.RunFor(Seconds(5));
         foreach (GroupId group in new[] { First, GroupId.Meta })
-            Assert.Equal(AdministrationStatus.Done, cluster.Complete(new MoveReplicaRequest(group, NodeAt(2), NodeAt(4))).Status);
+            Assert.Equal(AdministrationStatus.Done,
+                cluster.Complete(new MoveReplicaRequest(group, NodeAt(2), NodeAt(4))).Status);
         cluster.Put(cluster.CreateClient(), "key", "kept");
         cluster.RunFor(Seconds(1));
         cluster.CrashNode(NodeAt(1));
@@ -83,7 +86,8 @@ public sealed class MissedJoinTests
         if (wasDown) cluster.StartNode(NodeAt(3));
         else cluster.Network.Heal();
 
-        cluster.RunUntil(() => cluster.IsFormed(NodeAt(3)) && cluster.LeaderOf(GroupId.Meta) is not null, Seconds(20), "the two have elected a controller");
+        cluster.RunUntil(() => cluster.IsFormed(NodeAt(3)) && cluster.LeaderOf(GroupId.Meta) is not null,
+            Seconds(20), "the two have elected a controller");
         Assert.Equal("kept", cluster.Get(cluster.CreateClient(), "key"));
     }
 }

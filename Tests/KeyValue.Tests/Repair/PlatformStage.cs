@@ -72,7 +72,8 @@ internal sealed class PlatformStage
     {
         Cluster.CrashNode(NodeAt(3));
         Cluster.StartJoiningNode(NodeAt(4));
-        Cluster.RunUntil(() => Cluster.IsFormed(NodeAt(4)) && Cluster.Nodes[NodeAt(4)].Formation.FirstNewGroup is not null,
+        Cluster.RunUntil(
+            () => Cluster.IsFormed(NodeAt(4)) && Cluster.Nodes[NodeAt(4)].Formation.FirstNewGroup is not null,
             Seconds(30), "node-4 has joined");
         Cluster.RunFor(Seconds(0.2));
         NodeName[] running = [NodeAt(1), NodeAt(2), NodeAt(4)];

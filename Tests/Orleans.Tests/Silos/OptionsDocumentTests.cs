@@ -19,7 +19,8 @@ public sealed partial class OptionsDocumentTests
     [Fact]
     public void The_table_has_every_key_once_and_beside_it_the_programs_option()
     {
-        string[] ofApplications = ["Instance", "Recovering", "WhenReplaced", "AcceptChanges", .. RehearsalSettings.Keys];
+        string[] ofApplications =
+            ["Instance", "Recovering", "WhenReplaced", "AcceptChanges", .. RehearsalSettings.Keys];
         IEnumerable<string> inCode = SiloSettings.All
             .Select(setting => $"{setting.Key} {(setting.IsSecret ? "" : setting.Option)}")
             .Concat(ofApplications.Select(key => $"{key} "));

@@ -26,7 +26,8 @@ public sealed partial class TelemetryTests
         listener.InstrumentPublished = (instrument, it) =>
         {
             // The metrics of streams have a table of their own, and exist only if another test has used streams.
-            if (instrument.Meter.Name != StoreTelemetry.Name || instrument.Name.StartsWith("raft.stream_", StringComparison.Ordinal)) return;
+            if (instrument.Meter.Name != StoreTelemetry.Name
+                || instrument.Name.StartsWith("raft.stream_", StringComparison.Ordinal)) return;
             instruments[instrument.Name] = instrument;
             it.EnableMeasurementEvents(instrument);
         };

@@ -28,7 +28,8 @@ public sealed class ShapeTests(SharedCluster cluster)
         Assert.Equal(fits, ShapesOf(Deep(later)).Fits(ShapesOf(Deep(typeof(Part))).ShapeOf([typeof(Part)])));
 
         static Type Deep(Type part) =>
-            typeof(Box<>).MakeGenericType(typeof(Dictionary<,>).MakeGenericType(typeof(Shapes.Node), part.MakeArrayType()));
+            typeof(Box<>).MakeGenericType(
+                typeof(Dictionary<,>).MakeGenericType(typeof(Shapes.Node), part.MakeArrayType()));
     }
 
     [Fact]

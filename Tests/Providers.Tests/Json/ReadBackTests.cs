@@ -34,7 +34,8 @@ public sealed class ReadBackTests(SharedCluster cluster)
         JsonSilo silo = ignoresErrors ? new(cluster.Silo, one => one.Error = (_, error) => error.ErrorContext.Handled = true) : _silo;
         string stored = _silo.Write(Chain(1000));
         // Only Json.NET reads a name without quotes.
-        Shapes.Node read = LargeStack.RunOnThread(() => silo.Read<Shapes.Node>(stored.Replace("\"Next\"", name)), stackBytes: 256 << 10);
+        Shapes.Node read = LargeStack.RunOnThread(
+            () => silo.Read<Shapes.Node>(stored.Replace("\"Next\"", name)), stackBytes: 256 << 10);
         Assert.Equal(stored, _silo.Write(silo.Copy(read)));
     }
 

@@ -176,7 +176,8 @@ internal sealed record ClassRow(string Class, (int Id, string Name)[] Names)
             yield return (id, member.PropertyName!);
             // A generic class has one row for all its type arguments.
             if (member.PropertyType!.IsValueType && !level.IsGenericType)
-                yield return (id, Nullable.GetUnderlyingType(member.PropertyType) is null ? Zero : DefaultsMember.Nulls);
+                yield return (id,
+                    Nullable.GetUnderlyingType(member.PropertyType) is null ? Zero : DefaultsMember.Nulls);
         }
     }
 

@@ -57,7 +57,8 @@ internal sealed class Values(Random random, bool shares)
     public static string NameOf(FieldInfo field) => field.Name.TrimStart('<', '_').Split('>')[0].ToUpperInvariant();
 
     private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? []
-        : type.GetFields(States.StateContracts.Declared).OrderBy(field => field.MetadataToken).Concat(FieldsOf(type.BaseType));
+        : type.GetFields(States.StateContracts.Declared).OrderBy(field => field.MetadataToken)
+            .Concat(FieldsOf(type.BaseType));
 
     private object DrawCollection(Type type, int count)
     {
