@@ -60,8 +60,10 @@ public static class OrleansRaftMigrationExtensions
         IServiceCollection services = ProviderServices.RequireStore(builder);
         if (services.Has<MoveStages>(name))
             throw new InvalidOperationException($"The grain storage '{name}' has a migration already. Keep one of the two.");
-        services.AddKeyedSingleton(name, (provider, _) => new MoveStages(provider, name, direction));
-        services.AddKeyedSingleton(name, (provider, _) => new GrainStateMove(provider, name));
+        services.AddKeyedSingleton(name,
+            (provider, _) => ActivatorUtilities.CreateInstance<MoveStages>(provider, name, direction));
+        services.AddKeyedSingleton(name, (provider, _) =>
+            new GrainStateMove(name, ActivatorUtilities.CreateInstance<GrainStateMove.Parts>(provider)));
         services.AddSingleton<Job>(provider => ActivatorUtilities.CreateInstance<MoveStarter>(
             provider, name, provider.GetRequiredKeyedService<MoveStages>(name)));
         services.AddKeyedSingleton(name, (provider, _) => ActivatorUtilities.CreateInstance<MoveWatch>(provider, name));
@@ -87,7 +89,9 @@ public static class OrleansRaftMigrationExtensions
             var storage = (IGrainStorage)(other.KeyedImplementationInstance
                 ?? other.KeyedImplementationFactory?.Invoke(provider, name)
                 ?? ActivatorUtilities.CreateInstance(provider, other.KeyedImplementationType!));
-            return storage is RaftGrainStorage ? storage : new MovingGrainStorage(provider, name, storage);
+            if (storage is RaftGrainStorage) return storage;
+            return new MovingGrainStorage(name, storage, new(provider), new(provider), new(provider),
+                states => ActivatorUtilities.CreateInstance<RaftGrainStorage>(provider, states));
         });
         return services[^1];
     }

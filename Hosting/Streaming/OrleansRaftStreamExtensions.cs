@@ -85,7 +85,8 @@ public static class OrleansRaftStreamExtensions
         services.AddCheckedOptions(name, configure, options => options.Validate());
         if (services.Any(service => service.ServiceType == typeof(Publisher) && name.Equals(service.ServiceKey)))
             return false;
-        services.AddLateServices().AddKeyedSingleton(name, (provider, _) => new Publisher(provider, name));
+        services.AddLateServices().AddKeyedSingleton(name,
+            (provider, _) => ActivatorUtilities.CreateInstance<Publisher>(provider, name));
         services.AddKeyedSingleton(name,
             (provider, _) => new QueueAdapter(provider, provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, DeliveryFilter>());
@@ -117,6 +118,8 @@ public static class OrleansRaftStreamExtensions
                 provider, Announcement.KeyOf(provider.GetRequiredKeyedService<Publisher>(name).Service, name)));
         services.AddSingleton<Job>(provider => new UnreadQueueJob(provider.GetRequiredKeyedService<Publisher>(name)));
         services.TryAddSingleton<AbsentSubscribers>();
+        services.TryAddSingleton(provider => new OrleansPubSubs(provider.GetRequiredService(OrleansPubSubs.RuntimeType),
+            provider.GetRequiredService<IOptionsMonitor<StreamPubSubOptions>>()));
         services.AddKeyedSingleton(name, (provider, _) => new KnownSubscribers(
             provider.GetRequiredKeyedService<Publisher>(name), provider.GetRequiredService<AbsentSubscribers>()));
         services.AddSingleton<Job>(provider => provider.GetRequiredKeyedService<KnownSubscribers>(name));

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Providers;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -15,18 +16,17 @@ namespace Orleans.Raft.Migration;
 /// </summary>
 public sealed class GrainStateMove
 {
-    private readonly IServiceProvider _services;
+    private readonly Parts _parts;
     private readonly string _name;
     private readonly MoveStages _stages;
 
-    internal GrainStateMove(IServiceProvider services, string name) =>
-        (_services, _name, _stages) = (services, name, services.GetRequiredKeyedService<MoveStages>(name));
+    internal GrainStateMove(string name, Parts parts) => (_parts, _name, _stages) = (parts, name, parts.Stages[name]);
 
-    private GrainClasses Grains => _services.GetRequiredService<GrainClasses>();
+    private GrainClasses Grains => _parts.Grains;
 
-    private MoveWatch Watch => _services.GetRequiredKeyedService<MoveWatch>(_name);
+    private MoveWatch Watch => _parts.Watches[_name];
 
-    private DateTimeOffset Now => _services.GetRequiredService<ProviderRuntime>().Now;
+    private DateTimeOffset Now => _parts.Runtime.Now;
 
     /// <summary>Whether all silos have taken part in the move, so that it has begun.</summary>
     public Task<bool> HasBegunAsync(CancellationToken cancellationToken = default) =>
@@ -152,7 +152,7 @@ public sealed class GrainStateMove
         // The other provider has never been out of use, and the store has nothing of its own.
         if (direction == MoveDirection.Out && await _stages.IsPreparedAsync(token)) return new() { IsComplete = true };
 
-        CopyReport report = _services.GetKeyedService<IGrainStorage>(_name) switch
+        CopyReport report = _parts.Storages.Find(_name) switch
         {
             MovingGrainStorage storage => await CopyStatesAsync(storage, other, options, token),
             not (null or RaftGrainStorage) when other != StateSource.Empty => Failure(
@@ -161,7 +161,7 @@ public sealed class GrainStateMove
             _ => new CopyReport(),
         };
         if (_name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
-            && _services.GetService<IReminderTable>() is MovingReminderTable reminders)
+            && _parts.Reminders.OrNull is MovingReminderTable reminders)
             report = report with { Reminders = await reminders.CopyAsync(!options.IsDryRun, token) };
         return report with { IsComplete = report.Different + report.Failed == 0 };
     }
@@ -172,10 +172,9 @@ public sealed class GrainStateMove
         var tally = new CopyTally();
         var owners = new RowOwners(
             _name, options, _stages.Direction == MoveDirection.In ? Grains.FindGenericStates() : null);
-        var states = _services.GetRequiredService<SiloStates>();
-        var keeper = new RowKeeper(_stages, _services.GetRequiredKeyedService<StateStore>(_name).Options,
-            storage.Other);
-        KnownState[] known = KnownState.FindAll(_services, options.MoreStates, _name);
+        SiloStates states = _parts.States.Value;
+        var keeper = new RowKeeper(_stages, states.StoreOf(_name).Options, storage.Other);
+        KnownState[] known = KnownState.FindAll(Grains, _parts.Registered, options.MoreStates, _name);
         if (_stages.Direction == MoveDirection.In)
         {
             List<StateRecord> read = await ReadSample.ReadAsync(_stages.Store, _stages.Rows, token);
@@ -207,7 +206,7 @@ public sealed class GrainStateMove
                 SkipsOwn = skipsOwn,
                 Check = check,
                 Expiry = _stages.Direction == MoveDirection.In ? new(storage.Other, states) : null,
-            }.RunAsync(after => source.ListAsync(_services.GetCluster().ServiceId, known, after, token),
+            }.RunAsync(after => source.ListAsync(_parts.Cluster.Value.ServiceId, known, after, token),
                 $"{_stages.Direction}/{source.Name}", token);
     }
 
@@ -227,4 +226,9 @@ public sealed class GrainStateMove
             ? "The source lists no state of this grain storage."
             : "The source lists no state that is known to be of this grain storage. Its rows may be another storage's.";
     }
+
+    /// <summary>The silo's services that a move uses.</summary>
+    internal sealed record Parts(Named<MoveStages> Stages, Named<MoveWatch> Watches, Named<IGrainStorage> Storages,
+        Late<IReminderTable> Reminders, Late<SiloStates> States, GrainClasses Grains, ProviderRuntime Runtime,
+        IServiceProviderIsKeyedService Registered, IOptions<ClusterOptions> Cluster);
 }

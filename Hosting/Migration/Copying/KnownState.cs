@@ -31,18 +31,16 @@ internal abstract class KnownState
 
     /// <summary>Finds the states of all grain classes of this silo, whichever provider keeps them.</summary>
     /// <param name="more">These belong to <paramref name="provider"/>.</param>
-    public static KnownState[] FindAll(
-        IServiceProvider services, IEnumerable<(Type Grain, Type State, string Name)> more, string provider)
+    public static KnownState[] FindAll(GrainClasses grains, IServiceProviderIsKeyedService registered,
+        IEnumerable<(Type Grain, Type State, string Name)> more, string provider)
     {
-        var grains = services.GetRequiredService<GrainClasses>();
         return [.. more
             .Select(one => new DeclaredState(one.Grain, grains.TypeOf(one.Grain), one.State, one.Name, provider))
             .Concat(grains.FindStates())
             .DistinctBy(declared => (declared.GrainClass, declared.Name, declared.Provider)).Select(declared =>
             {
                 var state = (KnownState)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(declared.StateClass))!;
-                (state.Declared, state._registered) =
-                    (declared, services.GetRequiredService<IServiceProviderIsKeyedService>());
+                (state.Declared, state._registered) = (declared, registered);
                 return state;
             })];
     }

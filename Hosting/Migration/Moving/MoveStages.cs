@@ -1,7 +1,8 @@
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Providers;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.Grains;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 using Orleans.Storage;
@@ -19,7 +20,10 @@ internal enum MoveDirection
 /// Invariant: a write that went to one side alone is acknowledged only if the stage still allowed that afterwards. So
 /// whoever sees the next stage also sees that write.
 /// </remarks>
-internal sealed class MoveStages(IServiceProvider services, string name, MoveDirection direction) : IArrivingStates
+internal sealed class MoveStages(string name, MoveDirection direction, IOptions<ClusterOptions> cluster,
+    Late<SiloStates> states, Named<IGrainStorage> storages, Late<IReminderTable> reminders,
+    Late<ManifestArrival> arrival, Late<IClusterMembershipService> membership, Late<IClusterManifestProvider> manifests)
+    : IArrivingStates
 {
     private static readonly ReadOnlyMemory<byte> Present = "1"u8.ToArray();
 
@@ -29,23 +33,23 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
 
     public MoveDirection Direction => direction;
 
-    public MoveKeys Keys { get; } = new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+    public MoveKeys Keys { get; } = new(ProviderKeys.Part(cluster.Value.ServiceId), ProviderKeys.Part(name));
 
     /// <summary>The provider's states in the store.</summary>
     public StateFilter States { get; } =
-        new(ProviderKeys.Part(services.GetCluster().ServiceId), ProviderKeys.Part(name));
+        new(ProviderKeys.Part(cluster.Value.ServiceId), ProviderKeys.Part(name));
 
     /// <summary>Whether the last read of the stage has found it finished.</summary>
     public bool IsKnownFinished => _isFinished;
 
-    public bool MovesStates => services.GetKeyedService<IGrainStorage>(name) is MovingGrainStorage;
+    public bool MovesStates => storages.Find(name) is MovingGrainStorage;
 
     public bool MovesReminders => name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME
-        && services.GetService<IReminderTable>() is MovingReminderTable;
+        && reminders.OrNull is MovingReminderTable;
 
-    public IKeyValueStore Store => field ??= services.GetStore();
+    public IKeyValueStore Store => field ??= states.Value.Rows.Store;
 
-    public MoveRows Rows => field ??= new(Store, services.GetRequiredService<RecordStore>(), Keys);
+    public MoveRows Rows => field ??= new(Store, states.Value.Rows.Records, Keys);
 
     public MoveExit Exit => field ??= NewExit(new($"the grain storage '{name}'", name, Keys.Left,
         new(MoveStage.Finished, HasStates: true, HasReminders: false), MovesStates));
@@ -94,7 +98,7 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
     public async Task NotePartsAsync(CancellationToken token)
     {
         if (direction == MoveDirection.Out) return;
-        MoveGuard guard = OtherProviders.NewGuard(services);
+        MoveGuard guard = states.Value.NewMoveGuard();
         if (MovesStates) await guard.RecordMoveAsync(name, token);
         if (MovesReminders) await guard.RecordMoveAsync(ElsewhereRow.Reminders, token);
     }
@@ -160,5 +164,5 @@ internal sealed class MoveStages(IServiceProvider services, string name, MoveDir
         return await ReadAsync(token);
     }
 
-    private MoveExit NewExit(MovedPart part) => new(name, this, part, new(services), new(services), new(services));
+    private MoveExit NewExit(MovedPart part) => new(name, this, part, arrival, membership, manifests);
 }

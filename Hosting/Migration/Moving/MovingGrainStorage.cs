@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
@@ -9,23 +8,22 @@ using Orleans.Storage;
 namespace Orleans.Raft.Migration;
 
 /// <summary>Serves grains from the store or from another provider, as the stage of the move demands.</summary>
-internal sealed class MovingGrainStorage(IServiceProvider services, string name, IGrainStorage other)
+internal sealed class MovingGrainStorage(string name, IGrainStorage other, Named<MoveStages> stages,
+    Named<StateStore> stores, Late<Serializer> serializer, Func<StateStore, RaftGrainStorage> makeOwn)
     : IGrainStorage, IMovingStorage, ILifecycleParticipant<ISiloLifecycle>
 {
-    private readonly MoveStages _stages = services.GetRequiredKeyedService<MoveStages>(name);
+    private readonly MoveStages _stages = stages[name];
 
     // The states whose ETag is one of the other provider.
     private readonly ConditionalWeakTable<object, object?> _fromOther = [];
 
-    public StatePairs Pairs =>
-        field ??= new(States, _stages, other, new BinaryValues(services.GetRequiredService<Serializer>()));
+    public StatePairs Pairs => field ??= new(States, _stages, other, new BinaryValues(serializer.Value));
 
     public IGrainStorage Other => other;
 
-    private StateStore States => services.GetRequiredKeyedService<StateStore>(name);
+    private StateStore States => stores[name];
 
-    private RaftGrainStorage Own => LazyInitializer.EnsureInitialized(
-        ref field, () => ActivatorUtilities.CreateInstance<RaftGrainStorage>(services, States));
+    private RaftGrainStorage Own => LazyInitializer.EnsureInitialized(ref field, () => makeOwn(States));
 
     public void Participate(ISiloLifecycle lifecycle) =>
         (other as ILifecycleParticipant<ISiloLifecycle>)?.Participate(lifecycle);

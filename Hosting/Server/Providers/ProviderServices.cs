@@ -9,6 +9,7 @@ using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
 using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
 using Orleans.Serialization.TypeSystem;
 using Orleans.Storage;
 using Orleans.Transactions.Abstractions;
@@ -32,6 +33,15 @@ internal static class ProviderServices
     /// <summary>Streams are a provider too, but their package cannot call <see cref="RequireStore"/>.</summary>
     public static void RequireStoreForStreams(ISiloBuilder builder) =>
         OwnStreamProvider.SetUpWith(builder.Services, () => AddShared(builder).AddTypeCheck());
+
+    /// <summary>A rehearsal needs these even if the silo has no storage that uses the default JSON.</summary>
+    private static void AddCodecs(IServiceCollection services)
+    {
+        services.TryAddSingleton<StateJsonLog>();
+        services.TryAddSingleton<MemberNames>();
+        services.TryAddSingleton<StateCodecs>();
+        services.TryAddSingleton<SystemTextJsonStates>();
+    }
 
     private static IServiceCollection AddShared(ISiloBuilder builder)
     {
@@ -70,7 +80,9 @@ internal static class ProviderServices
         builder.Services.TryAddSingleton<DeclaredKinds>();
         builder.Services.TryAddSingleton<StoredRoots>();
         builder.Services.TryAddSingleton<BuildRecord>();
+        builder.Services.TryAddSingleton<RenameSearch>();
         builder.Services.TryAddSingleton<RenameCheck>();
+        AddCodecs(builder.Services);
         builder.Services.TryAddSingleton<IRehearsal, Rehearsal>();
         RehearsalGate.AddTo(builder.Services, builder.Configuration);
         return builder.Services.AddJob<ChunkSweeper>();
@@ -121,6 +133,7 @@ internal static class ProviderServices
     {
         services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
         if (!services.Has<TypeCheck>()) FindMovedClasses(services);
+        services.TryAddSingleton(NewRecorder);
         services.TryAddSingleton<TypeCheck>();
         services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
         services.TryAddSingleton<IEventTypes, EventTypes>();
@@ -130,6 +143,13 @@ internal static class ProviderServices
     /// <summary>Whether a provider of the given kind and name is registered.</summary>
     public static bool Has<T>(this IServiceCollection services, string name) =>
         services.Any(service => service.ServiceType == typeof(T) && name.Equals(service.ServiceKey));
+
+    public static TypeRecorder NewRecorder(IServiceProvider services)
+    {
+        var codecs = services.GetRequiredService<StateCodecs>();
+        var histories = new TypeHistories(services.GetStore(), services.GetCluster().ServiceId, codecs.Log);
+        return new(codecs, histories, DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>()));
+    }
 
     /// <summary>Wraps Orleans' resolver of types. One that the application has registered as an object stays.</summary>
     private static void FindMovedClasses(IServiceCollection services)

@@ -41,7 +41,7 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         shared.RequireOwnService();
         StateJson json =
             services.GetKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey) as StateJson
-            ?? new(services);
+            ?? ActivatorUtilities.CreateInstance<StateJson>(services);
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         TypeComparison comparison = Compare(json.Codecs, shared);

@@ -1,8 +1,8 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -12,7 +12,9 @@ namespace Orleans.Raft.Server;
 /// Refuses a silo whose service id, provider, grain type or state has another name than its stored data. The keys
 /// contain these names, so the grains would begin empty, and write. Thread-safe.
 /// </summary>
-internal sealed partial class RenameCheck(IServiceProvider services, ILogger<RenameCheck> logger)
+internal sealed partial class RenameCheck(Late<RenameSearch> search, Late<DeclaredKinds> kinds,
+    Late<IKeyValueStore> store, Late<BackupSettings> settings, IOptions<ClusterOptions> cluster,
+    ILogger<RenameCheck> logger, IHostEnvironment? environment = null)
 {
     private readonly Lock _lock = new();
     private Task<string?>? _refusal;
@@ -36,14 +38,14 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
         if (!await MayHaveEvidenceAsync()) return null;
 
         List<(Evidence Evidence, byte[] Key)> found = await FindUnwaivedAsync();
-        if (services.GetService<IHostEnvironment>()?.IsDevelopment() == true) PassReplacedGrains(found);
+        if (environment?.IsDevelopment() == true) PassReplacedGrains(found);
         IEnumerable<Evidence> all = found.Select(one => one.Evidence);
-        if (ServingRules.WhyRefused(all, services.GetRequiredService<BackupSettings>()) is { } refusal) return refusal;
+        if (ServingRules.WhyRefused(all, settings.Value) is { } refusal) return refusal;
 
         foreach ((Evidence evidence, byte[] key) in found)
         {
             // The waiver lasts, because the new name may get its first row long after the setting is gone.
-            await services.GetStore().Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync();
+            await store.GetStore().Transaction().UseReserve().Put(key, "1"u8.ToArray()).CommitAsync();
             LogWaived(logger, evidence.Finding, evidence.Waiver);
         }
         return null;
@@ -54,14 +56,13 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
     {
         try
         {
-            return await new RenameSearch(services, Consistency.Stale).FindAsync().AnyAsync();
+            return await search.Value.FindAsync(Consistency.Stale).AnyAsync();
         }
         catch (KeyValueException)
         {
             // One group that is down must not keep a build that has passed this check from serving the others.
-            var kinds = services.GetRequiredService<DeclaredKinds>();
-            List<RecordedKind> served = await kinds.ReadAsync(Consistency.Stale, default);
-            if (served is [] || kinds.Own.Except(served.Select(recorded => recorded.Kind)).Any()) throw;
+            List<RecordedKind> served = await kinds.Value.ReadAsync(Consistency.Stale, default);
+            if (served is [] || kinds.Value.Own.Except(served.Select(recorded => recorded.Kind)).Any()) throw;
             return false;
         }
     }
@@ -70,12 +71,11 @@ internal sealed partial class RenameCheck(IServiceProvider services, ILogger<Ren
     private async Task<List<(Evidence Evidence, byte[] Key)>> FindUnwaivedAsync()
     {
         List<(Evidence, byte[])> found = [];
-        var search = new RenameSearch(services, Consistency.Linearizable);
-        await foreach ((Evidence evidence, string left) in search.FindAsync())
+        await foreach ((Evidence evidence, string left) in search.Value.FindAsync(Consistency.Linearizable))
         {
-            string prefix = ProviderKeys.Prefix("waived", services.GetCluster().ServiceId, evidence.Waiver);
+            string prefix = ProviderKeys.Prefix("waived", cluster.Value.ServiceId, evidence.Waiver);
             byte[] key = ProviderKeys.Encode(prefix + ProviderKeys.Part($"renamed:{left}"));
-            if (await services.GetStore().GetAsync(key) is null) found.Add((evidence, key));
+            if (await store.GetStore().GetAsync(key) is null) found.Add((evidence, key));
         }
         return found;
     }

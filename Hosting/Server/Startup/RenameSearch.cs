@@ -1,6 +1,6 @@
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
@@ -11,7 +11,9 @@ namespace Orleans.Raft.Server;
 /// Looks for data that this silo would miss, because it lies under another service id, provider, grain type or name of
 /// a state. One that was only added or removed is no such evidence, so neither is a rollback.
 /// </summary>
-internal sealed class RenameSearch(IServiceProvider services, Consistency consistency)
+internal sealed class RenameSearch(Late<IKeyValueStore> store, IOptions<ClusterOptions> cluster, DeclaredKinds kinds,
+    GrainClasses grains, IEnumerable<OwnUnmovableProvider> providers, Late<ILocalSiloDetails> local,
+    Late<IClusterMembershipService> membership)
 {
     /// <summary>The rows whose keys continue with the service id.</summary>
     private static readonly string[] s_folders =
@@ -24,53 +26,53 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
         (ElsewhereRow.Events, "events", "the events of journaled grains"),
     ];
 
-    private readonly string _service = services.GetCluster().ServiceId;
-    private readonly StoredData _data = new(services.GetStore(), consistency);
-    private readonly DeclaredKinds _kinds = services.GetRequiredService<DeclaredKinds>();
-    private readonly GrainClasses _grains = services.GetRequiredService<GrainClasses>();
+    private readonly string _service = cluster.Value.ServiceId;
 
     /// <summary>Returns each finding with a name for the data that would be left behind.</summary>
-    public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync() => FindServicesAsync()
-        .Concat(FindStatesAsync()).Concat(FindRenamesAsync())
-        .Concat(s_byGrain.ToAsyncEnumerable().SelectMany(FindByGrainAsync));
+    public IAsyncEnumerable<(Evidence Evidence, string Left)> FindAsync(Consistency consistency)
+    {
+        var data = new StoredData(store.GetStore(), consistency);
+        return FindServicesAsync(data).Concat(FindStatesAsync(data)).Concat(FindRenamesAsync(data, consistency))
+            .Concat(s_byGrain.ToAsyncEnumerable().SelectMany(kind => FindByGrainAsync(data, kind)));
+    }
 
-    private async IAsyncEnumerable<(Evidence, string)> FindServicesAsync()
+    private async IAsyncEnumerable<(Evidence, string)> FindServicesAsync(StoredData data)
     {
         foreach (string folder in s_folders)
-            if (await _data.HasKeyAsync(ProviderKeys.Prefix(folder, _service))) yield break;
+            if (await data.HasKeyAsync(ProviderKeys.Prefix(folder, _service))) yield break;
         var others = new SortedSet<string>(StringComparer.Ordinal);
         foreach (string folder in s_folders)
-            others.UnionWith((await _data.ListAsync(ProviderKeys.Prefix(folder))).Select(parts => parts[0]));
+            others.UnionWith((await data.ListAsync(ProviderKeys.Prefix(folder))).Select(parts => parts[0]));
         // Another silo may have written the first state meanwhile.
         if (others.Count > 0 && !others.Contains(ProviderKeys.Part(_service)))
             yield return (Evidence.OtherService(_service, others.Select(TextOf)), "service");
     }
 
     /// <summary>Finds the states that a grain class declares in one storage, and that lie only in another.</summary>
-    private async IAsyncEnumerable<(Evidence, string)> FindStatesAsync()
+    private async IAsyncEnumerable<(Evidence, string)> FindStatesAsync(StoredData data)
     {
-        List<string[]> storages = await _data.ListAsync(ProviderKeys.Prefix("grains", _service));
-        var declared = _kinds.All.Select(kind => kind.Path).ToHashSet();
-        foreach (DeclaredKind own in _kinds.Own.Where(kind => kind.Folder == DeclaredKind.Grains))
+        List<string[]> storages = await data.ListAsync(ProviderKeys.Prefix("grains", _service));
+        var declared = kinds.All.Select(kind => kind.Path).ToHashSet();
+        foreach (DeclaredKind own in kinds.Own.Where(kind => kind.Folder == DeclaredKind.Grains))
         {
             foreach (string storage in storages.Select(parts => parts[0]))
             {
                 DeclaredKind other = own with { Kind = own.Kind with { Provider = storage } };
                 if (declared.Contains(other.Path)) continue;
-                if (!await _data.HasAsync(other) || await _data.HasAsync(own)) continue;
-                string data = $"the states '{own.Names.Name}' of the grain type '{own.Names.Type}'";
-                yield return (Evidence.OtherProvider(TextOf(own.Kind.Provider), TextOf(storage), data), other.Path);
+                if (!await data.HasAsync(other) || await data.HasAsync(own)) continue;
+                string states = $"the states '{own.Names.Name}' of the grain type '{own.Names.Type}'";
+                yield return (Evidence.OtherProvider(TextOf(own.Kind.Provider), TextOf(storage), states), other.Path);
             }
         }
     }
 
     /// <summary>Finds stored data that this build lacks, beside an empty kind that no build has had.</summary>
-    private async IAsyncEnumerable<(Evidence, string)> FindRenamesAsync()
+    private async IAsyncEnumerable<(Evidence, string)> FindRenamesAsync(StoredData data, Consistency consistency)
     {
-        (List<RecordedKind> served, bool mayBeOtherApplication) = await ReadServedAsync();
+        (List<RecordedKind> served, bool mayBeOtherApplication) = await ReadServedAsync(consistency);
         // A state that has only changed its provider is another finding.
-        DeclaredKind[] added = [.. _kinds.Own.ExceptBy(served.Select(one => one.Kind.Names), kind => kind.Names)];
-        var declared = _kinds.All.Select(kind => kind.Names).ToHashSet();
+        DeclaredKind[] added = [.. kinds.Own.ExceptBy(served.Select(one => one.Kind.Names), kind => kind.Names)];
+        var declared = kinds.All.Select(kind => kind.Names).ToHashSet();
         foreach (RecordedKind lacked in served.Where(one => !declared.Contains(one.Kind.Names)))
         {
             DeclaredKind other = lacked.Kind;
@@ -79,10 +81,10 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
                 .OrderByDescending(own => (HaveOneClass(own, other), own.Class == other.Class))
                 .ThenByDescending(own => own.Kind.Name == other.Kind.Name)
                 .ThenBy(own => own.Path, StringComparer.Ordinal)];
-            if (successors is [] || !await _data.HasAsync(other)) continue;
+            if (successors is [] || !await data.HasAsync(other)) continue;
 
             DeclaredKind? empty = await successors.ToAsyncEnumerable()
-                .FirstOrDefaultAsync(async (own, _) => await MayBeEmptyAsync(own, other));
+                .FirstOrDefaultAsync(async (own, _) => await MayBeEmptyAsync(data, own, other));
             if (empty is not null) yield return (Describe(empty, other), other.Path);
         }
 
@@ -95,7 +97,7 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
             if (lacked.IsDropped || mayBeOtherApplication) return false;
 
             bool isTypeNew = !served.Exists(one => one.Kind.Kind.Type == own.Kind.Type);
-            bool isTypeGone = !_kinds.All.Any(kind => kind.Kind.Type == other.Kind.Type);
+            bool isTypeGone = !kinds.All.Any(kind => kind.Kind.Type == other.Kind.Type);
             return own.Kind.Type == other.Kind.Type || (isTypeNew && isTypeGone);
         }
     }
@@ -103,25 +105,25 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
     /// <summary>An application that has never served may be another one under a new name, so it is compared with all.
     /// </summary>
     /// <returns>The kinds, and whether they may be those of a second application that still runs.</returns>
-    private async Task<(List<RecordedKind> Served, bool MayBeOtherApplication)> ReadServedAsync()
+    private async Task<(List<RecordedKind> Served, bool MayBeOtherApplication)> ReadServedAsync(Consistency consistency)
     {
-        List<RecordedKind> all = await _kinds.ReadAllAsync(consistency, default);
-        List<RecordedKind> own = all.FindAll(recorded => recorded.Application == _kinds.Application);
+        List<RecordedKind> all = await kinds.ReadAllAsync(consistency, default);
+        List<RecordedKind> own = all.FindAll(recorded => recorded.Application == kinds.Application);
         if (own is not []) return (own, false);
 
-        SiloAddress self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
-        bool areOthersActive = services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+        SiloAddress self = local.Value.SiloAddress;
+        bool areOthersActive = membership.Value.CurrentSnapshot.Members.Values
             .Any(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Endpoint.Equals(self.Endpoint));
         return (all, areOthersActive);
     }
 
     /// <summary>A client may have published to the new provider, and a journal's keys do not show its states.
     /// </summary>
-    private async Task<bool> MayBeEmptyAsync(DeclaredKind own, DeclaredKind other)
+    private static async Task<bool> MayBeEmptyAsync(StoredData data, DeclaredKind own, DeclaredKind other)
     {
         bool sharesRows =
             own.Folder is DeclaredKind.Streams or DeclaredKind.Journals && own.Kind.Type == other.Kind.Type;
-        return sharesRows || !await _data.HasAsync(own);
+        return sharesRows || !await data.HasAsync(own);
     }
 
     private static bool HaveOneClass(DeclaredKind own, DeclaredKind other) =>
@@ -141,12 +143,12 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
 
     /// <summary>Finds an empty provider beside a missing one that has rows which this silo looks for.</summary>
     private async IAsyncEnumerable<(Evidence, string)> FindByGrainAsync(
-        (string Prefix, string Folder, string Data) kind)
+        StoredData data, (string Prefix, string Folder, string Data) kind)
     {
-        string[] own = [.. services.GetServices<OwnUnmovableProvider>().Select(provider => provider.Name)
+        string[] own = [.. providers.Select(provider => provider.Name)
             .Where(name => name.StartsWith(kind.Prefix, StringComparison.Ordinal))];
         if (own is []) yield break;
-        List<string[]> stored = await _data.ListAsync(ProviderKeys.Prefix(kind.Folder, _service));
+        List<string[]> stored = await data.ListAsync(ProviderKeys.Prefix(kind.Folder, _service));
         foreach (string empty in own.Except(stored.Select(NameOf)))
         {
             foreach (string[] parts in stored.Where(parts => !own.Contains(NameOf(parts))))
@@ -166,10 +168,10 @@ internal sealed class RenameSearch(IServiceProvider services, Consistency consis
             return null;
         if (prefix == ElsewhereRow.Transactions)
         {
-            return _grains.FindStates(new GrainType(bytes)).FirstOrDefault(state =>
+            return grains.FindStates(new GrainType(bytes)).FirstOrDefault(state =>
                 DeclaredState.IsTransactional(state.StateClass) && ProviderKeys.Part(state.Name) == name)?.Provider;
         }
-        return _grains.Find(new GrainType(bytes)) is { } grain
+        return grains.Find(new GrainType(bytes)) is { } grain
             ? DeclaredState.FindEventProvider(grain)
             : null;
     }

@@ -1,45 +1,39 @@
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Raft.Backups;
-using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.States;
-using Orleans.Serialization.Configuration;
-using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>Refuses a build whose code leaves the meaning of stored values in doubt, and records the builds that serve.
 /// Thread-safe.</summary>
-/// <param name="services">The storages' options hold this check, and it needs those options and the store. So it looks
-/// them up only when the silo starts.</param>
-internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeCheck> logger) : ITypeCheck
+/// <remarks>The storages' options hold this check, and its services need those options and the store. So it gets them
+/// only when the silo starts.</remarks>
+internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodecs> codecs, Late<TypeRecorder> recorder,
+    Late<StoredRoots> declaredRoots, Late<DeclaredKinds> kinds, Late<SiloStates> states, Late<ISiloVerdict> verdict,
+    Late<ServingDriver> serving, ILogger<TypeCheck> logger, IConfiguration? configuration = null) : ITypeCheck
 {
-    private readonly OnceEach<bool> _check = new(services.GetRequiredService<ProviderRuntime>());
+    private readonly OnceEach<bool> _check = new(runtime);
     private volatile bool _hasPassed, _isDeferred;
 
     /// <summary>Null for those that the silo's grains declare.</summary>
     public StoredRoot[]? Roots { private get; init; }
 
-    private StateCodecs Codecs => field ??= ((StateJson)services.GetRequiredKeyedService<IGrainStorageSerializer>(
-        OrleansRaftStateOptions.JsonSerializerKey)).Codecs;
+    private StateCodecs Codecs => codecs.Value;
 
     /// <summary>A rehearsal has no store, and makes the comparison itself.</summary>
     private bool IsRehearsal => Codecs.Names.Rehearsed is not null;
 
-    private StoredRoots? Declared => Roots is null ? services.GetRequiredService<StoredRoots>() : null;
+    private StoredRoots? Declared => Roots is null ? declaredRoots.Value : null;
 
     private StoredRoot[] AllRoots => Roots ?? [.. Declared!.All.Select(one => one.Root).Distinct()];
 
-    private TypeRecorder Recorder => field ?? LazyInitializer.EnsureInitialized(ref field, () => new(Codecs,
-        new TypeHistories(services.GetStore(), services.GetCluster().ServiceId, Codecs.Log),
-        DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>())));
+    private TypeRecorder Recorder => recorder.Value;
 
-    private TypeUses Uses => field ?? LazyInitializer.EnsureInitialized(
-        ref field, () => new(Recorder, Codecs, services.GetRequiredService<ProviderRuntime>()));
+    private TypeUses Uses =>
+        field ?? LazyInitializer.EnsureInitialized(ref field, () => new(Recorder, Codecs, runtime));
 
     public static string List(IEnumerable<TypeChange> changes) =>
         string.Join(' ', changes.Select(change => $"{change.Name}: {change.Reason}.").Distinct());
@@ -104,11 +98,11 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     private async Task CheckAsync()
     {
         TypeChange[] changes = await FindChangesAsync();
-        string[] accepted = TypeComparison.ReadAccepted(services.GetService<IConfiguration>());
+        string[] accepted = TypeComparison.ReadAccepted(configuration);
         if (Array.Exists(changes, change => !accepted.Contains(change.Acceptance)))
         {
             var refusal = new OrleansConfigurationException(Explain(changes));
-            if (_isDeferred) services.GetService<ServingDriver>()?.Report(new Observation.Failed(refusal));
+            if (_isDeferred) serving.OrNull?.Report(new Observation.Failed(refusal));
             throw refusal;
         }
         if (changes is not [])
@@ -117,7 +111,7 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
             // No value may be stored with the new meaning before the earlier builds are refused.
             Uses.RecordServed(await Recorder.RecordAllAsync(AllRoots, changes, default));
             foreach (TypeChange change in changes) await Recorder.RetireClassesAsync(change, default);
-            if (Roots is null) await services.GetRequiredService<DeclaredKinds>().RecordAsync(default);
+            if (Roots is null) await kinds.Value.RecordAsync(default);
             LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name).Distinct()));
         }
         _hasPassed = true;
@@ -158,8 +152,8 @@ internal sealed partial class TypeCheck(IServiceProvider services, ILogger<TypeC
     /// <summary>An acceptance shuts the earlier builds out, so a build that cannot start must not store one.</summary>
     private async Task RequireOtherChecksAsync()
     {
-        if (services.GetService<SiloStates>() is { } states) await states.Rollout.CheckStartAsync(default);
-        if (services.GetService<ISiloVerdict>() is { } verdict) await verdict.RequireAcceptedAsync(default);
+        if (states.OrNull is { } ofSilo) await ofSilo.Rollout.CheckStartAsync(default);
+        if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(default);
     }
 
     [LoggerMessage(528, LogLevel.Information,

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
 using Orleans.Storage;
 
@@ -6,11 +5,10 @@ namespace Orleans.Raft.States;
 
 /// <summary>The default format of states: Orleans' JSON, with the additions that make a state read back as it was
 /// written. Whatever Orleans' own JSON serializer can read is written so that it still can.</summary>
-internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerializer
+internal sealed class StateJson(Late<StateCodecs> codecs, SystemTextJsonStates textStates, ProviderRuntime runtime)
+    : IGrainStorageSerializer
 {
-    private readonly Lazy<StateCodecs> _codecs = new(() => new StateCodecs(services));
-
-    public StateCodecs Codecs => _codecs.Value;
+    public StateCodecs Codecs => codecs.Value;
 
     /// <summary>The names of the members must be saved before the bytes are stored.</summary>
     /// <exception cref="ArgumentException">The state could not be read back exactly.</exception>
@@ -32,8 +30,8 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     public T? Deserialize<T>(BinaryData input) =>
         TryRead(input.ToMemory(), new(Codecs), mayLackClass: true, holder: null, out T? state)
         ? state
-        : services.GetRequiredService<ProviderRuntime>()
-            .Start(() => DeserializeAsync<T>(input.ToMemory(), CancellationToken.None).AsTask()).GetAwaiter().GetResult();
+        : runtime.Start(() => DeserializeAsync<T>(input.ToMemory(), CancellationToken.None).AsTask())
+            .GetAwaiter().GetResult();
 
     public async ValueTask<T?> DeserializeAsync<T>(
         ReadOnlyMemory<byte> stored, CancellationToken token, object? holder = null)
@@ -57,7 +55,7 @@ internal sealed class StateJson(IServiceProvider services) : IGrainStorageSerial
     private bool TryRead<T>(
         ReadOnlyMemory<byte> stored, NameMatcher names, bool mayLackClass, object? holder, out T? state)
     {
-        SystemTextJsonStates.RequireUsualNames(stored, typeof(T), services);
+        textStates.RequireUsualNames(stored, typeof(T));
         try
         {
             state = (T?)Codecs.Unknown.Read(stored, typeof(T), names, holder);

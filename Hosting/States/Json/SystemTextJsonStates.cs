@@ -2,14 +2,15 @@ using System.Reflection;
 using System.Runtime.Serialization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Extensions;
 using Orleans.Serialization;
 
 namespace Orleans.Raft.States;
 
 /// <summary>Tells the states of Orleans' System.Text.Json serializer from those of the default JSON.</summary>
-internal static class SystemTextJsonStates
+internal sealed class SystemTextJsonStates(Late<IOptions<OrleansJsonSerializerOptions>> defaultOptions,
+    Late<IOptions<SystemTextJsonGrainStorageSerializerOptions>> textOptions)
 {
     /// <summary>The default JSON begins with a class and its assembly. System.Text.Json's <c>$type</c> has no assembly.</summary>
     public static bool IsDefaultJson(ReadOnlySpan<byte> stored)
@@ -24,21 +25,20 @@ internal static class SystemTextJsonStates
 
     /// <summary>Refuses a state that has a member under a name that only System.Text.Json gives it.</summary>
     /// <exception cref="InvalidDataException">The default JSON would drop that member.</exception>
-    public static void RequireUsualNames(ReadOnlyMemory<byte> stored, Type state, IServiceProvider services)
+    public void RequireUsualNames(ReadOnlyMemory<byte> stored, Type state)
     {
         if (stored.Span is not [(byte)'{' or (byte)'[', ..] || IsDefaultJson(stored.Span)
             // Without the names of classes, this silo's own states look the same.
-            || !services.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings
+            || !defaultOptions.Value.Value.JsonSerializerSettings
                 .TypeNameHandling.HasFlag(Newtonsoft.Json.TypeNameHandling.Objects)) return;
-        if (FindRenamed(stored, state, services) is not { } name) return;
+        if (FindRenamed(stored, state) is not { } name) return;
         throw new InvalidDataException($"This {state} was written by System.Text.Json, and the default JSON would drop its "
             + $"'{name}'. Call UseSystemTextJsonGrainStorageSerializer, or name that serializer with FormerSerializerOf.");
     }
 
-    private static string? FindRenamed(ReadOnlyMemory<byte> stored, Type state, IServiceProvider services)
+    private string? FindRenamed(ReadOnlyMemory<byte> stored, Type state)
     {
-        JsonSerializerOptions options =
-            services.GetRequiredService<IOptions<SystemTextJsonGrainStorageSerializerOptions>>().Value.JsonSerializerOptions;
+        JsonSerializerOptions options = textOptions.Value.Value.JsonSerializerOptions;
         options.MakeReadOnly(populateMissingResolver: true);
         try
         {

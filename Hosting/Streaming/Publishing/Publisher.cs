@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -13,44 +12,46 @@ using Orleans.Serialization.Session;
 namespace Orleans.Raft.Streaming;
 
 /// <summary>Writes the events of one provider to its queues. Thread-safe.</summary>
-internal sealed class Publisher(IServiceProvider services, string provider)
+internal sealed class Publisher(string provider, Late<IKeyValueStore> store, IOptions<ClusterOptions> cluster,
+    IOptionsMonitor<OrleansRaftStreamOptions> options, Serializer serializer, ILoggerFactory loggers,
+    Late<IClusterManifestProvider> manifests, Late<StoreRoom> room, Late<IClusterAdministration> administration,
+    Late<ProviderCheck> providerCheck, ProviderRuntime? runtime = null, IEventTypes? types = null)
 {
     public const int MostStreamIdBytes = 1024;
 
     /// <summary>Carries <see cref="QueueGate.IsDraining"/> from call to call, in the request context.</summary>
     public const string DrainingKey = "orleans.raft.draining";
 
-    private readonly Lazy<IKeyValueStore> _store = new(services.GetStore);
+    private readonly Lazy<IKeyValueStore> _store = new(store.GetStore);
     private readonly Lock _lock = new();
     private Task<Queues>? _queues;
 
-    public ProviderRuntime Runtime { get; } = services.GetService<ProviderRuntime>() ?? ProviderRuntime.System;
+    public ProviderRuntime Runtime { get; } = runtime ?? ProviderRuntime.System;
 
     /// <summary>The index's rows need this much.</summary>
-    public int LeastValueBytes { get; init; } = 128 << 10;
+    public int LeastValueBytes { get; set; } = 128 << 10;
 
     public string Provider => provider;
 
     public IKeyValueStore Store => _store.Value;
 
-    public string Service => services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+    public string Service => cluster.Value.ServiceId;
 
     public OutboxBrake Brake => LazyInitializer.EnsureInitialized(ref field, () => new(new(Store, Runtime))
     {
-        CountSilos = () => services.GetService<IClusterManifestProvider>()?.Current.Silos.Count ?? 1,
+        CountSilos = () => manifests.OrNull?.Current.Silos.Count ?? 1,
     });
 
-    public StoreRoom Room => services.GetService<StoreRoom>() ?? new(services.GetService<IClusterAdministration>());
+    public StoreRoom Room => room.OrNull ?? new(administration.OrNull);
 
-    public OrleansRaftStreamOptions Options { get; } = services.GetOptionsByName<OrleansRaftStreamOptions>(provider);
+    public OrleansRaftStreamOptions Options { get; } = options.Get(provider);
 
-    public Serializer Serializer { get; } = services.GetRequiredService<Serializer>();
+    public Serializer Serializer { get; } = serializer;
 
     /// <summary>Null on a client.</summary>
-    public IEventTypes? Types { get; } = services.GetService<IEventTypes>();
+    public IEventTypes? Types { get; } = types;
 
-    public ILogger Logger { get; } = services.GetRequiredService<ILoggerFactory>()
-        .CreateLogger("Orleans.Raft.Streaming");
+    public ILogger Logger { get; } = loggers.CreateLogger("Orleans.Raft.Streaming");
 
     /// <summary>Reads the provider's layout once, and stores it if there is none.</summary>
     public Task<Queues> GetQueuesAsync()
@@ -149,7 +150,7 @@ internal sealed class Publisher(IServiceProvider services, string provider)
             throw new OrleansConfigurationException($"Streams need values of {LeastValueBytes} bytes, and this store "
                 + $"allows {valueBytes}. Form it with a higher MaxValueBytes.");
         // Only clients have this service.
-        if (services.GetService<ProviderCheck>() is { } check)
+        if (providerCheck.OrNull is { } check)
             await check.RequireAsync(Store, Runtime, Service, provider);
         var layout = new StreamLayout(Service, provider, Options.Queues);
         byte[] key = layout.Keys.Layout;

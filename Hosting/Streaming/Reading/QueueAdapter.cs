@@ -61,7 +61,7 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
     /// <remarks>An agent asks for its cache and then for its receiver, in one turn.</remarks>
     public IQueueCache CreateQueueCache(QueueId queueId)
     {
-        var subscriptions = new AgentSubscriptions(services, Name, Agent);
+        var subscriptions = ActivatorUtilities.CreateInstance<AgentSubscriptions>(services, Name, Agent);
         var receiver = ActivatorUtilities.CreateInstance<QueueReceiver>(
             services, publisher, _queues!, (int)queueId.GetNumericId(), subscriptions);
         ((FieldInfo)StreamTies.AgentPubSub.Member!)
@@ -86,9 +86,10 @@ internal sealed class QueueAdapter(IServiceProvider services, Publisher publishe
 
     public async Task RememberSubscribersAsync(FeedStream feed)
     {
+        var pubSubs = services.GetRequiredService<OrleansPubSubs>();
         foreach (StreamName stream in (StreamName[])[feed.Name, feed.ResentName])
         {
-            Subscribers found = await AgentSubscriptions.FindImplicitAsync(services, new(Name, stream.ToId()));
+            Subscribers found = await pubSubs.FindImplicitAsync(new(Name, stream.ToId()));
             await FeedSubscribers.MergeAsync(publisher, stream, found.Implicit, CancellationToken.None);
         }
     }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Internal;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
@@ -172,7 +171,7 @@ public sealed class RenamedDataTests : IAsyncLifetime
             await silo.Services.GetRequiredKeyedService<IGrainStorage>("Old")
                 .WriteStateAsync("draft", silo.Draft().GetGrainId(), new GrainState<List<string>>(["saved"]));
             var outage = new Outage(silo);
-            var check = new RenameCheck(outage, NullLogger<RenameCheck>.Instance);
+            var check = ActivatorUtilities.CreateInstance<RenameCheck>(silo.Services, new Late<RenameSearch>(outage));
             await Assert.ThrowsAsync<UnavailableException>(() => check.FindRefusalAsync(default));
 
             outage.HasEnded = true;
@@ -213,8 +212,9 @@ public sealed class RenamedDataTests : IAsyncLifetime
     {
         public bool HasEnded { get; set; }
 
-        public object? GetService(Type serviceType) =>
-            serviceType == typeof(IKeyValueStore) ? this : silo.Services.GetService(serviceType);
+        public object? GetService(Type serviceType) => serviceType == typeof(IKeyValueStore)
+            ? this
+            : ActivatorUtilities.CreateInstance(silo.Services, serviceType, new Late<IKeyValueStore>(this));
 
         public override IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
             ScanOptions options = default, CancellationToken cancellationToken = default) =>

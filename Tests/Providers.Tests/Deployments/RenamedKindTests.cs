@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Metadata;
@@ -166,7 +165,8 @@ public sealed class RenamedKindTests : IAsyncLifetime
     public async Task A_failed_search_is_repeated_unless_the_build_has_served_before()
     {
         await DeployAsync(_ => { });
-        var check = new RenameCheck(new StatesOutage(_cluster.Silo), NullLogger<RenameCheck>.Instance);
+        var check = ActivatorUtilities.CreateInstance<RenameCheck>(
+            _cluster.Silo, new Late<RenameSearch>(new StatesOutage(_cluster.Silo)));
         await Assert.ThrowsAsync<UnavailableException>(() => check.FindRefusalAsync(default));
 
         await _cluster.Silo.GetRequiredService<DeclaredKinds>().RecordAsync(default);
@@ -271,8 +271,9 @@ public sealed class RenamedKindTests : IAsyncLifetime
     /// <summary>A silo's services, with a store whose group of states does not answer.</summary>
     private sealed class StatesOutage(IServiceProvider silo) : FakeStore(silo.GetStore()), IServiceProvider
     {
-        public object? GetService(Type serviceType) =>
-            serviceType == typeof(IKeyValueStore) ? this : silo.GetService(serviceType);
+        public object? GetService(Type serviceType) => serviceType == typeof(IKeyValueStore)
+            ? this
+            : ActivatorUtilities.CreateInstance(silo, serviceType, new Late<IKeyValueStore>(this));
 
         public override IAsyncEnumerable<KeyValueEntry> ScanAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end,
             ScanOptions options = default, CancellationToken cancellationToken = default) =>

@@ -10,6 +10,8 @@ using Orleans.Configuration;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
+using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -23,7 +25,8 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
 
     public JsonSilo(IServiceProvider silo, Action<JsonSerializerSettings>? configure = null, string? service = null)
     {
-        (_silo, Service, Json) = (silo, service ?? $"{Guid.NewGuid():N}", new StateJson(this));
+        (_silo, Service) = (silo, service ?? $"{Guid.NewGuid():N}");
+        Json = new StateJson(new(this), new(new(this), new(this)), Runtime);
         var settings = new JsonSerializerSettings(
             silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>().Value.JsonSerializerSettings);
         configure?.Invoke(settings);
@@ -45,6 +48,17 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
     /// <summary>Null for the silo's own.</summary>
     public KeyValue.IKeyValueStore? Store { get; init; }
 
+    private Extensions.ProviderRuntime Runtime => _silo.GetRequiredService<Extensions.ProviderRuntime>();
+
+    private StateCodecs Codecs => LazyInitializer.EnsureInitialized(ref field, NewCodecs);
+
+    /// <param name="roots">Null for those that the silo's grains declare.</param>
+    public TypeCheck NewTypeCheck(StoredRoot[]? roots) => new(Runtime, new(this), new(this), new(this), new(this),
+        new(this), new(this), new(this), NullLogger<TypeCheck>.Instance, Settings)
+    {
+        Roots = roots,
+    };
+
     public string Write<T>(T state) => Json.Serialize(state).ToString();
 
     public T Read<T>(string json) => Json.Deserialize<T>(new BinaryData(json))!;
@@ -61,9 +75,10 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         : serviceType == typeof(IOptions<OrleansJsonSerializerOptions>) ? Options.Create(_options)
         : serviceType == typeof(IOptions<ClusterOptions>) ? Options.Create(new ClusterOptions { ServiceId = Service })
         : serviceType == typeof(KeyValue.IKeyValueStore) && Store is not null ? Store
-        : serviceType == typeof(ITypeCheck) ? new TypeCheck(this, NullLogger<TypeCheck>.Instance)
-        : serviceType == typeof(BuildRecord)
-            ? new BuildRecord(_silo.GetRequiredService<Extensions.ProviderRuntime>(), new(this), new(this), new(this))
+        : serviceType == typeof(ITypeCheck) ? NewTypeCheck(roots: null)
+        : serviceType == typeof(StateCodecs) ? Codecs
+        : serviceType == typeof(TypeRecorder) ? ProviderServices.NewRecorder(this)
+        : serviceType == typeof(BuildRecord) ? new BuildRecord(Runtime, new(this), new(this), new(this))
         : serviceType == typeof(IConfiguration) ? Settings
         : _silo.GetService(serviceType);
 
@@ -81,4 +96,12 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter) => Warnings.Enqueue(formatter(state, exception));
+
+    private StateCodecs NewCodecs()
+    {
+        var log = new StateJsonLog(this);
+        var names = new MemberNames(new(this), this.GetRequiredService<IOptions<ClusterOptions>>(), Runtime, log);
+        return new(log, names, _silo.GetRequiredService<Serializer>(), _silo.GetRequiredService<TypeResolver>(),
+            Options.Create(_options), _silo.GetRequiredService<IOptions<TypeManifestOptions>>(), Settings);
+    }
 }

@@ -28,9 +28,11 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         _cluster = cluster;
         _own = StatesOf(
             _name, new() { DeleteStateOnClear = false, GrainStorageSerializer = Plain.GrainStorageSerializer });
-        _stages = new MoveStages(this, _name, MoveDirection.In);
+        _stages = ActivatorUtilities.CreateInstance<MoveStages>(
+            cluster.Silo, _name, MoveDirection.In, new Named<IGrainStorage>(this));
         _other = new Interrupted(StorageOf($"other-{_name}"));
-        _moving = new MovingGrainStorage(this, _name, _other);
+        _moving = new MovingGrainStorage(_name, _other, new(this), new(this), new(this),
+            states => ActivatorUtilities.CreateInstance<RaftGrainStorage>(cluster.Silo, states));
     }
 
     private OrleansRaftGrainStorageOptions Plain =>
@@ -120,7 +122,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [Fact]
     public async Task An_interrupted_copy_goes_on_after_its_last_page_and_reports_what_it_cannot_read()
     {
-        KnownState known = KnownState.FindAll(_cluster.Silo, [(typeof(StringNote), typeof(TextNote), "s")], _name)[0];
+        KnownState known = FindKnown([(typeof(StringNote), typeof(TextNote), "s")], _name)[0];
         GrainId[] grains = [.. "abc".Select(key => GrainId.Create(known.GrainType, $"{key}"))];
         foreach (GrainId grain in grains[..2]) await _other.WriteStateAsync("s", grain, new GrainState<TextNote>(new()));
         await _other.WriteStateAsync("s", grains[2], new GrainState<int[]>([1]));
@@ -143,7 +145,7 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
     [Fact]
     public void Any_key_is_read_back_from_its_source_and_no_damaged_one_throws()
     {
-        KnownState[] known = KnownState.FindAll(_cluster.Silo, [], "Default");
+        KnownState[] known = FindKnown([], "Default");
         KnownState note = Array.Find(known, state => state.Declared.GrainClass == typeof(StringNote))!;
         for (int seed = 0; seed < 2000; seed++)
         {
@@ -211,6 +213,10 @@ public sealed class MoveRaceTests : IKeyedServiceProvider
         state.State = new TextNote { Text = text ?? "" };
         return text is null ? storage.ClearStateAsync("s", Grain, state) : storage.WriteStateAsync("s", Grain, state);
     }
+
+    private KnownState[] FindKnown((Type, Type, string)[] more, string provider) => KnownState.FindAll(
+        _cluster.Silo.GetRequiredService<States.GrainClasses>(),
+        _cluster.Silo.GetRequiredService<IServiceProviderIsKeyedService>(), more, provider);
 
     private StateStore StatesOf(string name, OrleansRaftGrainStorageOptions options) =>
         new(_cluster.Silo.GetRequiredService<SiloStates>(), name, options);

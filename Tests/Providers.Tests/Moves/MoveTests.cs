@@ -179,9 +179,14 @@ public sealed class MoveTests
         await move.BeginAsync();
         await UseAsync(arriving: null);
 
-        Task UseAsync(SiloAddress? arriving) =>
-            new MoveStages(new LateManifest(old, added, arriving), "Default", MoveDirection.Out)
-                .Exit.RequireStoreIsCurrentAsync(default);
+        Task UseAsync(SiloAddress? arriving)
+        {
+            var late = new LateManifest(old, added, arriving);
+            var stages = ActivatorUtilities.CreateInstance<MoveStages>(old, "Default", MoveDirection.Out,
+                new Extensions.Late<Grains.ManifestArrival>(late),
+                new Extensions.Late<IClusterManifestProvider>(late));
+            return stages.Exit.RequireStoreIsCurrentAsync(default);
+        }
     }
 
     [ProgramFact("redis-server")]

@@ -160,9 +160,10 @@ public sealed class ReaderTests(SharedCluster cluster)
 
     private async Task<QueueContext> QueueOnAsync(IKeyValueStore store)
     {
-        var publisher = new Publisher(new ServiceCollection().AddOptions().AddLogging().AddSingleton(store)
+        ServiceProvider services = new ServiceCollection().AddLateServices().AddLogging().AddSingleton(store)
             .AddSingleton(ProviderRuntime.System with { Time = _time })
-            .AddSingleton(cluster.Silo.GetRequiredService<Serializer>()).BuildServiceProvider(), _provider);
+            .AddSingleton(cluster.Silo.GetRequiredService<Serializer>()).BuildServiceProvider();
+        var publisher = ActivatorUtilities.CreateInstance<Publisher>(services, _provider);
         return new QueueContext(publisher, await publisher.GetQueuesAsync(), number: 0, CancellationToken.None);
     }
 }

@@ -24,9 +24,11 @@ internal sealed class StateWriters
     public StateWriters(KvClient client, KeyPattern pattern, ProviderRuntime runtime)
     {
         (_pattern, _rows) = (pattern, new StateRows(client, Service, () => Task.FromResult(true), new(client, runtime)));
-        _publisher = new Publisher(new ServiceCollection().AddLogging().AddSingleton<IKeyValueStore>(client).AddSingleton(runtime)
+        ServiceProvider services = new ServiceCollection().AddLateServices().AddLogging()
+            .AddSingleton<IKeyValueStore>(client).AddSingleton(runtime)
             .AddSingleton(StreamSilo.Serializer).Configure<ClusterOptions>(options => options.ServiceId = Service)
-            .BuildServiceProvider(), Provider);
+            .BuildServiceProvider();
+        _publisher = ActivatorUtilities.CreateInstance<Publisher>(services, Provider);
     }
 
     /// <summary>Where a store that has grown to this many groups has split. A tenth of it is the index or the events.</summary>

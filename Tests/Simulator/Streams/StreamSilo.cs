@@ -22,14 +22,15 @@ internal sealed class StreamSilo : ILoggerFactory, ILogger
     public StreamSilo(StreamWorld world, ClientProcess process)
     {
         (_world, _process, Client) = (world, process, process.Client);
-        ServiceProvider services = new ServiceCollection()
+        ServiceProvider services = new ServiceCollection().AddLateServices()
             .AddSingleton<IKeyValueStore>(Client).AddSingleton(world.Runtime).AddSingleton(Serializer)
             .AddSingleton<ILoggerFactory>(this)
             .Configure<ClusterOptions>(options => options.ServiceId = world.Layout.Service)
             .Configure<OrleansRaftStreamOptions>(StreamWorld.Provider, world.Configure)
             .BuildServiceProvider();
+        Publisher = ActivatorUtilities.CreateInstance<Publisher>(services, StreamWorld.Provider);
         // A run has so few events that its index fits the small rows of a store with states.
-        Publisher = new Publisher(services, StreamWorld.Provider) { LeastValueBytes = StateWorld.MaxValueBytes };
+        Publisher.LeastValueBytes = StateWorld.MaxValueBytes;
         Rows = new StateRows(Client, StreamWorld.Service, () => Task.FromResult(true), new(Client, world.Runtime));
     }
 

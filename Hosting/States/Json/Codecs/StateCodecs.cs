@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Newtonsoft.Json.Serialization;
 using Orleans.Serialization;
+using Orleans.Serialization.Configuration;
+using Orleans.Serialization.TypeSystem;
 using JsonConverter = Newtonsoft.Json.JsonConverter;
 
 namespace Orleans.Raft.States;
@@ -16,16 +17,19 @@ internal sealed class StateCodecs
     private readonly ConcurrentDictionary<string, Codec> _byName = new();
     private readonly ConcurrentDictionary<Type, JsonConverter?> _converters = new();
 
-    public StateCodecs(IServiceProvider services)
+    public StateCodecs(StateJsonLog log, MemberNames names, Serializer serializer, TypeResolver resolver,
+        IOptions<OrleansJsonSerializerOptions> options, IOptions<TypeManifestOptions> manifest,
+        IConfiguration? configuration = null)
     {
-        Log = new(services.GetRequiredService<ILogger<StateJsonLog>>());
-        Json = new(services, Log, written => Classes!.Add(written));
+        Log = log;
+        Json = new(options.Value.JsonSerializerSettings, manifest.Value, resolver, log,
+            written => Classes!.Add(written));
         IsCompiled = Json.IsUsual;
-        Binary = new(services.GetRequiredService<Serializer>());
-        Names = new(services, Log);
+        Binary = new(serializer);
+        Names = names;
         Classes = new(Json.Settings, Names);
         Unknown = new(this);
-        Replacements = new(this, services.GetService<IConfiguration>());
+        Replacements = new(this, configuration);
     }
 
     /// <summary>False if the application's settings leave all states to Json.NET.</summary>

@@ -1,11 +1,8 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using Microsoft.Extensions.DependencyInjection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
-using Orleans.Raft.Common;
-using Orleans.Serialization;
 using Orleans.Serialization.Configuration;
 using Orleans.Serialization.TypeSystem;
 
@@ -28,12 +25,13 @@ internal sealed class JsonNet
     private readonly JsonSerializerSettings _trials;
 
     /// <param name="noteWritten">Gets each type before it is first written.</param>
-    public JsonNet(IServiceProvider services, StateJsonLog log, Action<Type> noteWritten)
+    public JsonNet(JsonSerializerSettings ofSilo, TypeManifestOptions manifest, TypeResolver resolver, StateJsonLog log,
+        Action<Type> noteWritten)
     {
-        Aliases = new(services.GetOptions<TypeManifestOptions>().WellKnownTypeAliases);
-        Moved = new(services.GetRequiredService<TypeResolver>(), Aliases);
-        (_writes, _trials) = (Copy(services, reads: false), Copy(services, reads: true));
-        _reads = Copy(services, reads: true, log.ConstructorThrows);
+        Aliases = new(manifest.WellKnownTypeAliases);
+        Moved = new(resolver, Aliases);
+        (_writes, _trials) = (Copy(ofSilo, reads: false), Copy(ofSilo, reads: true));
+        _reads = Copy(ofSilo, reads: true, log.ConstructorThrows);
         ((StateContracts)_writes.ContractResolver!).NoteResolved = noteWritten;
         ((StateContracts)_writes.ContractResolver).NoteIgnored =
             ((StateContracts)_reads.ContractResolver!).NoteIgnored = log.IgnoresId;
@@ -158,10 +156,9 @@ internal sealed class JsonNet
     }
 
     /// <summary>Works on a copy of the silo's JSON settings, because other providers use them too.</summary>
-    private JsonSerializerSettings Copy(IServiceProvider services, bool reads, Action<Type, Exception>? warn = null)
+    private JsonSerializerSettings Copy(JsonSerializerSettings ofSilo, bool reads, Action<Type, Exception>? warn = null)
     {
-        var settings = new JsonSerializerSettings(
-            services.GetOptions<OrleansJsonSerializerOptions>().JsonSerializerSettings);
+        var settings = new JsonSerializerSettings(ofSilo);
         if (settings.MaxDepth == new JsonSerializerSettings().MaxDepth) settings.MaxDepth = MaxNesting;
         if (settings.SerializationBinder is { } binder)
             settings.SerializationBinder = new MissingClassBinder(binder, Moved);

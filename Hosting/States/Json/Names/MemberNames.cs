@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.DependencyInjection;
-using Orleans.Raft.Common;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -10,7 +10,8 @@ namespace Orleans.Raft.States;
 /// Thread-safe.</summary>
 /// <remarks>Invariant: a silo stores a class's names before it stores a state with them. So a reader that meets an
 /// unknown name finds its id, whichever build has written the state.</remarks>
-internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
+internal sealed class MemberNames(
+    Late<IKeyValueStore> store, IOptions<ClusterOptions> cluster, ProviderRuntime runtime, StateJsonLog log)
 {
     /// <summary>A backup's rows by their keys, which a rehearsal reads in place of the store.</summary>
     public IReadOnlyDictionary<string, byte[]>? Rehearsed { get; set; }
@@ -23,12 +24,12 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     public ConcurrentDictionary<string, ClassRow> LogBeginnings { get; } = new();
 
     /// <summary>The rows of enums and times, which are saved together with the names.</summary>
-    public TypeRows Types { get; } = new(services, log);
+    public TypeRows Types { get; } = new(store, cluster, runtime, log);
 
-    private IKeyValueStore Store => services.GetStore();
+    private IKeyValueStore Store => store.GetStore();
 
-    private PendingRows<ClassRow> Rows => field ?? LazyInitializer.EnsureInitialized(
-        ref field, () => new(services.GetRequiredService<ProviderRuntime>(), SaveAsync));
+    private PendingRows<ClassRow> Rows =>
+        field ?? LazyInitializer.EnsureInitialized(ref field, () => new(runtime, SaveAsync));
 
     public void Add(ClassRow row) => Rows.Add(row.Class, known =>
     {
@@ -130,5 +131,5 @@ internal sealed class MemberNames(IServiceProvider services, StateJsonLog log)
     }
 
     private byte[] KeyOf(string name) =>
-        ProviderKeys.Encode(ProviderKeys.Prefix("classes", services.GetCluster().ServiceId) + ProviderKeys.Part(name));
+        ProviderKeys.Encode(ProviderKeys.Prefix("classes", cluster.Value.ServiceId) + ProviderKeys.Part(name));
 }

@@ -1,6 +1,6 @@
-using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Newtonsoft.Json.Serialization;
-using Orleans.Raft.Common;
+using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 
@@ -10,10 +10,11 @@ namespace Orleans.Raft.States;
 /// Thread-safe.</summary>
 /// <remarks>Invariant: a silo stores an enum's row before it stores a state in JSON with that enum. So a backup that
 /// has the state has the row too.</remarks>
-internal sealed class TypeRows(IServiceProvider services, StateJsonLog log)
+internal sealed class TypeRows(
+    Late<IKeyValueStore> store, IOptions<ClusterOptions> cluster, ProviderRuntime runtime, StateJsonLog log)
 {
-    public PendingRows<TypeRow> Rows { get; } = new(services.GetRequiredService<ProviderRuntime>(),
-        (row, consistency, token) => SaveAsync(services, log, row, consistency, token));
+    public PendingRows<TypeRow> Rows { get; } = new(runtime, (row, consistency, token) =>
+        SaveAsync(store.GetStore(), cluster.Value.ServiceId, log, row, consistency, token));
 
     // A subclass's contract may lack members of its base class, so one class can come in parts.
     public void Add(TypeRow row) =>
@@ -31,12 +32,10 @@ internal sealed class TypeRows(IServiceProvider services, StateJsonLog log)
         if (TypeRow.IsOwnEnum(type)) Add(TypeRow.OfEnum(type));
     }
 
-    private static async Task SaveAsync(
-        IServiceProvider services, StateJsonLog log, TypeRow own, Consistency consistency, CancellationToken token)
+    private static async Task SaveAsync(IKeyValueStore store, string service, StateJsonLog log, TypeRow own,
+        Consistency consistency, CancellationToken token)
     {
-        IKeyValueStore store = services.GetStore();
-        byte[] key =
-            ProviderKeys.Encode(TypeRow.PrefixOf(services.GetCluster().ServiceId) + ProviderKeys.Part(own.Type));
+        byte[] key = ProviderKeys.Encode(TypeRow.PrefixOf(service) + ProviderKeys.Part(own.Type));
         try
         {
             for (; ; consistency = default)

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
@@ -102,10 +101,7 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
                 _ => ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(cluster.Silo),
             },
         };
-        options.TypeCheck = new TypeCheck(silo, NullLogger<TypeCheck>.Instance)
-        {
-            Roots = [options.RootOf(type, isRewritten: !change.IsEvent)],
-        };
+        options.TypeCheck = silo.NewTypeCheck([options.RootOf(type, isRewritten: !change.IsEvent)]);
         return (Build)Activator.CreateInstance(typeof(Build<>).MakeGenericType(type), change, version, options, row)!;
     }
 

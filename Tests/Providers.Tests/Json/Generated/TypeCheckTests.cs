@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -194,7 +193,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         {
             JsonSilo silo = SiloOf(source, null);
             silo.Json.Codecs.Json.Aliases["State"] = RootOf(source).Type;
-            return new TypeCheck(silo, NullLogger<TypeCheck>.Instance) { Roots = [] }.RecordAsync(default);
+            return silo.NewTypeCheck(roots: []).RecordAsync(default);
         }
     }
 
@@ -456,5 +455,5 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     private StoredRoot RootOf(string source) => new(_releases[source].ResolveType("State"), _format, IsRewritten: true);
 
     private TypeCheck CheckOf(string source, string? accepted = null) =>
-        new(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance) { Roots = [RootOf(source)] };
+        SiloOf(source, accepted).NewTypeCheck([RootOf(source)]);
 }
