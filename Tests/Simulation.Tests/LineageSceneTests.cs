@@ -248,11 +248,12 @@ public sealed class LineageSceneTests
             Remove(name);
             throw new IOException("No space left.");
         });
-        var folder = new OwnFolder(first.Client, full, () => null, "", default);
+        var folder = new OwnFolder(first.Client, full, () => null, first.Seeds, default);
         Assert.False(first.Cluster.Run(() => folder.IsMissingAsync(first.Store!.Value, default)));
 
         using var source = new BackupSource(full, key: null);
-        var claim = new RestoreClaim(Start(Scheduled with { To = null }).Client, full, source, latest: null, "", default);
+        var claim = new RestoreClaim(
+            Start(Scheduled with { To = null }).Client, full, source, latest: null, first.Seeds, default);
         BackupFile backup = _world.Root.Run(() => source.OpenLatestAsync(latest: null, _world.Root.Time.GetUtcNow(), default))!;
         Assert.Contains("make room", Assert.Throws<IOException>(() => _world.Root.Run(() => claim.TryClaimAsync(backup, default))).Message);
     }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
@@ -116,11 +117,24 @@ internal sealed class RestoreClaim(
                 "another cluster ran this store when this one first started; give this one another Backup:To");
         }
 
-        if (promotedSeeds is null && last is not null && await HasOtherSeedsAsync(last.Store, token))
+        if (last is null) return;
+        const string IfTest = "which may only be down; if this is a test cluster, give it another Backup:To, or none";
+        if (AreAnonymous(seeds))
         {
-            throw Refuse(last, "these are the backups of a cluster with other seeds, which may only be down; if "
-                + "this is a test cluster, give it another Backup:To, or none");
+            throw Refuse(last, "this silo has no address or cluster id of its own, so it cannot be told from the "
+                + $"cluster that wrote these backups, {IfTest}");
         }
+        if (promotedSeeds is null && await HasOtherSeedsAsync(last.Store, token))
+            throw Refuse(last, $"these are the backups of a cluster with other seeds, {IfTest}");
+    }
+
+    /// <summary>Whether any cluster may have these seeds: they are those of a lone silo without an address or on
+    /// loopback, or Orleans' default cluster id, which stands for the seeds with another kind of clustering.</summary>
+    private static bool AreAnonymous(string seeds)
+    {
+        if (seeds.Contains(',')) return false;
+        if (IPEndPoint.TryParse(seeds, out IPEndPoint? endpoint)) return IPAddress.IsLoopback(endpoint.Address);
+        return seeds is "" or "default" || seeds.Split(':')[0].Equals("localhost", StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>Whether a store's cluster had none of this one's seeds. False if its folder does not say.</summary>
@@ -136,7 +150,7 @@ internal sealed class RestoreClaim(
         byte[] stored = new byte[anchor.Length];
         await place!.ReadAsync(anchor.Name, 0, stored, token);
         string[] theirs = Encoding.UTF8.GetString(stored).TrimEnd('\n').Split(',');
-        return theirs is not [""] && !theirs.Intersect(seeds.Split(',')).Any();
+        return !theirs.Intersect(seeds.Split(',')).Any();
     }
 
     /// <summary>The answer and the claim compete for the record's next version, so no clocks are compared.</summary>
@@ -175,6 +189,7 @@ internal sealed class RestoreClaim(
     }
 
     private BackupException Refuse(StoreFamily.Member store, string why) => new("Refused",
-        $"{why}. To become the other cluster's standby, empty this one's data directories, and set Follow instead of RestoreFrom. "
-        + $"To replace the other cluster, stop it, and for one start set RestoreFrom to {StoreFamily.Describe(place!, [store])}");
+        $"{why}. To become the other cluster's standby, empty this one's data directories, and set Follow instead of "
+        + "RestoreFrom. To recover or replace the other cluster, make sure that it is stopped, and for one start set "
+        + $"RestoreFrom to {StoreFamily.Describe(place!, [store])}");
 }

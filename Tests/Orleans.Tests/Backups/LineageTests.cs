@@ -34,7 +34,8 @@ public sealed class LineageTests : IAsyncLifetime
         }
         first = await StartScheduledAsync("first");
         await RestoreAtStartTests.WaitForBackupAsync(first);
-        Assert.Contains("another cluster still runs", await RefusalAsync("staging"));
+        Guid store = (await BackupRecords.Schedule.ReadAsync(first.Store(), default)).Record!.Store;
+        Assert.Contains("another cluster still runs", await RefusalAsync("staging", Path.Combine(Place, $"{store:N}")));
 
         IHost copy = await StartScheduledAsync("copy");
 
@@ -49,6 +50,22 @@ public sealed class LineageTests : IAsyncLifetime
         await _silos.StopAsync(copy);
         Directory.Move(Path.Combine(Place, $"{unwanted:N}"), _silos.DirectoryOf("unwanted"));
         await RaftTestCluster.WaitAsync("the contest ends", () => first.Get<OrleansRaftHealth>().WhyNotBackedUp is null);
+    }
+
+    [Fact]
+    public async Task A_lone_silo_continues_the_backups_of_one_that_is_down_only_with_the_folder_in_its_refusal()
+    {
+        IHost first = await StartScheduledAsync("first");
+        await first.Store().PutAsync("a", "1");
+        await RestoreAtStartTests.WaitForBackupAsync(first);
+        await _silos.StopAsync(first);
+
+        string refusal = await RefusalAsync("second");
+
+        Assert.Contains("if this is a test cluster, give it another Backup:To", refusal);
+        string folder = refusal.Split("for one start set RestoreFrom to ")[1].Split('\'')[1];
+        IHost recovered = await StartScheduledAsync("second", folder);
+        Assert.Equal("1", (await recovered.Store().ReadAsync("a"))?.Text);
     }
 
     [Fact]
@@ -127,10 +144,10 @@ public sealed class LineageTests : IAsyncLifetime
             Assert.Equal(("1", "2"), ((await host.Store().ReadAsync("a"))?.Text, (await host.Store().ReadAsync("b"))?.Text));
     }
 
-    private Task<IHost> StartScheduledAsync(string folder) => _silos.StartAsync(folder, options =>
-        (options.RestoreFrom, options.Backup.To, options.Backup.Every, options.BeginEmpty) =
-            (Place, Place, TimeSpan.FromSeconds(1), Evidence.EmptySourceWaiver));
+    private Task<IHost> StartScheduledAsync(string folder, string? source = null) => _silos.StartAsync(folder,
+        options => (options.RestoreFrom, options.Backup.To, options.Backup.Every, options.BeginEmpty) =
+            (source ?? Place, Place, TimeSpan.FromSeconds(1), Evidence.EmptySourceWaiver));
 
-    private async Task<string> RefusalAsync(string folder) =>
-        (await Assert.ThrowsAnyAsync<Exception>(() => StartScheduledAsync(folder))).Message;
+    private async Task<string> RefusalAsync(string folder, string? source = null) =>
+        (await Assert.ThrowsAnyAsync<Exception>(() => StartScheduledAsync(folder, source))).Message;
 }

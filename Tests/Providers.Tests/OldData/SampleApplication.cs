@@ -30,7 +30,7 @@ internal static class SampleApplication
                 (options.Name, options.DataDirectory) = ("old", Path.Combine(folder, data));
                 (options.SiloPort, options.GatewayPort) = (Ports.FreePort(), Ports.FreePort());
                 options.SeedPort = Ports.FreePort();
-                options.RestoreFrom = options.Backup.To = Path.Combine(folder, "backups");
+                options.RestoreFrom = Path.Combine(folder, "backups");
                 options.Backup.KeyFile = Path.Combine(folder, "backup.key");
             });
             silo.Configure<OrleansRaftOptions>(store =>

@@ -56,6 +56,9 @@ public sealed class StandbyJobTests : IDisposable
     private Task<IHost> StartAsync(string data, bool follows) => SampleApplication.StartAsync(_folder, data, add: silo => silo
         .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, failure) =>
             failure is InvalidOperationException ? DateTimeOffset.UtcNow.AddSeconds(1) : null)
-        .Configure<OrleansRaftSiloOptions>(options => (options.RestoreFrom, options.Backup.KeyFile, options.Backup.Continuous, options.Follow) =
-            (null, null, true, follows ? options.Backup.To : null)));
+        .Configure<OrleansRaftSiloOptions>(options =>
+        {
+            (options.Backup.To, options.Follow) = (options.RestoreFrom, follows ? options.RestoreFrom : null);
+            (options.RestoreFrom, options.Backup.KeyFile, options.Backup.Continuous) = (null, null, true);
+        }));
 }

@@ -43,6 +43,22 @@ public sealed class EmptyStoreTests
         Assert.Equal(lost.Keys, region.ReadKeys());
     }
 
+    [Theory]
+    [InlineData("", ""), InlineData("", "west"), InlineData("default", "default")]
+    [InlineData("127.0.0.1", "127.0.0.1"), InlineData("localhost:7000", "localhost:7000")]
+    public void Seeds_that_any_cluster_may_have_take_over_no_backups_until_the_store_is_named(string first, string next)
+    {
+        Region lost = Write(Start(s_scheduled, first));
+        Guid store = lost.Read(BackupRecords.Schedule)!.Store;
+        lost.Crash();
+
+        Region region = Start(s_scheduled with { RestoreFrom = "" }, next);
+
+        Assert.Matches($"may only be down.*for one start set RestoreFrom to .*{store:N}", RefusalOf(region));
+        Restart(region, s_scheduled with { RestoreFrom = StoredBackup.FolderOf(store) });
+        Assert.Equal(lost.Keys, region.ReadKeys());
+    }
+
     [Fact]
     public void Detects_an_empty_store_that_serves_beside_backups() => Mutation.IsFound(
         FaultPoint.EvidenceIgnored, "an empty store serves", faults =>
