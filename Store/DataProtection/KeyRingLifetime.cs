@@ -68,9 +68,9 @@ internal sealed class KeyRingLifetime(IServiceProvider services, bool startsBefo
         if (options.XmlRepository is not KeyRingRepository || options.XmlEncryptor is not null) return;
         throw new OptionsValidationException(Options.DefaultName, typeof(KeyManagementOptions),
         [
-            "This silo has OrleansRaft:Backup:To and no secret, so its backups would hold the keys of Data Protection "
-            + "in plain text. Any cluster that restores them could sign in to this one. Set OrleansRaft:Secret, or "
-            + "encrypt the keys with one of the ProtectKeysWith methods.",
+            "This silo has OrleansRaft:Backup:To and no secret, so its keys of Data Protection are in plain text. "
+            + "Backups leave such keys out, because any cluster that restored them could sign in to this one. Set "
+            + "OrleansRaft:Secret, or encrypt the keys with one of the ProtectKeysWith methods.",
         ]);
     }
 }

@@ -60,6 +60,9 @@ internal static class ReservedKeyTable
         Store,
     }
 
+    /// <summary>The start of the rows of Data Protection.</summary>
+    public static ReadOnlySpan<byte> LoginKeys => "~orleans/data-protection/"u8;
+
     private static ReadOnlySpan<byte> Root => "~orleans/"u8;
 
     public static bool IsReserved(ReadOnlySpan<byte> key) => key.StartsWith(Root);
@@ -67,6 +70,12 @@ internal static class ReservedKeyTable
     /// <summary>Whether backups have a row.</summary>
     public static bool IsBackedUp(ColumnFamily family, ReadOnlySpan<byte> key) =>
         family != ColumnFamily.Default || OwnerOf(key) != Owner.Store;
+
+    /// <summary>Whether a row has a key of Data Protection that neither a secret nor the application has encrypted.
+    /// Any cluster that restored it could sign in to this one.</summary>
+    /// <remarks>Data Protection marks key material with this attribute, which every encryption hides.</remarks>
+    public static bool IsPlainLoginKey(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        key.StartsWith(LoginKeys) && value.IndexOf("requiresEncryption="u8) >= 0;
 
     /// <summary>Whether a restore, an export or an import copies a row of the default column family.</summary>
     public static bool IsRestored(ReadOnlySpan<byte> key) => OwnerOf(key) == Owner.Application;

@@ -42,7 +42,8 @@ internal sealed record BackupContent(BackupHead Head, IAsyncEnumerable<BackupRow
         row is { Family: ColumnFamily.Default, IsDeletion: false }
             && row.Key.Span.SequenceEqual(ClusterRestore.MarkerKey.Span)
             ? throw Unfinished(System.Text.Encoding.UTF8.GetString(row.Value.Span))
-            : ReservedKeyTable.IsBackedUp(row.Family, row.Key.Span));
+            : ReservedKeyTable.IsBackedUp(row.Family, row.Key.Span)
+                && !ReservedKeyTable.IsPlainLoginKey(row.Key.Span, row.Value.Span));
 
     private BackupHead HeadSince(BackupFile earlier) => Head with
     {

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.Shell;
 
 namespace Orleans.Raft.Orleans.Tests;
 
@@ -13,7 +14,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class RestoredKeyRingTests
 {
     [Fact]
-    public async Task A_silo_does_not_start_if_its_backups_would_have_the_keys_in_plain_text()
+    public async Task A_silo_does_not_start_if_its_backups_would_lack_the_keys()
     {
         await using var silos = new ApplicationSilos();
         string place = Directory.CreateDirectory(silos.DirectoryOf("backups")).FullName;
@@ -22,6 +23,27 @@ public sealed class RestoredKeyRingTests
             () => silos.StartAsync("first", options => options.Backup.To = place, AddKeys));
 
         Assert.Contains("OrleansRaft:Secret", refusal.Message);
+    }
+
+    [Fact]
+    public async Task The_cookie_of_a_cluster_that_has_restored_a_manual_backup_without_a_secret_is_refused()
+    {
+        await using var silos = new ApplicationSilos();
+        string file = silos.DirectoryOf("monday.bak");
+        IHost production = await silos.StartAsync("production", parts: AddKeys);
+        Assert.Equal("ada", Protector(production).Unprotect(Protector(production).Protect("ada")));
+        await production.Store().PutAsync("a", "1");
+        using var log = new StringWriter();
+        var shell = new ShellSession(production.Store(), production.Get<IClusterAdministration>(), faults: null,
+            nodes: null, new ShellOptions { Log = log });
+
+        Assert.Equal(0, await shell.ExecuteAsync(["backup", file], Stream.Null));
+
+        Assert.Contains("leaves out the keys of Data Protection", $"{log}");
+        IHost test = await silos.StartAsync("test", options => options.RestoreFrom = file, AddKeys);
+        Assert.Equal("1", (await test.Store().ReadAsync("a"))?.Text);
+        string cookie = Protector(test).Protect("administrator");
+        Assert.Throws<CryptographicException>(() => Protector(production).Unprotect(cookie));
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -73,5 +95,4 @@ public sealed class RestoredKeyRingTests
         silo.Services.AddSingleton(new ClusterSecret([new SecretText(new string('s', 32))], []));
         silo.Services.AddSingleton<ISecretRollout>(new OnlySilo());
     }
-
 }

@@ -86,6 +86,17 @@ internal sealed class BackupCommand : ShellCommand
         }
     }
 
+    private static async Task WarnOfPlainKeysAsync(ShellContext context, CancellationToken token)
+    {
+        bool hasPlainKeys = await context.RequireClient()
+            .ScanAsync(KeyRange.Prefix(ReservedKeyTable.LoginKeys.ToArray()), default, token)
+            .AnyAsync(row => ReservedKeyTable.IsPlainLoginKey(row.Key.Span, row.Value.Span), token);
+        if (!hasPlainKeys) return;
+        await context.Options.Log.WriteLineAsync("Warning: the backup leaves out the keys of Data Protection, because "
+            + "they are in plain text. A restore then ends all logins, and cannot decrypt what the keys protect. To "
+            + "back them up, give the silos OrleansRaft:Secret.");
+    }
+
     private static async Task<BackupFile> OpenSinceAsync(BackupFiles files, Word since, string target)
     {
         List<BackupFile> chain = await files.OpenChainAsync([TransferFile.PathOf(since)]);
@@ -118,6 +129,7 @@ internal sealed class BackupCommand : ShellCommand
             try
             {
                 BackupContent content = await ChooseAsync(client, image, since, token);
+                if (attempt == 1) await WarnOfPlainKeysAsync(context, token);
                 long? bytes = await content.FindBytesAsync(image, token);
                 long count = await writer.WriteAsync(content.Head, content.Rows,
                     rows => progress.Report((double)writer.KeyValueBytes / bytes, $"{rows} rows"));
