@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
 using Orleans.Metadata;
 using Orleans.Raft.Common;
@@ -16,11 +17,15 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
 {
     private const string RemindersKey = "orleans.raft.reminders";
     private const string LacksStateKey = "orleans.raft.lacks-state";
+    private const string ExpiringKey = "orleans.raft.expiring";
 
     private StagedChanges? _staged;
 
     /// <summary>The states whose rows the silo may remember for patches.</summary>
     private (StateStore Store, string Name)[] _large = [];
+
+    /// <summary>The states that may expire, and that the activation has last seen in the store.</summary>
+    private ExpiringState[] _expiring = [];
 
     /// <summary>
     /// Invariant: at most one commit is open. Two could each hold a state that the other waits for, or store a part of the other's change.
@@ -79,6 +84,13 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
 
     public void NoteCompared(object holder) => _seen?.Add(holder);
 
+    /// <summary>Call it after each read and change of a state that may expire.</summary>
+    public void RecordExpiring(ExpiringState state, bool isStored)
+    {
+        if (_expiring.Contains(state) == isStored) return;
+        SetExpiring(isStored ? [.. _expiring, state] : [.. _expiring.Except([state])]);
+    }
+
     /// <summary>Lets the silo forget the state's row when the activation ends.</summary>
     public void RecordLargeWrite(StateStore store, StateRecord state)
     {
@@ -104,6 +116,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
+        if (_expiring is not []) dehydrationContext.TryAddValue(ExpiringKey, _expiring);
         // An atomic call knows only the states that were read. Staged keys do not move, so neither do their changes.
         if (Atomic is not null || _staged?.Staged.Exists(one => one.Keys is not null) == true)
         {
@@ -119,8 +132,15 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
         Carried.Rehydrate(rehydrationContext);
         Atomic?.LacksStates = Carried.HasStates;
         _seen = new(ReferenceEqualityComparer.Instance);
+        if (rehydrationContext.TryGetValue(ExpiringKey, out ExpiringState[]? expiring)) SetExpiring(expiring!);
         _mayHaveState = !rehydrationContext.TryGetValue(LacksStateKey, out bool _);
         if (rehydrationContext.TryGetValue(RemindersKey, out StagedChange[]? moved)) _staged = new StagedChanges(grain, [.. moved!]);
+    }
+
+    private void SetExpiring(ExpiringState[] states)
+    {
+        _expiring = states;
+        grain.ActivationServices.GetRequiredService<ExpiringActivations>().Set(grain, states);
     }
 
     private void ForgetRows()

@@ -97,6 +97,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
             ? (record.Version with { IsFleeting = true }).ETag
             : record?.Version.ETag;
         grainState.RecordExists = record?.Value is not null;
+        if (states.MayExpire<T>()) RecordExpiring(state, grainState.RecordExists);
         owned?.LastSequenceId = Kind<T>.LastSequenceId!(value);
         atomic?.Add(this, state, grainState);
     }
@@ -262,6 +263,7 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         grainState.ETag = state.ETagAfter(write, expected);
         change.Events?.NoteCommitted(write.Version.Number);
         grainState.RecordExists = !clears;
+        if (change.Facts.MayExpire) RecordExpiring(state, isStored: !clears);
         AtomicGrain? atomic = ActivationOf(state.Grain)?.Atomic;
         // An atomic method already got its new state when it asked for the clear.
         if (clears) Replace(state, grainState, atomic is { IsOpen: true } ? grainState.State : CreateFor(grainState));
@@ -279,6 +281,9 @@ internal sealed class RaftGrainStorage(StateStore states, IActivatorProvider act
         }
         grainState.State = value;
     }
+
+    private void RecordExpiring(StateRecord state, bool isStored) =>
+        ActivationOf(state.Grain)?.RecordExpiring(new(states.Provider, state.Name), isStored);
 
     /// <summary>Null unless the caller is the grain itself.</summary>
     private ActivationWrites? ActivationOf(GrainId grain) =>

@@ -15,6 +15,10 @@ internal sealed class StateStore(SiloStates states, string provider, OrleansRaft
 
     public KeptStates<StateRecord> Kept => field ??= states.KeptOf(states.KindOf(provider, default, ""));
 
+    public string Provider => provider;
+
+    public bool MayExpire<T>() => states.RulesOf<T>() is { MayExpire: true };
+
     public StateAddress AddressOf(StateRecord state) => states.AddressOf(provider, state);
 
     /// <summary>Frees the memory that lets the state's next write be a patch.</summary>

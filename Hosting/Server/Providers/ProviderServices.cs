@@ -98,7 +98,8 @@ internal static class ProviderServices
             name, provider.GetOptionsByName<OrleansRaftGrainStorageOptions>(name)));
         services.TryAddSingleton<IndexBuilds>();
         services.AddJob<KeyMoveJob>().AddJob<IndexJob>().AddJob<DeadlineJob>().AddJob<ExpiryJob>().AddJob<RecorderJob>();
-        services.AddJob<EmptyRowJob>();
+        services.TryAddSingleton<ExpiringActivations>();
+        services.AddJob<EmptyRowJob>().AddJob<LostNoticeJob>();
         if (services.Has<ReminderNotices>()) return;
         services.AddSingleton<ReminderNotices>().AddSingleton<ReminderNoticeJob.Owners>().AddJob<ReminderNoticeJob>();
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();

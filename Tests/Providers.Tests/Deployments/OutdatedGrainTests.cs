@@ -25,6 +25,31 @@ public sealed class OutdatedGrainTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_grain_that_was_not_told_of_an_expiry_begins_empty_once_a_silo_has_left()
+    {
+        var lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        void LoseNotices(ISiloBuilder silo) => silo.AddStateExpiry<SignIn>(TimeSpan.FromMilliseconds(1))
+            .AddOutgoingGrainCallFilter(call =>
+            {
+                if (call.MethodName != "DeactivateOutdated") return call.Invoke();
+                lost.TrySetResult();
+                return Task.CompletedTask;
+            });
+        await _cluster.DeployAsync(LoseNotices);
+        (ISignInGrain ann, ISignInGrain unsaved) = (Grain, _cluster.Grains.GetGrain<ISignInGrain>("b"));
+        await ann.Set("ann");
+        await unsaved.SetUnsaved("bob");
+        await lost.Task.WaitAsync(Wait.Deadline);
+        await _cluster.AddSiloAsync(LoseNotices);
+        Assert.Equal("ann", await ann.Who());
+
+        await _cluster.StopLastSiloAsync();
+
+        await Wait.UntilAsync(async () => await ann.Who() is null);
+        Assert.Equal("bob", await unsaved.Who());
+    }
+
+    [Fact]
     public async Task A_grain_on_any_silo_serves_an_edit_at_once_and_a_misspelt_member_is_refused()
     {
         await _cluster.DeployAsync(_ => { });
@@ -67,6 +92,8 @@ public sealed class OutdatedGrainTests : IAsyncLifetime
     {
         Task Set(string user);
 
+        Task SetUnsaved(string user);
+
         Task<string?> Who();
     }
 
@@ -76,6 +103,12 @@ public sealed class OutdatedGrainTests : IAsyncLifetime
         {
             session.State.User = user;
             return session.WriteStateAsync();
+        }
+
+        public Task SetUnsaved(string user)
+        {
+            session.State.User = user;
+            return Task.CompletedTask;
         }
 
         public Task<string?> Who() => Task.FromResult(session.State.User);

@@ -52,6 +52,8 @@ internal sealed class MovingCluster : IAsyncDisposable
     }
 
     /// <summary>Runs a line of the shell, and returns its output.</summary>
+    public Task StopLastSiloAsync() => _cluster.StopSiloAsync(_cluster.Silos[^1]);
+
     public Task<string> RunAsync(string line) => SharedCluster.RunAsync(Silo, line);
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
