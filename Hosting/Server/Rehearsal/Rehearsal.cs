@@ -60,7 +60,8 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     {
         Type[] marked = DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>());
         IEnumerable<StoredRoot> roots = services.GetRequiredService<StoredRoots>().All.Select(one => one.Root);
-        var comparison = new TypeComparison(codecs, new BuildTypes(codecs, marked, roots, shared), shared);
+        var types = new BuildTypes(codecs, marked, roots, shared, shared.HasStreams);
+        var comparison = new TypeComparison(codecs, types, shared);
         comparison.BeginLogs(codecs.Names);
         return comparison;
     }

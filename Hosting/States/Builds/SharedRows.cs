@@ -10,6 +10,7 @@ internal sealed class SharedRows(string serviceId) : IDisposable
     private readonly string _classes = ProviderKeys.Prefix("classes", serviceId);
     private readonly string _types = TypeRow.PrefixOf(serviceId);
     private readonly string _builds = TypeHistory.PrefixOf(serviceId);
+    private readonly string _streams = ProviderKeys.Prefix("streams", serviceId);
     private readonly Dictionary<string, TypeRow> _typeRows = [];
     private readonly Dictionary<string, TypeHistory> _histories = [];
     private readonly Dictionary<string, string> _notes = [];
@@ -24,6 +25,9 @@ internal sealed class SharedRows(string serviceId) : IDisposable
 
     /// <summary>Whether rows with the keys of 0.2.0 are strays.</summary>
     public bool HasMovedKeys { get; private set; }
+
+    /// <summary>Whether a row of the service's streams was among those taken.</summary>
+    public bool HasStreams { get; private set; }
 
     /// <summary>The aliases or full names of the types that rows describe, each with a format that may store it.
     /// </summary>
@@ -43,6 +47,7 @@ internal sealed class SharedRows(string serviceId) : IDisposable
             _typeRows[key] = TypeRow.Decode(key[_types.Length..], ProviderKeys.Encode(key), value);
         else if (key.StartsWith(_builds, StringComparison.Ordinal))
             _histories[key] = TypeHistory.Decode(ProviderKeys.Encode(key), value);
+        else if (key.StartsWith(_streams, StringComparison.Ordinal)) HasStreams = true;
         else if (key == StateLayout.Root + Service) HasMovedKeys = value.Span is [(byte)LayoutStage.Moved];
         else if (key.Split('/', 4) is [_, "grains" or "state" or "transactional" or "events", var service, var rest])
         {

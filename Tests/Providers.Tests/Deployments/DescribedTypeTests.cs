@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Journaling;
 using Orleans.Raft.Common;
@@ -49,11 +50,8 @@ public sealed class DescribedTypeTests : IAsyncLifetime
         var isDescribed = new TaskCompletionSource<bool>();
         await Stream.SubscribeAsync(async (_, _) =>
             isDescribed.TrySetResult(await _cluster.Silo.GetStore().GetAsync(KeyOf<Shipping>()) is not null));
-        var publisher = _cluster.Silo.GetRequiredKeyedService<Publisher>(RecordingCluster.Streams);
-        Queues queues = await publisher.GetQueuesAsync();
-        EventRow row = publisher.Serialize(Stream.StreamId, [new Shipped([Shipping.Sent])], context: null);
 
-        await publisher.Store.EnqueueAsync(queues.EventPrefixes[queues.NumberOf(row.Stream)], row.Encode());
+        await PublishAsClientAsync(Stream.StreamId, new Shipped([Shipping.Sent]));
 
         Assert.True(await isDescribed.Task.WaitAsync(Wait.Deadline));
     }
@@ -63,16 +61,37 @@ public sealed class DescribedTypeTests : IAsyncLifetime
     {
         await _cluster.DeployAsync(silo => RecordingCluster.AddStreams(silo));
         await Stream.OnNextAsync(new([]));
-        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(_cluster.Silo.GetCluster().ServiceId)
-            + TypeHistory.PathOf((StoredFormat.Binary, typeof(Transfer).FullName + ClassRow.Parameters)));
-        var exchanged = new TypeHistory(["other"], [],
-            [new(new("0", "To"), MemberFate.Present), new(new("1", "From"), MemberFate.Present)]);
-        await _cluster.Silo.GetStore().PutAsync(key, exchanged.Encode());
+        await RecordExchangedTransferAsync();
         var grain = _cluster.Grains.GetGrain<ITransfersGrain>("a");
 
         Assert.Contains("Transfer.From", $"{await Assert.ThrowsAnyAsync<Exception>(grain.Publish)}");
         Assert.Contains("Transfer.From", $"{await Assert.ThrowsAnyAsync<Exception>(grain.Stage)}");
         await Stream.OnNextAsync(new([]));
+    }
+
+    [Fact]
+    public async Task An_event_that_another_build_has_stored_otherwise_is_neither_delivered_nor_a_dead_letter()
+    {
+        var failures = Channel.CreateUnbounded<string>();
+        await _cluster.DeployAsync(silo => RecordingCluster.AddStreams(silo)
+            .AddOrleansRaftStreams(RecordingCluster.Streams, options => options.IsOutage = failure =>
+            {
+                failures.Writer.TryWrite(failure.Message);
+                return null;
+            }));
+        IAsyncStream<Transfer> transfers = _cluster.Silo
+            .GetRequiredKeyedService<IStreamProvider>(RecordingCluster.Streams).GetStream<Transfer>("transfers", "a");
+        int delivered = 0;
+        await transfers.SubscribeAsync((_, _) => Task.FromResult(Interlocked.Increment(ref delivered)));
+        await RecordExchangedTransferAsync();
+
+        await PublishAsClientAsync(transfers.StreamId, new Transfer("ann", "bob"));
+
+        // A subscriber's own failure would make a dead letter after three attempts.
+        for (int attempt = 0; attempt < 5; attempt++)
+            Assert.Contains("Transfer.From", await failures.Reader.ReadAsync().AsTask().WaitAsync(Wait.Deadline));
+        Assert.Equal(0, Volatile.Read(ref delivered));
+        Assert.Empty(await new StreamInspector(_cluster.Silo.GetStore()).GetDeadLettersAsync().ToArrayAsync());
     }
 
     [Fact]
@@ -105,6 +124,24 @@ public sealed class DescribedTypeTests : IAsyncLifetime
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
             () => _cluster.AddSiloAsync(silo => silo.AddOrleansRaftJournalStorage()));
         Assert.Contains("[RemovedMembers(\"Debt\")]", refusal.Message);
+    }
+
+    /// <summary>A client compares no types.</summary>
+    private async Task PublishAsClientAsync<T>(StreamId stream, T item)
+    {
+        var publisher = _cluster.Silo.GetRequiredKeyedService<Publisher>(RecordingCluster.Streams);
+        Queues queues = await publisher.GetQueuesAsync();
+        EventRow row = publisher.Serialize(stream, [item], context: null);
+        await publisher.Store.EnqueueAsync(queues.EventPrefixes[queues.NumberOf(row.Stream)], row.Encode());
+    }
+
+    private async Task RecordExchangedTransferAsync()
+    {
+        byte[] key = ProviderKeys.Encode(TypeHistory.PrefixOf(_cluster.Silo.GetCluster().ServiceId)
+            + TypeHistory.PathOf((StoredFormat.Binary, typeof(Transfer).FullName + ClassRow.Parameters)));
+        var exchanged = new TypeHistory(["other"], [],
+            [new(new("0", "To"), MemberFate.Present), new(new("1", "From"), MemberFate.Present)]);
+        await _cluster.Silo.GetStore().PutAsync(key, exchanged.Encode());
     }
 
     private Task RecordAsync() =>

@@ -52,6 +52,18 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     }
 
     [Fact]
+    public async Task The_events_that_0_8_0_has_recorded_keep_the_order_of_their_parameters()
+    {
+        PutState("a", """{"Balance":2}""");
+        PutIds(typeof(Sent), (0, "To"), (1, "From"));
+        await RehearseAsync(passes: true);
+
+        _rows[ProviderKeys.Prefix("streams", Service) + "events/layout"] = [];
+
+        Assert.Matches("FINDING .*Sent.From: .*it had the id 1, and now has 0", await RehearseAsync(passes: false));
+    }
+
+    [Fact]
     public async Task Intended_changes_are_accepted_by_name()
     {
         PutState("a", """{"Limit":1,"Balance":2}""");
@@ -317,6 +329,9 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
 
     [GenerateSerializer]
     public sealed record Misread([Id(1)] decimal Balance);
+
+    [GenerateSerializer]
+    public sealed record Sent(string From, string To);
 
     public interface IRehearsedGrain : IGrainWithStringKey;
 
