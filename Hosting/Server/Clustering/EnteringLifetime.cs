@@ -14,7 +14,8 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class EnteringLifetime(
     [FromKeyedServices(nameof(EnteringLifetime))] IHostLifetime inner, Late<SeedEntrance> entrance,
-    Late<Serializer> serializer, IOptions<OrleansRaftSiloOptions> options) : IHostLifetime
+    Late<Serializer> serializer, IOptions<OrleansRaftSiloOptions> options, IStartFailures? failures = null)
+    : IHostLifetime
 {
     /// <summary>Wraps the host's current lifetime. The container still creates and disposes of the wrapped
     /// one.</summary>
@@ -31,8 +32,16 @@ internal sealed class EnteringLifetime(
     public async Task WaitForStartAsync(CancellationToken cancellationToken)
     {
         await inner.WaitForStartAsync(cancellationToken);
-        SeedEntrance entering = entrance.Value;
-        await Task.WhenAll(Task.Run(BuildSerializers, cancellationToken), entering.EnterAsync(cancellationToken));
+        try
+        {
+            SeedEntrance entering = entrance.Value;
+            await Task.WhenAll(Task.Run(BuildSerializers, cancellationToken), entering.EnterAsync(cancellationToken));
+        }
+        catch (Exception failure)
+        {
+            failures?.Report(failure);
+            throw;
+        }
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => inner.StopAsync(cancellationToken);

@@ -28,10 +28,7 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
     {
         if (_hasEntered) return;
         lone.Check();
-        // SiloEntrance treats every earlier silo at this endpoint as dead, so none may still be listening there.
-        RequireFree("SiloPort", endpoints.Value.SiloListeningEndpoint ?? silo.Endpoint);
-        RequireFree("GatewayPort", endpoints.Value.GatewayListeningEndpoint ?? silo.GatewayAddress?.Endpoint);
-        RequireFree("SeedPort", seeds.Listens);
+        RequireFreePorts();
         await folder.RememberAsync(silo.Name);
         await seeds.StartAsync(cancellationToken);
         await WhenSeedsAnswerAsync(TakeAddressAsync, cancellationToken);
@@ -101,14 +98,30 @@ internal sealed class SeedEntrance(SeedGroup seeds, SiloFolder folder, SiloIdent
         }
     }
 
-    private static void RequireFree(string key, IPEndPoint? endpoint)
+    /// <summary>SiloEntrance treats every earlier silo at this endpoint as dead, so none may still be listening there.
+    /// </summary>
+    private void RequireFreePorts()
     {
-        if (endpoint is null || LocalMachine.WhyNotFree(endpoint) is not { } failure) return;
+        OrleansConfigurationException?[] found =
+        [
+            FindRefusal("SiloPort", endpoints.Value.SiloListeningEndpoint ?? silo.Endpoint),
+            FindRefusal("GatewayPort", endpoints.Value.GatewayListeningEndpoint ?? silo.GatewayAddress?.Endpoint),
+            FindRefusal("SeedPort", seeds.Listens),
+        ];
+        OrleansConfigurationException[] refusals = [.. found.OfType<OrleansConfigurationException>()];
+        if (refusals is []) return;
+        throw new OrleansConfigurationException(
+            string.Join(' ', refusals.Select(refusal => refusal.Message)), refusals[0].InnerException!);
+    }
+
+    private static OrleansConfigurationException? FindRefusal(string key, IPEndPoint? endpoint)
+    {
+        if (endpoint is null || LocalMachine.WhyNotFree(endpoint) is not { } failure) return null;
         string advice = failure.SocketErrorCode == SocketError.AddressNotAvailable ? "Correct OrleansRaft:Address."
             : key == "SeedPort" ? "Or choose another port, here and in every list of seeds."
             : "Or choose another port. For a second instance, which starts without the first one's data, set "
                 + "OrleansRaft:Instance to 1.";
-        throw new OrleansConfigurationException(
+        return new(
             $"OrleansRaft:{key} is '{endpoint.Port}', but {LocalMachine.Explain(endpoint, failure)} {advice}", failure);
     }
 }

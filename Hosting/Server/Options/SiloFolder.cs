@@ -28,6 +28,9 @@ internal sealed record SiloMemory(int Version, string Name, string? LastRun = nu
 /// publish every JSON file below them.</remarks>
 internal sealed class SiloFolder : IExposureMemory
 {
+    /// <summary>Is among the data of a refusal whose setting contradicts the directory.</summary>
+    public const string ConflictKey = "Orleans.Raft.FolderConflict";
+
     private const int Version = 1;
     private const string FileName = "silo.state";
     private const string OldFileName = "silo.json";
@@ -50,7 +53,7 @@ internal sealed class SiloFolder : IExposureMemory
     public SiloFolder(string path, bool isKept = true, int instance = 0)
     {
         _suffix = instance == 0 ? "" : $"-{instance}";
-        _path = Path.GetFullPath(instance == 0 ? path : Path.Combine(path, $"instance{_suffix}"));
+        _path = PathOf(path, instance);
         _isKept = isKept;
         _fileName = !File.Exists(Path.Combine(_path, FileName)) && File.Exists(Path.Combine(_path, OldFileName))
             ? OldFileName
@@ -95,9 +98,16 @@ internal sealed class SiloFolder : IExposureMemory
 
     public DateTimeOffset? ClosableSince => _memory?.ClosableSince;
 
+    /// <summary>The full path of an instance's directory.</summary>
+    public static string PathOf(string path, int instance) =>
+        Path.GetFullPath(instance == 0 ? path : Path.Combine(path, $"instance-{instance}"));
+
+    /// <summary>Whether a silo has run in a directory.</summary>
+    public static bool HasFile(string path) =>
+        File.Exists(Path.Combine(path, FileName)) || File.Exists(Path.Combine(path, OldFileName));
+
     /// <summary>Whether a directory has the files of a silo with a store.</summary>
-    public static bool HoldsStore(string path) => Directory.Exists(Path.Combine(path, "store"))
-        && (File.Exists(Path.Combine(path, FileName)) || File.Exists(Path.Combine(path, OldFileName)));
+    public static bool HoldsStore(string path) => Directory.Exists(Path.Combine(path, "store")) && HasFile(path);
 
     public void Begin(Exposure exposure) => _exposure = exposure;
 
@@ -117,8 +127,12 @@ internal sealed class SiloFolder : IExposureMemory
         // Version 0.4.0 added the suffix twice to a name from Orleans' options.
         if (configured is not null && _memory is { HasStore: true } && configured + _suffix == _memory.Name) return _memory.Name;
         if (configured is not null && _memory is { HasStore: true } && configured != _memory.Name)
-            throw OrleansRaftSiloOptions.Refuse("Name", configured,
-                $"'{_memory.Name}', the silo whose data is in {_path}");
+        {
+            OrleansConfigurationException refusal = OrleansRaftSiloOptions.Refuse(
+                "Name", configured, $"'{_memory.Name}', the silo whose data is in {_path}");
+            refusal.Data[ConflictKey] = true;
+            throw refusal;
+        }
         // Several silos without data may run on one host, and none has to wait until an earlier one is declared dead.
         return configured ?? _memory?.Name
             ?? Dns.GetHostName() + (_isKept ? _suffix : $"-{RandomNumberGenerator.GetHexString(8, lowercase: true)}");

@@ -34,10 +34,13 @@ internal sealed class SiloOptionsReader(IConfiguration configuration, IServiceCo
                 $"{section.Path}:{RehearsalSettings.SourceKey} must be set before UseOrleans is called.");
     }
 
-    public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options) =>
-        options.Validate() is { Count: > 0 } problems
-            ? ValidateOptionsResult.Fail(string.Join(" ", problems))
-            : ValidateOptionsResult.Success;
+    public ValidateOptionsResult Validate(string? name, OrleansRaftSiloOptions options)
+    {
+        if (options.Validate() is not { Count: > 0 } problems) return ValidateOptionsResult.Success;
+        // The silo would report these only at its next start.
+        string? misspelt = MisspeltSettings.FindRefusal(configuration, options);
+        return ValidateOptionsResult.Fail(string.Join(" ", misspelt is null ? problems : [.. problems, misspelt]));
+    }
 
     private static void Read(IEnumerable<Setting<OrleansRaftSiloOptions>> settings, IConfigurationSection section,
         OrleansRaftSiloOptions options) =>

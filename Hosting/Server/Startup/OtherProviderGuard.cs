@@ -126,18 +126,30 @@ internal sealed partial class OtherProviderGuard(OtherProviders others, Unmovabl
 
     private async Task<string?> FindRefusalAsync(CancellationToken token)
     {
+        List<string> refusals = [];
         foreach (SiloProvider provider in others.All)
         {
             ProviderRefusal refusal = await Guard.JudgeAsync(provider, token);
             // The silo is active already, so a grain may have written to the provider.
             if (refusal == ProviderRefusal.MoveHasBegun)
                 await Guard.MoveOf(provider.Name).NoteOutsidersAsync(SiloName, token);
-            if (refusal != ProviderRefusal.None) return Explain(provider, refusal);
+            if (refusal != ProviderRefusal.None) refusals.Add(Explain(provider, refusal));
         }
         foreach (SiloProvider provider in unmovable.All)
-            if (await Guard.JudgeAsync(provider, token) != ProviderRefusal.None) return UnmovableProviders.Explain(provider.Name);
-        return await subscriptions.FindRefusalAsync(Guard, token)
-            ?? (Renames is { } renames ? await renames.FindRefusalAsync(token) : null);
+        {
+            if (await Guard.JudgeAsync(provider, token) != ProviderRefusal.None)
+                refusals.Add(UnmovableProviders.Explain(provider.Name));
+        }
+        try
+        {
+            if (await subscriptions.FindRefusalAsync(Guard, token) is { } ofStreams) refusals.Add(ofStreams);
+            if (Renames is { } check && await check.FindRefusalAsync(token) is { } ofNames) refusals.Add(ofNames);
+        }
+        catch (KeyValueException) when (refusals is not [])
+        {
+            // An outage would let the silo start unchecked, although it is refused already.
+        }
+        return refusals is [] ? null : string.Join(' ', refusals.Distinct());
     }
 
     [LoggerMessage(563, LogLevel.Critical, "This silo stops. {Reason}")]

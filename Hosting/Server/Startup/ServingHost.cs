@@ -152,7 +152,8 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
 
     private void Stop(ServingState refused)
     {
-        if (refused.IsConfirmed || refused.Source == StoreSource.Follow) LogStops(logger, refused.Refusal!, refused.Why);
+        Exception? unexplained = StartRefusal.FindReason(refused.Refusal!) is null ? refused.Refusal : null;
+        if (refused.IsConfirmed || refused.Source == StoreSource.Follow) LogStops(logger, unexplained, refused.Why);
         else LogNotRestored(logger, refused.Why);
         end.Record(refused.Why);
         Environment.ExitCode = 1;
@@ -295,5 +296,5 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
     private static partial void LogOtherStarts(ILogger logger, string silo);
 
     [LoggerMessage(644, LogLevel.Critical, "This silo stops, because its standby or its application cannot start: {Reason}")]
-    private static partial void LogStops(ILogger logger, Exception failure, string reason);
+    private static partial void LogStops(ILogger logger, Exception? failure, string reason);
 }

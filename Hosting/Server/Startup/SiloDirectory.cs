@@ -18,9 +18,10 @@ internal sealed class SiloDirectory(
     public Evidence[] Evidence => field ??= folder.HasServed ? [] : [.. FindEvidence()];
 
     /// <summary>Begins each refusal that the stored data causes in Development; null elsewhere.</summary>
-    public string? HowToBeginAgain => Surroundings.IsDevelopment
-        ? $"To begin again with an empty store, delete the folder {folder.Root}. To keep its data, read on."
-        : null;
+    public string? HowToBeginAgain => Surroundings.IsDevelopment ? AdviseDeleting(folder.Root) : null;
+
+    public static string AdviseDeleting(string path) =>
+        $"To begin again with an empty store, delete the folder {path}. To keep its data, read on.";
 
     private IEnumerable<Evidence> FindEvidence()
     {

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
+using Orleans.Raft.Common;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
 
@@ -15,7 +16,7 @@ namespace Orleans.Raft.Server;
 /// </summary>
 /// <remarks>A refusal may come from a constructor or from any step of the start, and only the log sees them all. So
 /// this is the first provider of the log, and the filters of the others ask it whether the start was refused.</remarks>
-internal sealed partial class StartRefusal : ILoggerProvider, ILogger
+internal sealed partial class StartRefusal : ILoggerProvider, ILogger, IStartFailures
 {
     private const string ReasonKey = "Orleans.Raft.Refusal";
 
@@ -27,6 +28,9 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
     private static int s_isSubscribed;
 
     private IServiceProvider? _services;
+
+    /// <summary>Null until they are read. Asking for them could repeat the failure that is being logged.</summary>
+    private volatile OrleansRaftSiloOptions? _options;
     private volatile bool _isRefused;
 
     /// <summary>A second call does nothing.</summary>
@@ -34,12 +38,10 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
     {
         if (services.Has<StartRefusal>()) return;
         var refusal = new StartRefusal();
-        services.AddSingleton(refusal).PostConfigure<LoggerFilterOptions>(refusal.AddFilters);
-        services.Insert(0, ServiceDescriptor.Singleton<ILoggerProvider>(provider =>
-        {
-            refusal._services = provider;
-            return refusal;
-        }));
+        services.AddSingleton(refusal).AddSingleton<IStartFailures>(refusal.With);
+        services.PostConfigure<LoggerFilterOptions>(refusal.AddFilters);
+        services.PostConfigure<OrleansRaftSiloOptions>(options => refusal._options = options);
+        services.Insert(0, ServiceDescriptor.Singleton<ILoggerProvider>(refusal.With));
     }
 
     public ILogger CreateLogger(string categoryName) => s_starters.Contains(categoryName) ? this : NullLogger.Instance;
@@ -51,10 +53,16 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter)
     {
-        if (!IsEnabled(logLevel) || exception is null || FindReason(exception) is not { } reason) return;
+        if (IsEnabled(logLevel) && exception is not null) Report(exception);
+    }
+
+    public void Report(Exception failure)
+    {
+        if (FindReason(failure) is not { } found) return;
         var lifetime = _services!.GetRequiredService<IHostApplicationLifetime>();
         if (lifetime.ApplicationStarted.IsCancellationRequested) return;
-        exception.Data[ReasonKey] = reason;
+        string reason = IsCausedByData(failure) ? WithFolderFirst(found) : found;
+        failure.Data[ReasonKey] = reason;
         if (_isRefused) return;
         _isRefused = true;
         // A host may be set to ignore the failure of a background service.
@@ -69,16 +77,26 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
     }
 
     /// <returns>Null for a failure whose stack may help.</returns>
-    private static string? FindReason(Exception failure) => failure switch
+    public static string? FindReason(Exception failure) => failure switch
     {
         OrleansConfigurationException or OptionsValidationException or OtherDataException => failure.Message,
         FormationException or SiloNameTakenException or BackupException or DiskException => failure.Message,
         // The store's own messages say what to do, and those of .NET name the file.
-        IOException when failure.Source?.StartsWith("Orleans.Raft", StringComparison.Ordinal) == true =>
-            failure.Message,
-        UnauthorizedAccessException => failure.Message,
+        IOException or InvalidDataException
+            when failure.Source?.StartsWith("Orleans.Raft", StringComparison.Ordinal) == true => failure.Message,
+        UnauthorizedAccessException or SecuritySettingException => failure.Message,
         AggregateException { InnerExceptions: [var only] } => FindReason(only),
         _ => null,
+    };
+
+    /// <summary>Whether an empty data directory may end the refusal. It corrects no wrong setting or code, and the
+    /// directory of a silo that runs must not be deleted.</summary>
+    private static bool IsCausedByData(Exception refusal) => refusal switch
+    {
+        AggregateException { InnerExceptions: [var only] } => IsCausedByData(only),
+        DiskException => false,
+        FormationException or BackupException or IOException or InvalidDataException => true,
+        _ => refusal.Data.Contains(SiloFolder.ConflictKey),
     };
 
     /// <summary>The process ends in any case. The handlers that the application has added have run by now.</summary>
@@ -87,6 +105,20 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger
         if (crash.ExceptionObject is not Exception failure || failure.Data[ReasonKey] is not string reason) return;
         Console.Error.WriteLine($"This silo does not start. {reason}");
         Environment.Exit(1);
+    }
+
+    private StartRefusal With(IServiceProvider services)
+    {
+        _services = services;
+        return this;
+    }
+
+    private string WithFolderFirst(string reason)
+    {
+        bool isDevelopment = _services!.GetService<IHostEnvironment>()?.IsDevelopment() == true;
+        if (!isDevelopment || _options is not { DataDirectory.Length: > 0 } options) return reason;
+        string folder = SiloFolder.PathOf(options.DataDirectory, options.Instance);
+        return SiloFolder.HasFile(folder) ? $"{SiloDirectory.AdviseDeleting(folder)} {reason}" : reason;
     }
 
     private void AddFilters(LoggerFilterOptions filters)

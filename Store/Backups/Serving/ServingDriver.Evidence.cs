@@ -33,10 +33,18 @@ internal sealed partial class ServingDriver
         Evidence[] found = [.. host.DirectoryEvidence];
         if (settings.FolderEvidence is { } ofDestination) found = [.. found, ofDestination];
         bool mayHideData = found is not [] && await IsNewAsync(token);
-        if (mayHideData && !Judge(found)) return false;
+        if (mayHideData && !Judge([.. found, await FindNextFindingAsync(found, token)])) return false;
 
         _isDirectoryAccepted = true;
         return true;
+    }
+
+    /// <summary>If the directory refuses the silo, what the destination would refuse its next start for.</summary>
+    private async Task<Evidence?> FindNextFindingAsync(Evidence[] found, CancellationToken token)
+    {
+        bool isRefused = ServingRules.WhyRefused(found, settings) is not null;
+        bool isDestinationNext = settings is { Source: StoreSource.None, FolderEvidence: null } && host.StoresData;
+        return isRefused && isDestinationNext ? await FindBackupsAsync(token) : null;
     }
 
     /// <summary>For a silo without a source, which would serve a new store as it is.</summary>
