@@ -28,6 +28,9 @@ internal sealed class SiloStates(
             Brake = { CountSilos = () => services.GetRequiredService<IClusterManifestProvider>().Current.Silos.Count },
         });
 
+    /// <summary>The service id as it is set, and not as a part of a key.</summary>
+    public string Service => services.GetCluster().ServiceId;
+
     public ProviderRuntime Runtime { get; } = services.GetRequiredService<ProviderRuntime>();
 
     public SlowRequests Slow { get; } = new(services.GetRequiredService<ProviderRuntime>().Time);
@@ -69,9 +72,11 @@ internal sealed class SiloStates(
 
     /// <summary>Null if this silo does not know the class of such states.</summary>
     public async ValueTask<StateRules?> FindRulesAsync(StateKind kind, CancellationToken token) =>
-        await Classes.FindAsync(kind, token) is { } type
-            ? RulesOf(type) ?? (StateRules)Activator.CreateInstance(typeof(StateRules<>).MakeGenericType(type))!
-            : null;
+        await Classes.FindAsync(kind, token) is { } type ? RulesFor(type) : null;
+
+    /// <summary>Empty rules if the class has none.</summary>
+    public StateRules RulesFor(Type stateClass) =>
+        RulesOf(stateClass) ?? (StateRules)Activator.CreateInstance(typeof(StateRules<>).MakeGenericType(stateClass))!;
 
     public StateKind KindOf(string provider, GrainType type, string name) =>
         new(_service, ProviderKeys.Part(provider), ProviderKeys.Part(type.AsSpan()), ProviderKeys.Part(name));

@@ -41,6 +41,10 @@ internal abstract class StateRules : IStateRules
     /// <summary>Reads a stored state with its class.</summary>
     public abstract StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options);
 
+    /// <summary>Reads a stored state without the comparison of builds.</summary>
+    public abstract Task<object?> ReadAsync(
+        StateJson json, ReadOnlyMemory<byte> stored, object holder, CancellationToken token);
+
     public abstract Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token);
 
     public abstract Task<StatePage<byte[]>?> FindAsync(StateQueries queries, IndexQuery query, CancellationToken token);
@@ -81,6 +85,10 @@ internal sealed class StateRules<T> : StateRules, IStateRules<T>
 
     public override StateFacts FactsOf(ReadOnlyMemory<byte> stored, OrleansRaftStateOptions options) =>
         FactsOf(options.Deserialize<T>(stored));
+
+    public override async Task<object?> ReadAsync(
+        StateJson json, ReadOnlyMemory<byte> stored, object holder, CancellationToken token) =>
+        await json.DeserializeAsync<T>(stored, token, holder);
 
     public override Task MirrorAsync(IMovingStorage move, StateRecord state, CancellationToken token) =>
         move.MirrorAsync<T>(state, token);

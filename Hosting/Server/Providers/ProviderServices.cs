@@ -135,6 +135,7 @@ internal static class ProviderServices
         services.TryAddKeyedSingleton<IGrainStorageSerializer, StateJson>(OrleansRaftStateOptions.JsonSerializerKey);
         if (!services.Has<TypeCheck>()) FindMovedClasses(services);
         services.TryAddSingleton(NewRecorder);
+        services.TryAddSingleton<StateSurvey>();
         services.TryAddSingleton<TypeCheck>();
         services.TryAddSingleton<ITypeCheck>(provider => provider.GetRequiredService<TypeCheck>());
         services.TryAddSingleton<IEventTypes, EventTypes>();

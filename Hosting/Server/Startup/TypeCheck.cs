@@ -13,7 +13,8 @@ namespace Orleans.Raft.Server;
 /// only when the silo starts.</remarks>
 internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodecs> codecs, Late<TypeRecorder> recorder,
     Late<StoredRoots> declaredRoots, Late<DeclaredKinds> kinds, Late<SiloStates> states, Late<ISiloVerdict> verdict,
-    Late<ServingDriver> serving, ILogger<TypeCheck> logger, IConfiguration? configuration = null) : ITypeCheck
+    Late<ServingDriver> serving, Late<StateSurvey> survey, ILogger<TypeCheck> logger,
+    IConfiguration? configuration = null) : ITypeCheck
 {
     private readonly OnceEach<bool> _check = new(runtime);
     private volatile bool _hasPassed, _isDeferred;
@@ -98,6 +99,8 @@ internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodec
     private async Task CheckAsync()
     {
         TypeChange[] changes = await FindChangesAsync();
+        Type[] unheld = Roots is null && changes is not [] ? await survey.Value.FindUnheldAsync(changes, default) : [];
+        changes = Array.FindAll(changes, change => !IsOfUnheld(change));
         string[] accepted = TypeComparison.ReadAccepted(configuration);
         if (Array.Exists(changes, change => !accepted.Contains(change.Acceptance)))
         {
@@ -105,9 +108,10 @@ internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodec
             if (_isDeferred) serving.OrNull?.Report(new Observation.Failed(refusal));
             throw refusal;
         }
+        if (changes is not [] || unheld is not []) await RequireOtherChecksAsync();
+        foreach (Type type in unheld) await Recorder.ForgetValuesAsync(AllRoots, type, default);
         if (changes is not [])
         {
-            await RequireOtherChecksAsync();
             // No value may be stored with the new meaning before the earlier builds are refused.
             Uses.RecordServed(await Recorder.RecordAllAsync(AllRoots, changes, default));
             foreach (TypeChange change in changes) await Recorder.RetireClassesAsync(change, default);
@@ -115,6 +119,9 @@ internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodec
             LogAccepted(logger, string.Join(", ", changes.Select(change => change.Name).Distinct()));
         }
         _hasPassed = true;
+
+        bool IsOfUnheld(TypeChange change) =>
+            change.Shape is { Format: StoredFormat.Json } shape && unheld.Contains(shape.Type);
     }
 
     private async Task<TypeChange[]> FindChangesAsync()

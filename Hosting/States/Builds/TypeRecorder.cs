@@ -64,6 +64,31 @@ internal sealed class TypeRecorder(StateCodecs codecs, TypeHistories histories, 
         }
     }
 
+    /// <summary>Records that the default JSON has no values of a type, although a write has recorded it.</summary>
+    public async Task ForgetValuesAsync(StoredRoot[] roots, Type type, CancellationToken token)
+    {
+        bool[] saved;
+        do
+        {
+            using SharedRows stored = await histories.ReadAllAsync(token);
+            TypeShape[] shapes = Compare(TypesOf(roots, stored), stored).Shapes;
+            saved = await Together.AllAsync(Enum.GetValues<ShapePart>().Select(TryForgetAsync));
+
+            Task<bool> TryForgetAsync(ShapePart part)
+            {
+                string[] rows = TypeShape.RowsOf(type, part);
+                (StoredFormat, string) key = (StoredFormat.Json, rows[0]);
+                TypeShape? own = Array.Find(shapes, shape => shape.Key == key);
+                bool hasHistory = rows.Any(row => stored.HistoryOf((StoredFormat.Json, row)) is not null);
+                if (own is null && !hasHistory) return Task.FromResult(true);
+
+                TypeHistory next = own is null ? TypeHistory.Empty : TypeHistory.WithoutValues(own);
+                return histories.TrySaveAsync(key, stored.HistoryOf(key), next, token);
+            }
+        }
+        while (saved.Contains(false));
+    }
+
     /// <summary>Records that this build writes values of these types, unless it has changes.</summary>
     /// <returns>The changes.</returns>
     public async Task<TypeChange[]> RecordWriteAsync(BuildTypes types, CancellationToken token)

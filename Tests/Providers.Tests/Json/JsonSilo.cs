@@ -54,7 +54,7 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
 
     /// <param name="roots">Null for those that the silo's grains declare.</param>
     public TypeCheck NewTypeCheck(StoredRoot[]? roots) => new(Runtime, new(this), new(this), new(this), new(this),
-        new(this), new(this), new(this), NullLogger<TypeCheck>.Instance, Settings)
+        new(this), new(this), new(this), new(this), NullLogger<TypeCheck>.Instance, Settings)
     {
         Roots = roots,
     };
