@@ -16,6 +16,12 @@ internal sealed class LayoutChanges(
                 + "apart. Keep the base classes, and give a renamed one its former full name as an [Alias]";
             yield return new(layout.Name, Reason, layout.Acceptance) { Shape = layout };
         }
+        if (history.Stored.FirstOrDefault(HasOtherName) is { } named)
+        {
+            string reason = $"it was stored as a {named.Member.Id}, and its serializer may know no aliases. Keep that "
+                + "name and namespace";
+            yield return new(layout.Name, reason, layout.Acceptance) { Shape = layout };
+        }
         foreach ((TypeShape shape, TypeHistory ofPart) in parts)
         {
             foreach (ShapeMember own in shape.Members)
@@ -39,6 +45,9 @@ internal sealed class LayoutChanges(
     public TypeChange Attribute(TypeChange change) => change.Shape?.Part == ShapePart.Layout
         ? change with { Shape = layout, Acceptance = layout.Acceptance }
         : change;
+
+    private bool HasOtherName(PastMember past) =>
+        past.Member.Name == TypeLayout.FullName && past.Member.Id != layout.Type.FullName;
 
     private bool HasOtherBases(PastMember past)
     {

@@ -89,9 +89,9 @@ internal sealed class MemberChanges((TypeShape Shape, TypeHistory History)[] par
         if (conflicts is [var first, ..])
             return TypeChange.Of(shape, own.Name, WhyTaken(shape, history, own, first)!, conflicts);
 
-        bool losesDefault = shape.Format == StoredFormat.Binary && IsNew(own) && HasParameterDefault(own.Property);
+        bool losesDefault = shape.GoesByIds && IsNew(own) && HasParameterDefault(own.Property);
         return !losesDefault ? null : TypeChange.Of(shape, own.Name,
-            "Orleans' binary format would give the stored values zero or null, and not the parameter's default. Make "
+            "its format would give the stored values zero or null, and not the parameter's default. Make "
             + "the parameter nullable, with null as its default");
 
         static bool HasParameterDefault(JsonProperty? member) =>

@@ -13,6 +13,7 @@ internal static class ShapeMembers
         {
             StoredFormat.Binary => OfBinary(owner, level, isOfParameters),
             StoredFormat.Text => isOfParameters ? [] : OfText(owner, level),
+            StoredFormat.Other => OfJson(owner, level, isOfParameters).Select(WithKindOfCollection),
             _ => OfJson(owner, level, isOfParameters),
         };
 
@@ -50,6 +51,10 @@ internal static class ShapeMembers
             };
         }
     }
+
+    /// <summary>A serializer may store the class of a collection, as Orleans' own JSON serializer does.</summary>
+    private static ShapeMember WithKindOfCollection(ShapeMember member) =>
+        member.Property?.PropertyType is { } type ? member with { Form = BinaryFormOf(type) } : member;
 
     private static IEnumerable<ShapeMember> OfBinary(JsonObjectContract owner, Type level, bool isOfParameters)
     {

@@ -14,6 +14,9 @@ internal static class TypeLayout
     /// <summary>Names the entry that has the base classes, the nearest first.</summary>
     public const string Bases = "(bases)";
 
+    /// <summary>Names the entry that has the class's full name, for a serializer that may know no aliases.</summary>
+    public const string FullName = "(name)";
+
     private const char Reference = 'r', Value = 'v', NullableValue = 'n';
 
     /// <param name="parts">The shapes of one class and of its base classes.</param>
@@ -24,8 +27,9 @@ internal static class TypeLayout
         var bases = new ShapeMember(string.Join(TypeRow.Separator, names), Bases);
         IEnumerable<ShapeMember> members =
             parts.SelectMany(part => part.Members).Select(EntryOf).DistinctBy(entry => (entry.Id, entry.Name));
-        return new(MemberIds.DefinitionOf(owner.CreatedType), owner, parts[0].Format, ShapePart.Layout,
-            [bases, .. members]);
+        Type created = MemberIds.DefinitionOf(owner.CreatedType);
+        if (parts[0].Format == StoredFormat.Other) members = members.Append(new(created.FullName!, FullName));
+        return new(created, owner, parts[0].Format, ShapePart.Layout, [bases, .. members]);
     }
 
     public static Type[] BasesOf(JsonObjectContract owner) =>

@@ -17,7 +17,7 @@ internal enum ValueForm : byte
     Collection,
     Object,
 
-    // Orleans' binary format stores each of these in its own way, so only its histories have them.
+    // Only the histories of Orleans' binary format and of other serializers tell these apart.
     Array,
     List,
     Set,

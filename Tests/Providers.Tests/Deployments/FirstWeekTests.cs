@@ -1,14 +1,6 @@
-using System.Reflection;
 using System.Text.RegularExpressions;
-using Microsoft.CodeAnalysis;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
-using Orleans.Raft.Processes;
 using Orleans.Raft.Providers.Tests.Generated;
 using Orleans.Raft.States;
-using Orleans.Serialization.Configuration;
-using Orleans.Serialization.TypeSystem;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -55,20 +47,12 @@ public sealed class FirstWeekTests : IDisposable
 
         """;
 
-    private static readonly MetadataReference[] s_references =
-    [
-        .. Release.References,
-        .. new[] { typeof(Grain), typeof(PersistentStateAttribute), typeof(IWeekGrain), typeof(IClusterClient) }
-            .Select(type => MetadataReference.CreateFromFile(type.Assembly.Location)),
-    ];
-
-    private readonly string _folder = Directory.CreateTempSubdirectory("first-week-").FullName;
-    private readonly int[] _ports = [Ports.FreePort(), Ports.FreePort(), Ports.FreePort()];
+    private readonly CompiledSilo _silo = new();
     private string _project = "FirstWeek";
     private string _source = Counter;
     private int _visits;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => _silo.Dispose();
 
     [Fact]
     public async Task Twenty_edits_and_two_branches_start_or_are_refused_with_the_folder_and_the_line_to_add()
@@ -112,7 +96,7 @@ public sealed class FirstWeekTests : IDisposable
         await RunAsync("counter");
         _source = Counter;
         var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync("counter"));
-        string accepted = Regex.Match(refusal.Message, @"AcceptChanges=(\S+)\. ").Groups[1].Value;
+        string accepted = Regex.Match(refusal.Message, @"(OrleansRaft:AcceptChanges=\S+)\. ").Groups[1].Value;
         Assert.Equal("2", await RunAsync("counter", accepted));
 
         _source = old;
@@ -121,6 +105,47 @@ public sealed class FirstWeekTests : IDisposable
         Assert.Contains(MemberChanges.OtherType, refusal.Message);
         _source = Counter;
         Assert.Equal("3", await RunAsync("counter"));
+    }
+
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task A_type_inside_stored_states_may_change_until_one_of_them_holds_it()
+    {
+        await RunAsync("counter");
+        await EditAsync((Counter, Shop),
+            ("/* members */", "[Id(2)] public Step? Last { get; set; } [Id(3)] public List<Order> Orders = [];"));
+        string first = _source;
+
+        await EditAsync(("Open, Paid", "Open, Reserved, Paid"), ("string Buyer", "int Customer"));
+        _source = first;
+        await EditAsync(("cart.State.Visits++;", "cart.State.Visits++; cart.State.Last = Step.Open;"));
+
+        await EditAsync(("string Buyer", "int Customer"));
+        await RefusalAsync("Step.Paid: it reads as Reserved", ("Open, Paid", "Open, Reserved, Paid"));
+        // The member is gone, but the state keeps its value for a rollback.
+        await RefusalAsync("Step.Paid: it reads as Reserved",
+            (" cart.State.Last = Step.Open;", ""), ("[Id(2)] public Step? Last { get; set; }", ""));
+    }
+
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task A_refusal_begins_with_the_folder_only_if_deleting_that_can_help()
+    {
+        string advice =
+            $"This silo does not start. To begin again with an empty store, delete the folder {_silo.Folder}.";
+        await RunAsync("counter", "OrleansRaft:Name=first");
+
+        Assert.StartsWith(advice, await LoggedRefusalAsync("OrleansRaft:Name=second"));
+        string ofSettings = await LoggedRefusalAsync("OrleansRaft:Nmae=x", "OrleansRaft_Seeds=127.0.0.1");
+        Assert.Matches("^This silo does not start. OrleansRaft:Nmae is not a setting.*OrleansRaft_Seeds", ofSettings);
+        Directory.Delete(Path.Combine(_silo.Folder, "store"), recursive: true);
+        Assert.StartsWith(advice, await LoggedRefusalAsync());
+        await File.WriteAllTextAsync(Path.Combine(_silo.Folder, "silo.state"), "damaged");
+        Assert.StartsWith(advice, await LoggedRefusalAsync());
+
+        async Task<string> LoggedRefusalAsync(params string[] settings)
+        {
+            Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => RunAsync("counter", settings));
+            return _silo.LoggedRefusal ?? $"Nothing was logged of {refusal}";
+        }
     }
 
     /// <summary>Runs the edited build, whose cart must have all earlier visits and lines.</summary>
@@ -138,7 +163,7 @@ public sealed class FirstWeekTests : IDisposable
     {
         Apply(edits);
         var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync("cart"));
-        Assert.StartsWith($"To begin again with an empty store, delete the folder {_folder}.", refusal.Message);
+        Assert.StartsWith($"To begin again with an empty store, delete the folder {_silo.Folder}.", refusal.Message);
         Assert.Contains(line, refusal.Message);
     }
 
@@ -152,61 +177,9 @@ public sealed class FirstWeekTests : IDisposable
         }
     }
 
-    private async Task<string> RunAsync(string grainType, string? accepted = null)
-    {
-        Assembly build = Release.Compile(_project, Prelude + _source, s_references);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new()
-        {
-            ApplicationName = _project,
-            EnvironmentName = Environments.Development,
-            Args = [$"OrleansRaft:DataDirectory={_folder}", $"OrleansRaft:SiloPort={_ports[0]}",
-                $"OrleansRaft:GatewayPort={_ports[1]}", $"OrleansRaft:SeedPort={_ports[2]}"],
-        });
-        if (accepted is not null) builder.Configuration[TypeComparison.Setting] = accepted;
-        builder.UseOrleans(silo => MovingCluster.Patient(silo.UseOrleansRaft()));
-        Type manifest = typeof(IConfigureOptions<TypeManifestOptions>);
-        builder.Services.AddSingleton(manifest, build.GetTypes().Single(manifest.IsAssignableFrom))
-            .AddSingleton<TypeResolver>(new MovedClassResolver(new BuildResolver(build)))
-            .PostConfigure<TypeManifestOptions>(types =>
-                types.InterfaceImplementations.RemoveWhere(type => type.Assembly == typeof(FirstWeekTests).Assembly));
-
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        try
-        {
-            var grain = GrainId.Create(GrainType.Create(grainType), GrainIdKeyExtensions.CreateIntegerKey(1));
-            return await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IWeekGrain>(grain).Run();
-        }
-        finally
-        {
-            await host.StopAsync();
-        }
-    }
-
-    /// <summary>The earlier builds are still loaded in this process, so their classes must be hidden.</summary>
-    private sealed class BuildResolver(Assembly build) : TypeResolver
-    {
-        private readonly CachedTypeResolver _others = new();
-
-        public override Type ResolveType(string name) =>
-            TryResolveType(name, out Type type) ? type : throw new TypeLoadException(name);
-
-        public override bool TryResolveType(string name, out Type type)
-        {
-            type = Type.GetType(name, FindAssembly, FindClass, throwOnError: false)!;
-            return type is not null;
-        }
-
-        private Assembly FindAssembly(AssemblyName name) =>
-            name.Name is "FirstWeek" or "Market" ? build : Assembly.Load(name);
-
-        private Type? FindClass(Assembly? assembly, string name, bool ignoresCase)
-        {
-            if ((assembly ?? build).GetType(name) is { } own) return own;
-            bool isOther = assembly is null && name.Contains('.') && _others.TryResolveType(name, out _);
-            return isOther ? _others.ResolveType(name) : null;
-        }
-    }
+    private Task<string> RunAsync(string grainType, params string[] settings) =>
+        _silo.RunAsync(CompiledSilo.Compile(_project, Prelude + _source), host =>
+            CompiledSilo.GrainOf<IWeekGrain>(host, grainType).Run(), settings: settings);
 }
 
 public interface IWeekGrain : IGrainWithIntegerKey

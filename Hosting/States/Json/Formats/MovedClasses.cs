@@ -22,11 +22,13 @@ internal sealed partial class MovedClasses(TypeResolver inner, IReadOnlyDictiona
     [GeneratedRegex(@"(?<=^|\[)(?<class>[^\[\],]+)(?:(?<array>(?:\[,*\])*), ?(?<assembly>[^\[\]]+))?")]
     private static partial Regex ClassName();
 
-    private static Type? FindInAnyAssembly(string fullName)
+    private Type? FindInAnyAssembly(string fullName)
     {
         Type[] found = [.. AppDomain.CurrentDomain.GetAssemblies()
             .Select(assembly => ApplicationCode.ResultOf(() => assembly.GetType(fullName)))
             .OfType<Type>().Where(MemberIds.IsOwn).Distinct()];
+        // A process may have loaded several builds, of which the resolver knows this one.
+        if (found.Length > 1) found = Array.FindAll(found, type => FindUnmoved(type.AssemblyQualifiedName!) == type);
         return found is [var only] ? only : null;
     }
 

@@ -6,18 +6,23 @@ namespace Orleans.Raft.Providers.Tests.Generated;
 /// say what the change means, but this model knows it.</summary>
 internal sealed class ChangedClass
 {
+    public const string MoveNamespace = "move namespace", MoveAssembly = "move assembly";
+
     private readonly Random _random;
     private readonly string _kind;
 
-    public ChangedClass(int seed)
+    /// <remarks>What the caller leaves out is drawn. The two moves are not, because only a silo judges them.</remarks>
+    public ChangedClass(int seed, StoredFormat? format = null, bool? isEvent = null, string? change = null,
+        bool? isDeclared = null)
     {
         (Seed, _random) = (seed, new Random(seed));
-        Format = Pick(StoredFormat.Json, StoredFormat.Json, StoredFormat.Binary, StoredFormat.Text);
-        IsEvent = _random.Next(4) == 0;
-        IsDeclared = _random.Next(2) == 0;
+        Format = format
+            ?? Pick(StoredFormat.Json, StoredFormat.Json, StoredFormat.Binary, StoredFormat.Text, StoredFormat.Other);
+        IsEvent = isEvent ?? _random.Next(4) == 0;
+        IsDeclared = isDeclared ?? _random.Next(2) == 0;
         _kind = Format == StoredFormat.Binary ? Pick("record", "ids") : Pick("record", "ids", "plain");
         WhenReplaced = Pick(null, "Keep", "Drop");
-        Change = Pick("add", "remove", "rename", "replace", "swap", "insert", "set", "widen", "rename role",
+        Change = change ?? Pick("add", "remove", "rename", "replace", "swap", "insert", "set", "widen", "rename role",
             "replace role", "insert role", "add role");
 
         List<Member> members = [new("Name", 0), new("Debt", 1), new("Items", 2, "List<int>"), new("Role", 3, "Role")];
@@ -50,7 +55,10 @@ internal sealed class ChangedClass
     /// <summary>Whether the manual promises that the new build starts.</summary>
     public bool MustStart => (Change, Format) switch
     {
-        ("add role" or "widen", _) or ("add", not StoredFormat.Binary) => true,
+        ("add role" or "widen" or MoveAssembly, _) => true,
+        (_, StoredFormat.Other) => Change == "add" && _kind != "record",
+        (MoveNamespace, _) => IsDeclared,
+        ("add", not StoredFormat.Binary) => true,
         ("swap" or "insert" or "set", not StoredFormat.Binary) => true,
         ("remove", StoredFormat.Json) => true,
         ("remove" or "rename" or "rename role", _) => IsDeclared && (Change != "remove" || _kind != "record"),
@@ -60,9 +68,15 @@ internal sealed class ChangedClass
 
     public string Namespace => $"Changed{(uint)Seed}";
 
+    public string NamespaceOf(Version build) =>
+        build == New && Change == MoveNamespace ? $"Moved{(uint)Seed}" : Namespace;
+
+    public string AssemblyOf(Version build) =>
+        build == New && Change == MoveAssembly ? $"Project{(uint)Seed}" : $"Build{(uint)Seed}";
+
     public string SourceOf(Version build)
     {
-        string attributes = (_kind == "plain" ? "" : "[Immutable, GenerateSerializer] ")
+        string attributes = (_kind == "plain" ? "" : "[Immutable, GenerateSerializer] ") + AliasOf(build, "State")
             + (build.Removed is null ? "" : $"[RemovedMembers(\"{build.Removed}\")] ")
             + (build == New && WhenReplaced is not null ? $"[WhenReplaced(NewerMembers.{WhenReplaced})] " : "");
         string state = _kind == "record"
@@ -71,7 +85,18 @@ internal sealed class ChangedClass
         string roles = string.Join(", ", build.Roles.Select(
             role => (role.Former is null ? "" : $"[RenamedFrom(\"{role.Former}\")] ") + role.Name));
         string ofRoles = build.RemovedRole is null ? "" : $"[RemovedMembers(\"{build.RemovedRole}\")] ";
-        return $"namespace {Namespace} {{\n{attributes}{state}\n{ofRoles}public enum Role {{ {roles} }}\n}}\n";
+        return $"namespace {NamespaceOf(build)} {{\n{attributes}{state}\n"
+            + $"{ofRoles}{AliasOf(build, "Role")}public enum Role {{ {roles} }}\n}}\n";
+    }
+
+    public override string ToString() =>
+        $"{Change} in {Format}{(IsEvent ? ", as an event" : "")}:\n{SourceOf(Old)}{SourceOf(New)}";
+
+    /// <summary>In the binary format, a class needs its alias before it moves.</summary>
+    private string AliasOf(Version build, string type)
+    {
+        bool hasAlias = Change == MoveNamespace && IsDeclared && (build == New || Format == StoredFormat.Binary);
+        return hasAlias ? $"[Alias(\"{Namespace}.{type}\")] " : "";
     }
 
     private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];
@@ -89,6 +114,7 @@ internal sealed class ChangedClass
             case "swap": members.Reverse(0, 2); break;
             case "set": members[2] = members[2] with { Type = "HashSet<int>" }; break;
             case "widen": members[1] = members[1] with { Type = "long" }; break;
+            case MoveNamespace or MoveAssembly: break;
             case "add role": roles.Add(new("Admin", 3)); break;
             case "insert role": roles.Insert(1, new("Admin", 3)); break;
             case "replace role": roles[2] = new("Admin", 3); break;

@@ -1,12 +1,12 @@
-using System.Collections;
-using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Raft.Server;
 using Orleans.Raft.States;
 using Orleans.Raft.Testing;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit.Abstractions;
 
@@ -14,6 +14,8 @@ namespace Orleans.Raft.Providers.Tests.Generated;
 
 /// <summary>A deployment and its rollback, for generated changes of a state, an event or a journal's value, with each
 /// serializer.</summary>
+/// <remarks>Both builds run at once, without silos. <see cref="TwoDeploymentsTests"/> has fewer changes, and real
+/// silos.</remarks>
 [Collection(nameof(SharedCluster))]
 [Trait(Tier.Name, Tier.All)]
 public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper output)
@@ -38,8 +40,7 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
             if (await Record.ExceptionAsync(async () => outcomes.Add(await PlayAsync(change, old, next)))
                 is not { } fault)
                 continue;
-            faults.Add($"{change.Change} in {change.Format}{(change.IsEvent ? ", as an event" : "")}: {fault.Message}\n"
-                + change.SourceOf(change.Old) + change.SourceOf(change.New));
+            faults.Add($"{fault.Message} {change}");
         }
 
         output.WriteLine(string.Join(", ", outcomes.CountBy(outcome => outcome)));
@@ -49,7 +50,7 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
 
     private async Task<string> PlayAsync(ChangedClass change, Release oldRelease, Release newRelease)
     {
-        var row = new Row();
+        var row = new Row(new(change));
         Build old = BuildOf(change, change.Old, oldRelease, row), next = BuildOf(change, change.New, newRelease, row);
         Assert.Null(await old.StartAsync());
         await old.WriteAsync(old.NewObject(), round: 1);
@@ -98,7 +99,10 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
             {
                 StoredFormat.Json => silo.Json,
                 StoredFormat.Binary => new OrleansGrainStorageSerializer(release.Binary),
-                _ => ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(cluster.Silo),
+                StoredFormat.Text =>
+                    ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(cluster.Silo),
+                _ => new JsonGrainStorageSerializer(
+                    new OrleansJsonSerializer(silo.GetRequiredService<IOptions<OrleansJsonSerializerOptions>>())),
             },
         };
         options.TypeCheck = silo.NewTypeCheck([options.RootOf(type, isRewritten: !change.IsEvent)]);
@@ -106,11 +110,11 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
     }
 
     /// <summary>The stored bytes, and the value that a program has put there for each meaning.</summary>
-    private sealed class Row
+    private sealed class Row(PutValues values)
     {
         public BinaryData Bytes { get; set; } = BinaryData.Empty;
 
-        public Dictionary<int, int> Values { get; } = [];
+        public PutValues Values => values;
     }
 
     private abstract class Build
@@ -148,52 +152,18 @@ public sealed class TwoBuildsTests(SharedCluster cluster, ITestOutputHelper outp
         public override async Task<object> ReadAsync()
         {
             object state = (await options.DeserializeAsync<T>(row.Bytes, default, holder: this))!;
-            foreach (ChangedClass.Member member in version.Members)
-            {
-                int? read = FieldOf(member).GetValue(state) switch
-                {
-                    Enum role => Array.Find(version.Roles, one => one.Name == $"{role}")?.Meaning,
-                    IEnumerable items => items.Cast<int>().Single(),
-                    var number => Convert.ToInt32(number, CultureInfo.InvariantCulture),
-                };
-                int expected = row.Values.GetValueOrDefault(member.Meaning, member.Initial);
-                // A build reads an enum's member that it lacks as a number without a name.
-                bool isUnknownRole = read is null && version.Roles.All(role => role.Meaning != expected);
-                Assert.True(
-                    read == expected || isUnknownRole, $"{member.Name} reads as {read}, and not as {expected}.");
-            }
+            row.Values.Check(version, state);
             return state;
         }
 
         public override async Task WriteAsync(object state, int round, bool isReplaced)
         {
-            Dictionary<int, int> values = [];
-            foreach (ChangedClass.Member member in version.Members)
-            {
-                Type type = FieldOf(member).FieldType;
-                int value =
-                    values[member.Meaning] = type.IsEnum ? version.Roles[^1].Meaning : (round * 10) + member.Meaning;
-                FieldOf(member).SetValue(state, type.IsEnum ? Enum.Parse(type, version.Roles[^1].Name)
-                    : type.IsGenericType ? Activator.CreateInstance(type, new List<int> { value })
-                    : Convert.ChangeType(value, type, CultureInfo.InvariantCulture));
-            }
+            PutValues.Fill(version, state, round);
             BinaryData bytes = options.Serialize((T)state, holder: change.IsEvent ? null : this);
             await options.SaveNamesAsync(options.RootOf(typeof(T), isRewritten: !change.IsEvent), default);
 
             row.Bytes = bytes;
-            bool isCopy = change is { IsEvent: false, WhenReplaced: "Keep" };
-            if (isReplaced && !isCopy) RemoveValuesThatMayGo();
-            if (version.Removed is not null) row.Values.Remove(change.Old.Members[1].Meaning);
-            foreach ((int meaning, int value) in values) row.Values[meaning] = value;
-        }
-
-        private static FieldInfo FieldOf(ChangedClass.Member member) =>
-            typeof(T).GetField($"<{member.Name}>k__BackingField", StateContracts.Declared)!;
-
-        /// <summary>Without a declaration, a new object must not drop the members of the newer build either.</summary>
-        private void RemoveValuesThatMayGo()
-        {
-            if (change.IsEvent || change.WhenReplaced == "Drop") row.Values.Clear();
+            row.Values.RecordStored(version, round, isReplaced);
         }
     }
 }

@@ -219,6 +219,20 @@ public sealed class TypeCheckTests(SharedCluster cluster)
             typeof(HotReload).GetField(name, BindingFlags.NonPublic | BindingFlags.Static)!;
     }
 
+    [Theory]
+    [InlineData("Json", true), InlineData("Binary", true), InlineData("Text", false), InlineData("Other", false)]
+    public async Task Another_name_with_the_same_id_is_a_rename_only_if_the_format_follows_ids(
+        string format, bool isRename)
+    {
+        _format = System.Enum.Parse<StoredFormat>(format);
+        await StartAsync(Class(Limit));
+
+        string? refusal = await StartAsync(Class(Bonus));
+
+        if (isRename) Assert.Null(refusal);
+        else Assert.Contains("State.Limit", refusal);
+    }
+
     [Fact]
     public async Task An_id_passes_to_a_new_name_only_if_no_build_has_dropped_it()
     {
