@@ -58,7 +58,7 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
     }
 
     /// <summary>Silos look for a type with the name of each such row, so the name must be a plain one.</summary>
-    private static string RetiredRowOf(DeclaredKind kind) => $"state{TypeShape.ChecksumOf([kind.Path])}(classes)";
+    public static string RetiredRowOf(DeclaredKind kind) => $"state{TypeShape.ChecksumOf([kind.Path])}(classes)";
 
     /// <param name="earlier">The classes that builds have declared for the state.</param>
     private static TypeChange ChangeOf(DeclaredKind kind, string reason, string[] earlier)
