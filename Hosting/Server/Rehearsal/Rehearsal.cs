@@ -41,7 +41,7 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         shared.RequireOwnService();
         StateJson json =
             services.GetKeyedService<IGrainStorageSerializer>(OrleansRaftStateOptions.JsonSerializerKey) as StateJson
-            ?? new(services);
+            ?? ActivatorUtilities.CreateInstance<StateJson>(services);
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         TypeComparison comparison = Compare(json.Codecs, shared);
@@ -60,7 +60,8 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     {
         Type[] marked = DeclaredTypes.FindMarked(services.GetOptions<TypeManifestOptions>());
         IEnumerable<StoredRoot> roots = services.GetRequiredService<StoredRoots>().All.Select(one => one.Root);
-        var comparison = new TypeComparison(codecs, new BuildTypes(codecs, marked, roots, shared), shared);
+        var types = new BuildTypes(codecs, marked, roots, shared, shared.HasStreams);
+        var comparison = new TypeComparison(codecs, types, shared);
         comparison.BeginLogs(codecs.Names);
         return comparison;
     }

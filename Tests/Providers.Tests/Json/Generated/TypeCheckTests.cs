@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
@@ -194,7 +193,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         {
             JsonSilo silo = SiloOf(source, null);
             silo.Json.Codecs.Json.Aliases["State"] = RootOf(source).Type;
-            return new TypeCheck(silo, NullLogger<TypeCheck>.Instance) { Roots = [] }.RecordAsync(default);
+            return silo.NewTypeCheck(roots: []).RecordAsync(default);
         }
     }
 
@@ -218,6 +217,20 @@ public sealed class TypeCheckTests(SharedCluster cluster)
 
         static FieldInfo FieldOf(string name) =>
             typeof(HotReload).GetField(name, BindingFlags.NonPublic | BindingFlags.Static)!;
+    }
+
+    [Theory]
+    [InlineData("Json", true), InlineData("Binary", true), InlineData("Text", false), InlineData("Other", false)]
+    public async Task Another_name_with_the_same_id_is_a_rename_only_if_the_format_follows_ids(
+        string format, bool isRename)
+    {
+        _format = System.Enum.Parse<StoredFormat>(format);
+        await StartAsync(Class(Limit));
+
+        string? refusal = await StartAsync(Class(Bonus));
+
+        if (isRename) Assert.Null(refusal);
+        else Assert.Contains("State.Limit", refusal);
     }
 
     [Fact]
@@ -456,5 +469,5 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     private StoredRoot RootOf(string source) => new(_releases[source].ResolveType("State"), _format, IsRewritten: true);
 
     private TypeCheck CheckOf(string source, string? accepted = null) =>
-        new(SiloOf(source, accepted), NullLogger<TypeCheck>.Instance) { Roots = [RootOf(source)] };
+        SiloOf(source, accepted).NewTypeCheck([RootOf(source)]);
 }
