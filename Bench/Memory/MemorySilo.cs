@@ -65,7 +65,7 @@ internal sealed record MemorySilo
     private static long CountedBytes(StoreNode node)
     {
         MemoryBudget budget = node.Space.Memory.Budget!;
-        return budget.HeldBytes - budget.DataBytes + node.Space.Memory.Changes.Bytes + node.States.Engine!.Cache.Bytes;
+        return budget.HeldBytes - budget.DataBytes + node.Space.Memory.Changes.Bytes + node.States.Engine!.CacheBytes;
     }
 
     private static async Task<long> VisitAsync(IGrainFactory grains)

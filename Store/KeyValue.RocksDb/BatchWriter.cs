@@ -99,7 +99,8 @@ internal sealed class BatchWriter(Database database)
 
     /// <summary>Repeats a batch through the log. Readers already see it, so a full disk must not make it fail.</summary>
     /// <remarks>
-    /// Puts and deletes can be repeated. A reopening drops the batch until then, but the changes in memory still hide its keys.
+    /// Puts and deletes can be repeated. A reopening drops the batch until then, but the changes in memory still hide its keys,
+    /// and the old files of the values that it moves still exist.
     /// </remarks>
     private void LogApplied(RocksBatch batch)
     {

@@ -35,7 +35,7 @@ internal sealed class ValueFiles : IValueFiles
         {
             string name = Path.GetFileNameWithoutExtension(file.Name);
             if (ulong.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number))
-                NoteLength(number, file.Length);
+                RecordLength(number, file.Length);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class ValueFiles : IValueFiles
         {
             if (offset == 0) Create(file);
             using Use use = Open(file);
-            NoteLength(file, offset + bytes.Length);
+            RecordLength(file, offset + bytes.Length);
             RandomAccess.Write(use.Handle, bytes, offset);
             // One flush of the whole file would fill the disk's queue, and delay the flushes of the node's log.
             if (_flushes) UnixSystemCalls.StartWriting(use.Handle, offset, bytes.Length);
@@ -147,7 +147,7 @@ internal sealed class ValueFiles : IValueFiles
     });
 
     /// <summary>Only one thread writes a file at a time.</summary>
-    private void NoteLength(ulong file, long length)
+    private void RecordLength(ulong file, long length)
     {
         Interlocked.Add(ref _bytes, length - _lengths.GetValueOrDefault(file));
         _lengths[file] = length;

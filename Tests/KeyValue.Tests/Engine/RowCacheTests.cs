@@ -13,10 +13,10 @@ public sealed class RowCacheTests
         for (int i = 0; i < 50_000; i++)
         {
             _cache.Put(1, BitConverter.GetBytes(i), new byte[100]);
-            Assert.True(_cache.Touch(1, "hot"u8, needsValue: true));
+            Assert.True(_cache.Touch(1, "hot"u8));
         }
         Assert.InRange(_cache.Bytes, 3 << 18, 5 << 18);
-        Assert.False(_cache.Touch(1, BitConverter.GetBytes(0), needsValue: true));
+        Assert.False(_cache.Touch(1, BitConverter.GetBytes(0)));
 
         _cache.Limit(256 << 10);
         Assert.InRange(_cache.Bytes, 0, 320 << 10);
@@ -44,7 +44,7 @@ public sealed class RowCacheTests
     {
         _cache.Put(1, "key"u8, "old"u8);
         _cache.Put(1, "key"u8, new byte[1 << 20]);
-        Assert.False(_cache.Touch(1, "key"u8, needsValue: true));
+        Assert.False(_cache.Touch(1, "key"u8));
     }
 
     [Fact]

@@ -199,7 +199,7 @@ internal sealed class RowsRun(RowsUnderTest store, Random random) : IDisposable
 
     private async Task TidyAsync()
     {
-        if (store.Access is { } access) await access.Values.TidyAsync();
+        if (store.Access is { } access) await access.Values.CollectAsync();
         if (_rows is DiskRows disk) store.RequireExactGarbage(disk);
     }
 

@@ -43,6 +43,21 @@ public sealed class ValueFileTests
     public Task A_view_keeps_the_files_of_its_values_until_it_is_disposed() => ReadReplacedValueAsync(default);
 
     [Fact]
+    public async Task Garbage_that_was_tolerated_is_collected_once_the_disk_is_short()
+    {
+        await using RowsUnderTest store = await OpenAsync(RowsKind.RocksDb);
+        using var rows = (DiskRows)store.Create();
+        await SaveAsync(store, rows, round: 1, "a", "b", "c", "d");
+        await SaveAsync(store, rows, round: 2, "a", "b");
+        Assert.False(await store.Access!.Values.CollectAsync());
+
+        store.Access.Values.SetDiskShort(true);
+        Assert.True(await store.Access.Values.CollectAsync());
+        long bytes = new DirectoryInfo(store.RowsFolder).GetFiles("*.values").Single().Length;
+        Assert.InRange(bytes, 4 * ValueBytes, 5 * ValueBytes);
+    }
+
+    [Fact]
     public async Task A_real_file_that_is_damaged_or_missing_fails_the_read()
     {
         await using RowsUnderTest store = await OpenAsync(RowsKind.RocksDb);
@@ -108,12 +123,17 @@ public sealed class ValueFileTests
         using (IRowView view = rows.View())
         {
             await SaveAsync(store, rows, round: 2, "a");
-            Assert.True(await store.Access.Values.TidyAsync());
+            Assert.True(await store.Access.Values.CollectAsync());
+            // The view cannot see a later file, so it must not keep one.
+            await SaveAsync(store, rows, round: 3, "a");
+            await SaveAsync(store, rows, round: 4, "a");
+            for (int round = 0; round < 2; round++) await store.Access.Values.CollectAsync();
+            Assert.InRange(files.List().Count, 1, 2);
             using IRowCursor cursor = view.Cursor(ColumnFamily.Default);
             Assert.True(cursor.Find("a"u8));
             Assert.Equal(ValueOf(round: 1), cursor.Value.ToArray());
         }
-        await store.Access.Values.TidyAsync();
+        await store.Access.Values.CollectAsync();
         Assert.DoesNotContain(first, files.List());
     }
 

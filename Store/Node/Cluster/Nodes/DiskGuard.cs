@@ -90,6 +90,7 @@ internal sealed partial class DiskGuard(StoreNode node, StoreNodeOptions options
         found = found with { LogReserveBytes = found.LogReserveBytes + beyond };
         var budget = new SpaceBudget(found, uses, Math.Max(1, options.NodesOnDisk?.Invoke() ?? 1));
         _budget = budget;
+        node.States.Engine?.Values.SetDiskShort(budget.RoomBytes < budget.ReserveBytes / 4);
         if (budget.RoomBytes < 0 && !IsFull) Change(SpaceState.Shrinking);
         bool shrinks = budget.IsTight && await ShrinkAsync(replicas, uses, budget);
         TimeSpan now = node.Now;

@@ -23,7 +23,7 @@ internal sealed class EngineCaches(StoreNodeOptions options)
     public void Limit(EngineAccess engine, MemoryShares shares, int nodes, long takenBytes, TimeSpan now)
     {
         (long rows, long blocks) = shares.CacheBytes(takenBytes, engine.Engine.Status.DiskBytes);
-        engine.Cache.Limit(options.RowCacheBytes ?? rows);
+        engine.LimitCaches(options.RowCacheBytes ?? rows);
         engine.Engine.LimitCache(blocks);
         if (now - _start.At < Period) return;
 
@@ -42,7 +42,7 @@ internal sealed class EngineCaches(StoreNodeOptions options)
         (long keys, long rows) = (allKeys - _start.Keys, allRows - _start.ReadRows);
         _start = (now, allKeys, allRows);
         // A cache that still has room is only cold, as after a start.
-        bool isFull = engine.Cache.SpareBytes < engine.Cache.Bytes / 4;
+        bool isFull = Math.Min(engine.Cache.SpareBytes, engine.ValueCache.SpareBytes) < engine.CacheBytes / 4;
         return isFull && rows >= MinReadRows && 2 * rows > keys ? 100 * rows / Math.Max(rows, keys) : null;
     }
 }

@@ -140,7 +140,7 @@ internal sealed partial class MemoryGuard(StoreNode node, StoreNodeOptions optio
         long[] data = Array.ConvertAll(replicas, replica => replica.LastingBytes);
         EngineAccess? engine = node.States.Engine;
         var use = new MemoryUse(data.Sum(), replicas.Sum(PooledBytesOf), data.DefaultIfEmpty().Max(),
-            Changes.Bytes + (engine?.Cache.Bytes ?? 0), _loan.Bytes, IsOnDisk: engine is not null);
+            Changes.Bytes + (engine?.CacheBytes ?? 0), _loan.Bytes, IsOnDisk: engine is not null);
         return _starting.IsOver ? use : _starting.Include(use);
     }
 

@@ -85,6 +85,7 @@ internal sealed class DiskStates(FileStates files, EngineKeeper keeper, StoreEng
         var source = new RowSource(_access.Engine, lease);
         try
         {
+            if (source.Values.Failure is { } failure) throw failure;
             return await _access.Engine.RunAsync(() => Read(source, file, limits), isUrgent: true);
         }
         finally

@@ -32,7 +32,7 @@ internal sealed partial class EngineKeeper(
             var access = new EngineAccess(engine, setup.RowCacheBytes, owners, faults);
             List<RowSpace> spaces = await engine.RunAsync(() => ReadCatalog(engine), isUrgent: true);
             foreach (RowSpace space in spaces) access.Spaces.Recover(space, storage.FindReplica(space.Group));
-            await access.Values.RecoverAsync(spaces);
+            access.Values.Recover(spaces);
             return access;
         }
         catch
@@ -63,14 +63,23 @@ internal sealed partial class EngineKeeper(
         using IEngineCursor cursor = engine.Latest.Cursor(EngineFormat.CatalogStart, EngineFormat.CatalogEnd);
         for (bool found = cursor.SeekAtOrAfter([]); found; found = cursor.MoveNext())
             spaces.Add(EngineFormat.ReadCatalogEntry(cursor.Key.Span, cursor.Value.Span));
-        var table = new ByteBuffer();
-        foreach (RowSpace space in spaces)
+        foreach (RowSpace space in spaces) ReadValueTable(engine, space);
+        return spaces;
+    }
+
+    private static void ReadValueTable(IRowEngine engine, RowSpace space)
+    {
+        try
         {
-            table.Clear();
+            var table = new ByteBuffer();
             engine.Latest.Get(EngineFormat.ValueTableKey(space.Id), table);
             space.Values.Commit(ValueTable.Decode(table.Written));
         }
-        return spaces;
+        // Only the space's own replica fails with it, and the others serve.
+        catch (CorruptionException damage)
+        {
+            space.Values.Failure = damage;
+        }
     }
 
     private async Task CloseAfterAsync(Task work)
@@ -89,11 +98,13 @@ internal sealed partial class EngineKeeper(
             IOException? damage = access.Damage;
             if (damage is not null && !_hasToldDamage) LogDamaged(logger, name, damage.Message);
             _hasToldDamage = damage is not null;
+            await access.Values.DeleteRetiredAsync();
             List<RowSpace> outdated = access.Spaces.FindOutdated(storage);
             if (outdated.Count > 0 && damage is null) await DeleteAsync(outdated);
+            outdated.ForEach(access.Values.Retire);
             outdated.ForEach(access.Spaces.Remove);
             if (access.Spaces.IsEmpty && (damage is not null || setup.Target == StoreEngine.Memory)) await RenewAsync();
-            else if (damage is null && await access.Values.TidyAsync()) ContinueAtOnce();
+            else if (damage is null && await access.Values.CollectAsync()) ContinueAtOnce();
         }
         catch (FencedException)
         {
@@ -120,10 +131,7 @@ internal sealed partial class EngineKeeper(
         }
         await access.WriteAsync(batch, isDurable: false);
         foreach (RowSpace space in spaces)
-        {
             access.Engine.Reclaim(EngineFormat.SpaceStart(space.Id), EngineFormat.SpaceEnd(space.Id));
-            access.Values.Retire(space);
-        }
     }
 
     /// <summary>Deletes the engine, which holds nothing of value, and creates a new one if the node needs it.</summary>

@@ -5,7 +5,7 @@ namespace Orleans.Raft.Node;
 
 /// <summary>
 /// Rows on disk. The changes since the last checkpoint are in memory, above the rows that it saved in the engine, with
-/// the node's cache between them. Only a checkpoint writes to the engine.
+/// the node's cache between them. Only a checkpoint changes a row in the engine.
 /// </summary>
 /// <remarks>
 /// These rows read the engine's latest data, because a snapshot of an idle group would keep the old rows of all other
@@ -87,12 +87,8 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         ByteBuffer stored = t_value ??= new ByteBuffer();
         stored.Clear();
         long owner = saved.CacheOwner + (int)family;
-        if (!_access.Cache.TryGet(owner, key, stored))
-        {
-            _access.CountUnfetched();
-            saved.GetWhole(family, key, cached: null, stored);
-            _access.Cache.Put(owner, key, stored.Written);
-        }
+        bool isCached = _access.Cache.TryGet(owner, key, stored);
+        if (!isCached || EngineFormat.IsPointer(stored.Written)) FindUncached(saved, family, key, stored);
         if (stored.Length > 0) header = EngineFormat.ReadStoredRow(stored.Written, out value).Header;
         return stored.Length > 0;
     }
@@ -108,9 +104,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
         {
             _access.CountUnfetched();
             ByteBuffer stored = t_value ??= new ByteBuffer();
-            stored.Clear();
-            saved.GetStored(family, key, stored);
-            _access.Cache.Put(owner, key, stored.Written);
+            RowFetch.ReadAndCache(_access, saved, new(family, key.ToArray(), NeedsValue: false), ticket: null, stored);
             row = stored.Length == 0 ? null : EngineFormat.ReadStoredRow(stored.Written, out _);
         }
         return row is { } found ? new RowSummary(found.Header, found.ValueBytes) : null;
@@ -119,7 +113,7 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     /// <summary>Whether a row or its summary can be found without the disk. If it is cached, it then counts as used.
     /// </summary>
     public bool IsInMemory(ColumnFamily family, ReadOnlySpan<byte> key, bool needsValue) =>
-        _saved is not { } saved || _access.Cache.Touch(saved.CacheOwner + (int)family, key, needsValue)
+        _saved is not { } saved || IsCached(saved.CacheOwner + (int)family, key, needsValue)
         || !saved.Clip.Contains(family, key) || _families[(int)family].TryGet(key, out _, out _);
 
     public void Set(ColumnFamily family, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, RowHeader header)
@@ -259,6 +253,22 @@ internal sealed partial class DiskRows : IRows, IRowsOnDisk
     }
 
     private static SavedRows Pin(SavedRows saved) => saved with { Source = saved.Source.Pin() };
+
+    private bool IsCached(long owner, ReadOnlySpan<byte> key, bool needsValue)
+    {
+        bool hasRow = _access.Cache.Touch(owner, key, out bool isPointer);
+        if (!needsValue || (hasRow && !isPointer)) return hasRow;
+        return _access.ValueCache.Touch(owner, key);
+    }
+
+    /// <summary>Gets a value that the cache of rows lacks.</summary>
+    private void FindUncached(SavedRows saved, ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored)
+    {
+        stored.Clear();
+        if (_access.ValueCache.TryGet(saved.CacheOwner + (int)family, key, stored)) return;
+        _access.CountUnfetched();
+        RowFetch.ReadAndCache(_access, saved, new(family, key.ToArray(), NeedsValue: true), ticket: null, stored);
+    }
 
     private RowTotals TotalsOf(ColumnFamily family, ReadOnlySpan<byte> key) =>
         FindSummary(family, key) is { } row ? RowTotals.OfRow(key.Length + row.ValueBytes, row.Header) : default;

@@ -28,7 +28,17 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
         set => _engine = value;
     }
 
+    /// <summary>Rows as the engine stores them, with a small value or a pointer.</summary>
     public RowCache Cache { get; } = new(cacheBytes);
+
+    /// <summary>
+    /// The rows with a pointer, as a <see cref="EngineFormat.RowValue"/>. They have a cache of their own, because each
+    /// would push dozens of pointers out of the other.
+    /// </summary>
+    public RowCache ValueCache { get; } = new(cacheBytes);
+
+    /// <summary>The estimated heap use of both caches.</summary>
+    public long CacheBytes => Cache.Bytes + ValueCache.Bytes;
 
     /// <summary>How many due rows a search may bring into memory at once, however small its group is.</summary>
     public int DeadlinesPerRead { get; } = (int)Math.Clamp(cacheBytes >> 12, 2, 4096);
@@ -69,7 +79,15 @@ internal sealed class EngineAccess(IRowEngine engine, long cacheBytes, RowOwners
     public EngineHealth Health()
     {
         EngineStatus status = Engine.Status;
-        return new EngineHealth(status.DiskBytes, Cache.Bytes + status.MemoryBytes, Hits, Misses, status.SlowsWrites);
+        return new EngineHealth(status.DiskBytes, CacheBytes + status.MemoryBytes, Hits, Misses, status.SlowsWrites);
+    }
+
+    /// <summary>Shares memory between the caches. Each gets what the other leaves, and large values at least a third.
+    /// </summary>
+    public void LimitCaches(long bytes)
+    {
+        Cache.Limit(bytes - Math.Min(ValueCache.Bytes, bytes / 3));
+        ValueCache.Limit(Math.Max(bytes - Cache.Bytes, bytes / 3));
     }
 
     public void CountFetch(int hits, int misses)

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Node;
 /// </remarks>
 internal interface IValueFiles
 {
-    /// <summary>Values of this size and more belong into these files.</summary>
+    /// <summary>Values of this size and more belong in these files.</summary>
     int LargeValueBytes { get; }
 
     /// <summary>A crash may tear the whole page in which a write begins, so new writes must begin a new one.</summary>

@@ -36,7 +36,7 @@ internal static class NeighbourRead
                 found = cursor!.SeekAtOrAfter(key);
             }
             bool exists = found && cursor!.Key.Span.SequenceEqual(key);
-            // A write must not read a large value.
+            // The cache must get the pointer of a large value, and a write must not read that value.
             if (exists && cursor!.ValueBytes >= access.Engine.Values.LargeValueBytes) return i;
             access.Cache.Put(saved.CacheOwner + (int)family, key,
                 exists ? EngineFormat.RowValue(stored, cursor!.Header, cursor.Value.Span) : [], ticket);

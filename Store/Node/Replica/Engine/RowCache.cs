@@ -15,6 +15,9 @@ internal sealed class RowCache
     private const int MostShards = 16;
     private const int ShardBytes = 16 << 20;
 
+    [ThreadStatic]
+    private static ByteBuffer? t_row;
+
     private readonly RowCacheShard[] _shards;
     private long _lastOwner;
     private long _limitBytes;
@@ -57,14 +60,17 @@ internal sealed class RowCache
     public void FetchRow(ulong hash) => ShardOf(hash).FetchRow(hash);
 
     /// <summary>Whether a key is cached. If so, it counts as used and stays longer.</summary>
-    /// <param name="needsValue">Whether a pointer is not enough.</param>
-    public bool Touch(long owner, ReadOnlySpan<byte> key, bool needsValue)
+    public bool Touch(long owner, ReadOnlySpan<byte> key) => Touch(owner, key, out _);
+
+    /// <inheritdoc cref="Touch(long, ReadOnlySpan{byte})"/>
+    /// <param name="isPointer">Whether the cached row has a pointer in the place of its value.</param>
+    public bool Touch(long owner, ReadOnlySpan<byte> key, out bool isPointer)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
-        return ShardOf(hash).Touch(hash, owner, key, needsValue);
+        return ShardOf(hash).Touch(hash, owner, key, out isPointer);
     }
 
-    /// <summary>Appends a key's cached row to a buffer; false if it is not cached with its value.</summary>
+    /// <summary>Appends a key's cached row to a buffer; false if the key is not cached.</summary>
     public bool TryGet(long owner, ReadOnlySpan<byte> key, ByteBuffer value)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
@@ -79,17 +85,18 @@ internal sealed class RowCache
         return ShardOf(hash).TryGetRow(hash, owner, key, out row);
     }
 
-    /// <summary>Whether a key's value is cached, and has been read since it was cached or last swept.</summary>
-    public bool IsValueInUse(long owner, ReadOnlySpan<byte> key)
+    /// <summary>Replaces a key's value if it is cached and was read lately, and otherwise removes it.</summary>
+    /// <param name="value">Empty if the key must go in any case.</param>
+    public void ReplaceIfRead(long owner, ReadOnlySpan<byte> key, RowHeader header, ReadOnlySpan<byte> value)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);
-        return ShardOf(hash).IsValueInUse(hash, owner, key);
+        RowCacheShard shard = ShardOf(hash);
+        if (shard.KeepIfRead(hash, owner, key, mayStay: !value.IsEmpty))
+            shard.Put(hash, owner, key, EngineFormat.RowValue(t_row ??= new ByteBuffer(), header, value), ticket: null);
     }
 
     /// <summary>Replaces a key's value. If the value is too large for the cache, the old one is only removed.</summary>
-    /// <param name="ticket">
-    /// A worker's ticket. If it was voided, nothing changes. A worker's pointer never replaces what is cached.
-    /// </param>
+    /// <param name="ticket">If it was voided, nothing changes.</param>
     public void Put(long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket = null)
     {
         ulong hash = RowCacheShard.HashOf(owner, key);

@@ -10,7 +10,7 @@ namespace Orleans.Raft.Node;
 /// </summary>
 internal sealed class RowCacheShard(int segmentBytes)
 {
-    private const int HeadBytes = 19;
+    private const int HeadBytes = 18;
 
     /// <summary>The estimated size of an entry of the index, including the free slots.</summary>
     private const int IndexBytes = 56;
@@ -63,14 +63,14 @@ internal sealed class RowCacheShard(int segmentBytes)
         }
     }
 
-    public bool Touch(ulong hash, long owner, ReadOnlySpan<byte> key, bool needsValue)
+    public bool Touch(ulong hash, long owner, ReadOnlySpan<byte> key, out bool isPointer)
     {
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (row.IsEmpty) return false;
-            HeadOf(row).IsUsed = true;
-            return !needsValue || !HeadOf(row).IsPointer;
+            isPointer = !row.IsEmpty && EngineFormat.IsPointer(row[(HeadBytes + key.Length)..]);
+            if (!row.IsEmpty) HeadOf(row).IsUsed = true;
+            return !row.IsEmpty;
         }
     }
 
@@ -79,10 +79,9 @@ internal sealed class RowCacheShard(int segmentBytes)
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            if (row.IsEmpty || HeadOf(row).IsPointer) return false;
-            ReadOnlySpan<byte> stored = row[(HeadBytes + key.Length)..];
-            HeadOf(row).IsValueRead = !stored.IsEmpty;
-            value.Bytes(stored);
+            if (row.IsEmpty) return false;
+            HeadOf(row).IsRead = true;
+            value.Bytes(row[(HeadBytes + key.Length)..]);
             return true;
         }
     }
@@ -98,34 +97,35 @@ internal sealed class RowCacheShard(int segmentBytes)
         }
     }
 
-    public bool IsValueInUse(ulong hash, long owner, ReadOnlySpan<byte> key)
+    /// <summary>Removes a key, unless it may stay and was read since the last sweep. Returns whether it stays.</summary>
+    public bool KeepIfRead(ulong hash, long owner, ReadOnlySpan<byte> key, bool mayStay)
     {
         lock (_lock)
         {
             Span<byte> row = Find(hash, owner, key);
-            return !row.IsEmpty && HeadOf(row) is { IsValueRead: true, IsPointer: false };
+            if (row.IsEmpty) return false;
+            bool stays = mayStay && HeadOf(row).IsRead;
+            if (!stays) _index.Remove(hash);
+            return stays;
         }
     }
 
     public void Put(ulong hash, long owner, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, CacheTicket? ticket)
     {
         int length = HeadBytes + key.Length + value.Length;
-        bool isPointer = EngineFormat.IsPointer(value);
         lock (_lock)
         {
             if (ticket is { IsVoid: true }) return;
             Span<byte> row = Find(hash, owner, key);
-            // Another worker may just have fetched the value for a read.
-            if (ticket is not null && isPointer && !row.IsEmpty) return;
-            Head old = row.IsEmpty ? default : HeadOf(row);
             if (row.Length != length)
             {
+                Head old = row.IsEmpty ? default : HeadOf(row);
                 _index.Remove(hash);
                 if (length > segmentBytes) return;
                 row = Append(hash, length);
+                HeadOf(row) = old with { Owner = owner, KeyLength = key.Length, Length = length };
                 key.CopyTo(row[HeadBytes..]);
             }
-            HeadOf(row) = old with { Owner = owner, KeyLength = key.Length, Length = length, IsPointer = isPointer };
             value.CopyTo(row[(HeadBytes + key.Length)..]);
         }
     }
@@ -199,7 +199,7 @@ internal sealed class RowCacheShard(int segmentBytes)
                 continue;
             }
             HeadOf(row).IsUsed = false;
-            HeadOf(row).IsValueRead = false;
+            HeadOf(row).IsRead = false;
             row[..length].CopyTo(segment.Bytes.AsSpan(kept));
             _index.Set(hash, place with { Offset = kept });
             kept += length;
@@ -218,9 +218,8 @@ internal sealed class RowCacheShard(int segmentBytes)
         public int Length;
         public bool IsUsed;
 
-        /// <summary>Whether a use since the last sweep has needed the value.</summary>
-        public bool IsValueRead;
-        public bool IsPointer;
+        /// <summary>Whether the row's bytes were read since the last sweep.</summary>
+        public bool IsRead;
     }
 
     private sealed class Segment(int bytes)

@@ -96,6 +96,24 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         return WaitForAllAsync(work);
     }
 
+    /// <summary>Reads a row into a buffer, and caches it. Unless its value is needed, it may have a pointer.</summary>
+    /// <param name="ticket">Null within the replica's turn.</param>
+    public static void ReadAndCache(
+        EngineAccess access, SavedRows saved, FetchedKey asked, CacheTicket? ticket, ByteBuffer stored)
+    {
+        (ColumnFamily family, byte[] key, bool needsValue) = asked;
+        long owner = saved.CacheOwner + (int)family;
+        stored.Clear();
+        if (!needsValue || !access.Cache.TryGet(owner, key, stored))
+        {
+            saved.GetStored(family, key, stored);
+            access.Cache.Put(owner, key, stored.Written, ticket);
+        }
+        if (!needsValue || !EngineFormat.IsPointer(stored.Written)) return;
+        saved.FollowPointer(family, key, stored);
+        access.ValueCache.Put(owner, key, stored.Written, ticket);
+    }
+
     // Task.WhenAll may complete on the thread pool, which a simulation does not control.
     private static async Task WaitForAllAsync(List<Task> work)
     {
@@ -170,20 +188,9 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     {
         ByteBuffer stored = t_value ??= new ByteBuffer();
         int found = 0;
-        foreach ((ColumnFamily family, byte[] key, bool needsValue) in keys)
+        foreach (FetchedKey key in keys)
         {
-            long owner = saved!.CacheOwner + (int)family;
-            stored.Clear();
-            if (needsValue)
-            {
-                access.Cache.TryGetRow(owner, key, out StoredRow? cached);
-                saved.GetWhole(family, key, cached, stored);
-            }
-            else
-            {
-                saved.GetStored(family, key, stored);
-            }
-            access.Cache.Put(owner, key, stored.Written, ticket);
+            ReadAndCache(access, saved!, key, ticket, stored);
             if (stored.Length > 0) found++;
         }
         access.CountReadRows(found);

@@ -26,6 +26,9 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     // Whether the space is in the engine's catalog.
     private bool _isNamed;
 
+    // Whether any row of the space had a pointer before the changes.
+    private bool _hadPointers;
+
     public required RowTotals[] Totals { get; init; }
 
     public required FeatureLevel Level { get; init; }
@@ -48,10 +51,12 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     /// <param name="isDurable">False only as a deliberate bug.</param>
     public async Task WriteAsync(Func<byte[]> header, bool isDurable)
     {
-        if (target.Values.Damage is { } damage) throw damage;
+        if (target.Values.Failure is { } failure) throw failure;
+        await access.Values.RetireDoubtfulAsync(target.Values);
         _isNamed = old is not null;
         if (old is not null && old.Source != target) await CopyAsync(old);
 
+        _hadPointers = target.Values.Table.Files.Length > 0;
         long dataBytes = Totals.Sum(family => family.Bytes);
         using var values = new ValueWriter(access, Lease.Space, dataBytes)
         {
@@ -145,11 +150,10 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             batch.DeleteRange(EngineFormat.RowKey(Space, family, []), EngineFormat.RowKey(Space, family, [0]));
         // Copied rows may include those of a checkpoint that was under way at the split, whose deadlines are unknown.
         bool mayHaveDeadlines = old is not null && (old.Source != target || old.Earliest[(int)family] != long.MaxValue);
-        bool mayHavePointers = target.Values.Table.Files.Length > 0;
         if (changes[(int)family]?.Cursor() is not { } cursor) return;
         for (bool found = cursor.SeekFirst(); found; found = cursor.MoveNext())
         {
-            if ((mayHaveDeadlines || mayHavePointers) && FindOld(family, cursor.Key) is { } replaced)
+            if ((mayHaveDeadlines || _hadPointers) && FindOld(family, cursor.Key) is { } replaced)
                 Forget(batch, values, family, cursor.Key, replaced);
             if (cursor.Header != ChangedRows.Tombstone) AddRow(batch, values, family, cursor);
             else if (!access.Faults.Has(FaultPoint.DeletedRowsKept))
@@ -212,7 +216,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
             using IEngineCursor rows = target.Cursor(start, end);
             if (!rows.SeekAtOrAfter(start)) return;
             batch.DeleteRange(start, end);
-            if (target.Values.Table.Files.Length > 0) CountGarbage(rows, values);
+            if (_hadPointers) CountGarbage(rows, values);
         }
 
         static bool IsBelow(byte[] one, byte[] other) => one.AsSpan().SequenceCompareTo(other) < 0;
@@ -235,17 +239,15 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     {
         if (!old!.Clip.Contains(family, key)) return null;
         if (old.Source == target && access.Cache.TryGetRow(old.CacheOwner + (int)family, key, out StoredRow? cached)
-            && (cached is null || TellsPointer(cached.Value)))
+            && !HasMoved(cached?.Pointer))
             return cached;
         _value.Clear();
         target.Get(EngineFormat.RowKey(_key, Space, family, key), _value);
         return _value.Length == 0 ? null : EngineFormat.ReadStoredRow(_value.Written, out _);
     }
 
-    /// <summary>The cache may hold a large value in the place of its pointer, or a pointer that has moved.</summary>
-    private bool TellsPointer(StoredRow cached) => cached.Pointer is { } pointer
-        ? target.Values.Table.Has(pointer.File)
-        : cached.ValueBytes < access.Engine.Values.LargeValueBytes || target.Values.Table.Files.Length == 0;
+    /// <summary>A worker may have cached a pointer just before its file was collected.</summary>
+    private bool HasMoved(ValuePointer? pointer) => pointer is { File: var file } && !target.Values.Table.Has(file);
 
     /// <summary>Brings the cache up to date, and describes the rows that are saved now.</summary>
     private SavedRows Finish(ValueWriter values)
@@ -261,7 +263,7 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
                 : Math.Min(old?.Earliest[i] ?? long.MaxValue, changes[i]?.Root.EarliestDeadline ?? long.MaxValue);
             OrderedMapCursor? cursor = changes[i]?.Cursor();
             for (bool found = cursor?.SeekFirst() == true; found; found = cursor!.MoveNext())
-                access.Cache.Put(owner + i, cursor!.Key, CachedFormOf(cursor, (old?.CacheOwner ?? owner) + i, values));
+                Cache(owner + i, cursor!, values);
         }
         return new SavedRows(target, KeyClip.Whole, earliest, owner).WithExactDeadlines();
     }
@@ -270,14 +272,13 @@ internal sealed class RowSaving(EngineAccess access, OrderedMapSnapshot?[] chang
     /// A large value is cached only if its predecessor was read here. So a follower keeps the bases of patches, but no
     /// value that only gets would use.
     /// </summary>
-    private ReadOnlySpan<byte> CachedFormOf(OrderedMapCursor row, long oldOwner, ValueWriter values)
+    private void Cache(long owner, OrderedMapCursor row, ValueWriter values)
     {
-        if (row.Header == ChangedRows.Tombstone) return [];
-        if (values.Takes(row.Value.Length, Level))
-        {
-            StoredRow stored = _pointers.Dequeue();
-            if (!access.Cache.IsValueInUse(oldOwner, row.Key)) return EngineFormat.PointerValue(_value, stored);
-        }
-        return EngineFormat.RowValue(_value, row.Header, row.Value);
+        bool hasPointer = values.Takes(row.Value.Length, Level);
+        ReadOnlySpan<byte> stored = row.Header == ChangedRows.Tombstone ? []
+            : hasPointer ? EngineFormat.PointerValue(_value, _pointers.Dequeue())
+            : EngineFormat.RowValue(_value, row.Header, row.Value);
+        access.Cache.Put(owner, row.Key, stored);
+        if (_hadPointers) access.ValueCache.ReplaceIfRead(owner, row.Key, row.Header, hasPointer ? row.Value : []);
     }
 }

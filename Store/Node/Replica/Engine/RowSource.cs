@@ -14,7 +14,7 @@ internal sealed class RowSource
     private readonly RowSpace _space;
 
     // A snapshot keeps the value files that its rows point to.
-    private readonly long _hold;
+    private readonly ValueHold? _hold;
     private int _owners = 1;
 
     /// <param name="lease">Belongs to this source from now on.</param>
@@ -30,6 +30,7 @@ internal sealed class RowSource
         // If this fails, the engine is closed, and no file is deleted any more.
         _hold = space.Values.Hold();
         _reader = engine.Snapshot();
+        space.Values.ExcludeLaterFiles(_hold);
     }
 
     public ulong Space => _space.Id;
@@ -75,7 +76,7 @@ internal sealed class RowSource
             return;
         }
         _reader.Dispose();
-        Values.Release(_hold);
+        Values.Release(_hold!);
     }
 
     /// <inheritdoc cref="IEngineReader.Get"/>

@@ -11,7 +11,9 @@ internal sealed class SavedRowCursor : IRowCursor
     private readonly ColumnFamily _family;
     private readonly byte[] _end;
     private readonly IEngineCursor _cursor;
-    private long? _hold;
+
+    // Null if the source is a snapshot, which has a hold of its own.
+    private ValueHold? _hold;
     private StoredRow _row;
 
     // Null while a large value has not been read.
@@ -22,7 +24,7 @@ internal sealed class SavedRowCursor : IRowCursor
     public SavedRowCursor(RowSource source, ColumnFamily family, byte[] start, byte[] end)
     {
         (_source, _family, _end) = (source, family, end);
-        _hold = source.Values.Hold();
+        _hold = source.Lease is null ? null : source.Values.Hold();
         try
         {
             _cursor = source.Cursor(start, end);
@@ -41,9 +43,6 @@ internal sealed class SavedRowCursor : IRowCursor
     public int ValueBytes => _row.ValueBytes;
 
     public RowHeader Header => _row.Header;
-
-    /// <summary>Null if the row holds its value.</summary>
-    public ValuePointer? Pointer => _row.Pointer;
 
     public bool SeekAtOrAfter(ReadOnlySpan<byte> key) =>
         Read(_cursor.SeekAtOrAfter(EngineFormat.RowKey(_source.Space, _family, key)));

@@ -6,7 +6,7 @@ namespace Orleans.Raft.Node;
 /// <param name="Earliest">For each family, a lower bound of the deadlines.</param>
 /// <param name="CacheOwner">
 /// See <see cref="RowCache.NewOwner"/>. Invariant: a cached key inside the clip has its stored row, unless a change
-/// in memory hides it. A large value is cached whole, or as a pointer whose file may have been collected since.
+/// in memory hides it. That holds for both caches, but a cached pointer's file may have been collected since.
 /// </param>
 internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest, long CacheOwner)
 {
@@ -21,17 +21,14 @@ internal sealed record SavedRows(RowSource Source, KeyClip Clip, long[] Earliest
     public bool TryGetStoredFromMemory(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer stored) =>
         Source.TryGetFromMemory(EngineFormat.RowKey(t_key ??= new ByteBuffer(), Source.Space, family, key), stored);
 
-    /// <summary>Fills an empty buffer with a row's <see cref="EngineFormat.RowValue"/>, unless it is missing.</summary>
-    /// <param name="cached">What the cache has of the row, which may save a look for its pointer.</param>
-    public void GetWhole(ColumnFamily family, ReadOnlySpan<byte> key, StoredRow? cached, ByteBuffer whole)
+    /// <summary>Replaces a row's pointer in a buffer by the row's <see cref="EngineFormat.RowValue"/>.</summary>
+    /// <remarks>If a checkpoint has changed the row since, the buffer may get the new row, or nothing.</remarks>
+    public void FollowPointer(ColumnFamily family, ReadOnlySpan<byte> key, ByteBuffer whole)
     {
-        if (cached is { Pointer: not null } known && TryFollow(family, key, in known, whole)) return;
-        GetStored(family, key, whole);
-        if (!EngineFormat.IsPointer(whole.Written)) return;
         if (TryFollow(family, key, EngineFormat.ReadStoredRow(whole.Written, out _), whole)) return;
 
         // The file has just been collected or created. Under a hold, any pointer that the engine has can be followed.
-        long hold = Source.Values.Hold();
+        ValueHold hold = Source.Values.Hold();
         try
         {
             whole.Clear();

@@ -24,6 +24,14 @@ internal sealed class SpaceCatalog(FaultPoints faults)
         }
     }
 
+    public RowSpace[] All
+    {
+        get
+        {
+            lock (_lock) return [.. _groups.Values.SelectMany(spaces => spaces)];
+        }
+    }
+
     public bool HasInstallation
     {
         get

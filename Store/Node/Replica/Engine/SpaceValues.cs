@@ -1,5 +1,3 @@
-using Orleans.Raft.Storage;
-
 namespace Orleans.Raft.Node;
 
 /// <summary>
@@ -8,16 +6,17 @@ namespace Orleans.Raft.Node;
 /// </summary>
 /// <remarks>
 /// A file is retired once no row in the engine points to it. A reader may still have such a pointer, so it takes a hold
-/// before it looks for one. Invariant: a file is deleted only after all holds that began before its retirement.
+/// before it looks for one. Invariant: a file is deleted only after all holds that could see a pointer to it.
 /// </remarks>
 internal sealed class SpaceValues
 {
     private readonly Lock _lock = new();
     private volatile ValueTable _table = ValueTable.Empty;
 
-    // Each retirement ends an epoch. A hold is the epoch in which it began.
+    // Each retirement ends an epoch.
     private long _epoch;
-    private List<long>? _holds;
+    private ulong _newestFile;
+    private List<ValueHold>? _holds;
     private List<(ulong File, long Epoch)>? _retired;
 
     // The files of failed batches. A crash may still bring such a batch into effect, until a later one has succeeded.
@@ -26,8 +25,8 @@ internal sealed class SpaceValues
     public ValueTable Table => _table;
 
     /// <summary>
-    /// Whether the table's last file may grow. After a start or a failure, it may have further bytes that a stored
-    /// batch names. Only the space's work uses this.
+    /// Whether the table's last file may grow. After a start or a failure, it may have further bytes that a failed
+    /// batch points to. Only the space's work uses this.
     /// </summary>
     public bool MayAppend { get; set; }
 
@@ -35,9 +34,11 @@ internal sealed class SpaceValues
     /// </summary>
     public long? CacheOwner { get; set; }
 
-    /// <summary>The damage that a collection has found; null if there is none. The next checkpoint fails with it.
+    /// <summary>
+    /// Why the table or a file could not be read; null if nothing has failed. The replica's next checkpoint or opening
+    /// fails with it.
     /// </summary>
-    public CorruptionException? Damage { get; set; }
+    public IOException? Failure { get; set; }
 
     public bool HasFilesToDelete
     {
@@ -48,24 +49,37 @@ internal sealed class SpaceValues
     }
 
     /// <summary>Keeps all files that are not retired yet, until <see cref="Release"/> gets the result.</summary>
-    public long Hold()
+    public ValueHold Hold()
     {
         lock (_lock)
         {
-            (_holds ??= []).Add(_epoch);
-            return _epoch;
+            var hold = new ValueHold(_epoch);
+            (_holds ??= []).Add(hold);
+            return hold;
         }
     }
 
     /// <summary>Takes a hold for a pointer that was found before; null if its file may be gone.</summary>
-    public long? TryHold(ulong file)
+    public ValueHold? TryHold(ulong file)
     {
         lock (_lock) return _table.Has(file) ? Hold() : null;
     }
 
-    public void Release(long hold)
+    /// <summary>Call it once the holder has its snapshot of the engine, which cannot point to a later file.</summary>
+    public void ExcludeLaterFiles(ValueHold hold)
+    {
+        lock (_lock) hold.LastFile = _newestFile;
+    }
+
+    public void Release(ValueHold hold)
     {
         lock (_lock) _holds!.Remove(hold);
+    }
+
+    /// <summary>Call it before any row can point to the file.</summary>
+    public void RecordNewFile(ulong file)
+    {
+        lock (_lock) _newestFile = Math.Max(_newestFile, file);
     }
 
     /// <summary>Takes a table that the engine now has, and retires the files that it lacks.</summary>
@@ -75,6 +89,7 @@ internal sealed class SpaceValues
         {
             Retire(_table.Files.Select(use => use.File).Where(file => !table.Has(file)));
             _table = table;
+            if (table.Files is [.., var newest]) RecordNewFile(newest.File);
         }
     }
 
@@ -96,22 +111,41 @@ internal sealed class SpaceValues
     /// </summary>
     public List<ulong>? TakeDoubtful()
     {
-        lock (_lock) return Interlocked.Exchange(ref _doubtful, null);
+        lock (_lock)
+        {
+            (List<ulong>? files, _doubtful) = (_doubtful, null);
+            return files;
+        }
     }
 
     /// <summary>The retired files that nobody can read any more.</summary>
     /// <param name="ignoresHolds">True only as a deliberate bug.</param>
-    public ulong[] FindDeletable(bool ignoresHolds)
+    public List<ulong> FindDeletable(bool ignoresHolds)
     {
         lock (_lock)
         {
-            long oldestHold = _holds is [_, ..] && !ignoresHolds ? _holds.Min() : long.MaxValue;
-            return [.. (_retired ?? []).Where(one => one.Epoch < oldestHold).Select(one => one.File)];
+            List<ulong> deletable = [];
+            foreach ((ulong file, long epoch) in _retired ?? [])
+            {
+                bool isHeld = _holds?.Exists(hold => hold.Epoch <= epoch && file <= hold.LastFile) == true;
+                if (!isHeld || ignoresHolds) deletable.Add(file);
+            }
+            return deletable;
         }
     }
 
-    public void NoteDeleted(ulong file)
+    public void RecordDeleted(ulong file)
     {
         lock (_lock) _retired!.RemoveAll(one => one.File == file);
     }
+}
+
+/// <summary>Keeps the value files that a reader may need. Guarded by the lock of its <see cref="SpaceValues"/>.</summary>
+/// <param name="epoch">The hold keeps no file that was retired before this epoch.</param>
+internal sealed class ValueHold(long epoch)
+{
+    public long Epoch => epoch;
+
+    /// <summary>The hold keeps no file with a higher number.</summary>
+    public ulong LastFile { get; set; } = ulong.MaxValue;
 }

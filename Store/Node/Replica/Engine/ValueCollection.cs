@@ -39,11 +39,13 @@ internal sealed class ValueCollection(EngineAccess access, SpaceLease lease)
     {
         List<ValueFileUse> files = [];
         long bytes = 0;
-        foreach (ValueFileUse use in _values.Table.FindCollectable(ValueStore.MinGarbageBytes(access.Engine)))
+        foreach (ValueFileUse use in access.Values.FindCollectable(lease.Space))
         {
-            if (bytes >= access.Engine.FileBytes.Most) break;
+            // Files without a live value go even if the disk has no room for copies.
+            bool isOfOtherKind = files is [var first, ..] && first.NeedsCopy != use.NeedsCopy;
+            if (bytes >= access.Engine.FileBytes.Most || isOfOtherKind) break;
             files.Add(use);
-            bytes += use.LengthBytes;
+            bytes += use.WorkBytes;
         }
         return files;
     }
@@ -95,7 +97,8 @@ internal sealed class ValueCollection(EngineAccess access, SpaceLease lease)
         if (record.Family is not { } family || access.Faults.Has(FaultPoint.LiveValueReclaimed)) return;
         if (FindRow(family, record, place) is not { } row || row.Pointer != place) return;
         StoredRow moved = row with { Pointer = writer.AddCopy(bytes, record.Key.Length + row.ValueBytes) };
-        batch.Put(EngineFormat.RowKey(_key, lease.Space.Id, family, record.Key), EngineFormat.PointerValue(_stored, moved));
+        ReadOnlySpan<byte> key = EngineFormat.RowKey(_key, lease.Space.Id, family, record.Key);
+        batch.Put(key, EngineFormat.PointerValue(_stored, moved));
         _moved.Add((family, record.Key.ToArray(), moved));
     }
 
@@ -106,7 +109,7 @@ internal sealed class ValueCollection(EngineAccess access, SpaceLease lease)
             && access.Cache.TryGetRow(owner + (int)family, record.Key, out StoredRow? cached))
         {
             if (cached?.Header.Version != record.Version) return null;
-            // The cache may hold the value itself, or a pointer from before an earlier round.
+            // The cache may hold a pointer from before an earlier round.
             if (cached.Value.Pointer == place) return cached;
         }
         _stored.Clear();
@@ -118,10 +121,7 @@ internal sealed class ValueCollection(EngineAccess access, SpaceLease lease)
     {
         if (_values.CacheOwner is not { } owner) return false;
         foreach ((ColumnFamily family, byte[] key, StoredRow row) in _moved)
-        {
-            if (access.Cache.IsValueInUse(owner + (int)family, key)) continue;
             access.Cache.Put(owner + (int)family, key, EngineFormat.PointerValue(_stored, row));
-        }
         return true;
     }
 }

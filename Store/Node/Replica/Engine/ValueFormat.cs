@@ -106,7 +106,7 @@ internal static class ValueFormat
             bool isWhole = record.IsCompressed
                 ? files.TryDecompress(record.Value, expanded)
                 : record.Value.Length == row.ValueBytes;
-            if (!isOfRow || !isWhole) throw EngineDamage.Found("a row points to the value of another");
+            if (!isOfRow || !isWhole) throw EngineDamage.Found("a large value does not fit the row that points to it");
             value.Bytes(record.IsCompressed ? expanded : record.Value);
         }
         finally

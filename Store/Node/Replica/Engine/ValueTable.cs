@@ -7,7 +7,14 @@ namespace Orleans.Raft.Node;
 /// <param name="LengthBytes">Only this much of the file holds records.</param>
 /// <param name="RowBytes">The size of all rows that were written to it.</param>
 /// <param name="GarbageBytes">The size of those that no longer point to it.</param>
-internal readonly record struct ValueFileUse(ulong File, long LengthBytes, long RowBytes, long GarbageBytes);
+internal readonly record struct ValueFileUse(ulong File, long LengthBytes, long RowBytes, long GarbageBytes)
+{
+    public bool NeedsCopy => GarbageBytes < RowBytes;
+
+    /// <summary>A measure of the work to collect the file. A compressed file has more rows than its length says.
+    /// </summary>
+    public long WorkBytes => Math.Max(LengthBytes, RowBytes);
+}
 
 /// <summary>The value files of one space. It is stored in the same batch as every change of a pointer.</summary>
 /// <param name="Files">From the oldest to the newest.</param>
@@ -23,8 +30,8 @@ internal sealed record ValueTable(ValueFileUse[] Files, long DataBytes, bool Has
     /// </summary>
     private const double GarbageShare = 0.6;
 
-    /// <summary>Whoever deletes much data expects its space back, so this share is allowed instead.</summary>
-    private const double ShareAfterShrinking = 0.1;
+    /// <summary>This share is allowed instead after much data was deleted, or while the disk is short.</summary>
+    private const double TidyShare = 0.1;
 
     public static ValueTable Empty { get; } = new([], 0, HasShrunk: false);
 
@@ -37,15 +44,16 @@ internal sealed record ValueTable(ValueFileUse[] Files, long DataBytes, bool Has
 
     /// <summary>The files that are worth collecting, those with the most garbage first.</summary>
     /// <param name="minGarbageBytes">Less garbage than this is not worth the flushes.</param>
-    public IEnumerable<ValueFileUse> FindCollectable(long minGarbageBytes)
+    /// <param name="isDiskShort">Whether the node is about to refuse writes.</param>
+    public IEnumerable<ValueFileUse> FindCollectable(long minGarbageBytes, bool isDiskShort)
     {
-        double allowedBytes =
-            HasShrunk ? ShareAfterShrinking * DataBytes : Math.Max(GarbageShare * DataBytes, minGarbageBytes);
+        double allowedBytes = HasShrunk || isDiskShort
+            ? TidyShare * DataBytes
+            : Math.Max(GarbageShare * DataBytes, minGarbageBytes);
         long garbageBytes = Files.Sum(use => use.GarbageBytes);
         foreach (ValueFileUse use in Files.OrderByDescending(use => (double)use.GarbageBytes / use.RowBytes))
         {
-            bool needsNoCopy = use.GarbageBytes >= use.RowBytes;
-            if (garbageBytes <= allowedBytes && !needsNoCopy) yield break;
+            if (garbageBytes <= allowedBytes && use.NeedsCopy) yield break;
             garbageBytes -= use.GarbageBytes;
             yield return use;
         }
@@ -53,7 +61,7 @@ internal sealed record ValueTable(ValueFileUse[] Files, long DataBytes, bool Has
 
     /// <summary>Clears <see cref="HasShrunk"/> if the space of the deleted data has returned.</summary>
     public ValueTable Settled() =>
-        HasShrunk && !FindCollectable(minGarbageBytes: 0).Any() ? this with { HasShrunk = false } : this;
+        this with { HasShrunk = HasShrunk && FindCollectable(minGarbageBytes: 0, isDiskShort: false).Any() };
 
     /// <summary>
     /// Version 1, whether the data has shrunk 1, and then varints: the data's size, and the four numbers of each file.

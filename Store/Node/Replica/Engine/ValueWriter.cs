@@ -48,16 +48,13 @@ internal sealed class ValueWriter : IDisposable
         Committed,
     }
 
-    /// <summary>Whether any row of the space may have a pointer.</summary>
-    public bool HasFiles => _uses.Count > 0;
-
     /// <inheritdoc cref="ValueTable.HasShrunk"/>
     public bool HasShrunk { get; init; }
 
     private long MaxFileBytes =>
         Math.Clamp(_dataBytes / FilesPerSpace, _access.Engine.FileBytes.Least, _access.Engine.FileBytes.Most);
 
-    /// <summary>Whether a value belongs into a file. An earlier release could not follow its pointer.</summary>
+    /// <summary>Whether a value belongs in a file. An earlier release could not follow its pointer.</summary>
     public bool Takes(int valueBytes, FeatureLevel level) =>
         valueBytes >= _files.LargeValueBytes && level.Number >= FeatureLevel.ValueFiles;
 
@@ -84,7 +81,10 @@ internal sealed class ValueWriter : IDisposable
     public void CountGarbage(ValuePointer pointer, int rowBytes)
     {
         for (int i = 0; i < _uses.Count; i++)
-            if (_uses[i].File == pointer.File) _uses[i] = _uses[i] with { GarbageBytes = _uses[i].GarbageBytes + rowBytes };
+        {
+            ValueFileUse use = _uses[i];
+            if (use.File == pointer.File) _uses[i] = use with { GarbageBytes = use.GarbageBytes + rowBytes };
+        }
     }
 
     /// <summary>Takes a file out of the table. Call it before any value is added.</summary>
@@ -106,7 +106,7 @@ internal sealed class ValueWriter : IDisposable
         await FlushAsync();
         ValueTable table = NewTable();
         byte[] key = EngineFormat.ValueTableKey(_space.Id);
-        if (HasFiles) batch.Put(key, table.Encode());
+        if (_uses.Count > 0) batch.Put(key, table.Encode());
         else if (_space.Values.Table.Files.Length > 0) batch.Delete(key);
         lease.Require();
         _stage = Stage.BatchSent;
@@ -160,9 +160,9 @@ internal sealed class ValueWriter : IDisposable
     /// <summary>Finds room for a record in the buffer, at the end of a file that may grow.</summary>
     private Span<byte> Reserve(int bytes)
     {
-        if (!_isOpen || _uses[^1].LengthBytes >= MaxFileBytes) BeginFile();
+        if (!_isOpen || _uses[^1].WorkBytes >= MaxFileBytes) BeginFile();
         if (_unflushed is not [.., var last] || last != _uses[^1].File) _unflushed.Add(_uses[^1].File);
-        // Only a commit allows that again.
+        // The file may grow again only after this change is committed.
         _space.Values.MayAppend = false;
         return ReserveInBuffer(bytes);
     }
@@ -190,6 +190,7 @@ internal sealed class ValueWriter : IDisposable
     {
         WriteBuffer();
         ulong file = _access.Values.NewFile();
+        _space.Values.RecordNewFile(file);
         _created.Add(file);
         _uses.Add(new ValueFileUse(file, 0, 0, 0));
         _isOpen = true;
@@ -221,7 +222,8 @@ internal sealed class ValueWriter : IDisposable
     private bool EndPage()
     {
         long shortest = _uses[^1].LengthBytes + ValueFormat.HeadBytes;
-        int bytes = ValueFormat.HeadBytes + (int)((_files.PageBytes - (shortest % _files.PageBytes)) % _files.PageBytes);
+        int pageBytes = _files.PageBytes;
+        int bytes = ValueFormat.HeadBytes + (int)((pageBytes - (shortest % pageBytes)) % pageBytes);
         ValueFormat.Pad(ReserveInBuffer(bytes));
         Advance(bytes, rowBytes: 0);
         WriteBuffer();
