@@ -11,6 +11,11 @@ public static class AtomicCall
     /// </summary>
     public static string? Id => Current.Value?.CallId;
 
+    /// <summary>
+    /// Inside the method that tells a grain of the refusal of its staged call, the reason; otherwise null.
+    /// </summary>
+    public static CallRefusal? Refusal => Current.Value?.Refusal;
+
     internal static AsyncLocal<IRunningCall?> Current { get; } = new();
 
     /// <summary>
@@ -38,5 +43,7 @@ public static class AtomicCall
     internal interface IRunningCall
     {
         string CallId { get; }
+
+        CallRefusal? Refusal { get; }
     }
 }

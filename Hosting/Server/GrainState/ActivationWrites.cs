@@ -10,8 +10,9 @@ using Orleans.Raft.States;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders and keys. The reminders
-/// move with a migrating activation, as its unsaved changes do. Used only within the grain's turns.
+/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders, keys and
+/// calls. The reminders move with a migrating activation, as its unsaved changes do. Used only within the grain's
+/// turns.
 /// </summary>
 internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationParticipant
 {
@@ -42,9 +43,12 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     public StagedChanges Staged => _mayHaveState || Atomic is { IsOpen: true }
         ? _staged ??= new StagedChanges(grain, [])
         : throw new InvalidOperationException($"{grain.GrainId} has no state that was read from a grain storage of Orleans.Raft, so no "
-            + "write can store a reminder or a key. Nothing was staged. RegisterOrUpdateReminder, CommitAsync and atomic methods need no state.");
+            + "write can store a reminder, a key or a call. Nothing was staged. RegisterOrUpdateReminder, CommitAsync "
+            + "and atomic methods need no state.");
 
     public bool HasStaged => _staged is { HasWaiting: true };
+
+    public bool HasStagedKeys => _staged?.Staged.Exists(one => one.Keys is not null) == true;
 
     /// <summary>Null unless the grain has atomic methods, or <c>[Atomic]</c> on its class.</summary>
     public AtomicGrain? Atomic { get; private set; }
@@ -117,8 +121,8 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     {
         if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
         if (_expiring is not []) dehydrationContext.TryAddValue(ExpiringKey, _expiring);
-        // An atomic call knows only the states that were read. Staged keys do not move, so neither do their changes.
-        if (Atomic is not null || _staged?.Staged.Exists(one => one.Keys is not null) == true)
+        // An atomic call knows only the states that were read. Keys and calls do not move, nor do their changes.
+        if (Atomic is not null || _staged?.Staged.Exists(one => !one.IsReminder) == true)
         {
             Carried.LeaveBehind(dehydrationContext);
             return;

@@ -19,8 +19,11 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     /// <summary>Null while no call is open.</summary>
     private TaskCompletionSource? _callEnded;
 
-    /// <summary>The attempt of the open call; null until that call is identified.</summary>
-    private GrainAttempt? _attempt;
+    /// <summary>Null until the open call is identified.</summary>
+    private OpenCall? _call;
+
+    /// <summary>Null until the grain gets a staged call.</summary>
+    private CallMarks? _marks;
 
     /// <summary>
     /// Whether the states came along from a build without atomic methods, so that none is known here.
@@ -31,7 +34,14 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     public bool IsOpen => _callEnded is not null;
 
     /// <summary>Whether the method of the open call has begun, and has not returned.</summary>
-    public bool IsRunning => _attempt is { IsRunning: true };
+    public bool IsRunning => _call is { IsRunning: true };
+
+    /// <inheritdoc cref="OpenCall.IsDelivery"/>
+    public bool IsDelivery => _call is { IsDelivery: true };
+
+    /// <summary>The grain's first state. A grain without states gets an address where no provider has any.</summary>
+    public StateAddress FirstAddress =>
+        States.Count > 0 ? States[0].Address : Silo.AddressOf("", new(grain.GrainId, ""));
 
     public Task CallEnded => _callEnded?.Task ?? Task.CompletedTask;
 
@@ -47,7 +57,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     public Serializer<Response> Replies =>
         field ??= grain.ActivationServices.GetRequiredService<Serializer<Response>>();
 
-    private bool IsCalledByRunningMethod => IsRunning && AtomicCall.Current.Value == _attempt;
+    private bool IsCalledByRunningMethod => IsRunning && AtomicCall.Current.Value == _call;
 
     public async Task<Response> ServeAsync(Func<ValueTask<Response>> method, AtomicEnvelope? envelope)
     {
@@ -58,25 +68,44 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         {
             RequireStates();
             CallIdentity? call = envelope is null ? null : await IdentifyAsync(envelope);
-            _attempt = new GrainAttempt(this, method, envelope, call);
-            AttemptResult<Response> result = await _attempt.ExecuteAsync();
+            _call = new OpenCall(this, envelope?.Id);
+            AttemptResult<Response> result = await new GrainAttempt(_call, method, envelope, call).ExecuteAsync();
             return envelope is null ? result.Outcome : envelope.Answer(result.Outcome, result.IsStored);
         }
         catch (Exception failure)
         {
             // Whatever has failed after the method ran, an earlier attempt of its call could still commit.
-            return Fail(failure, mayRepeat: _attempt is { HasRun: true } || GrainAttempt.MayPassLater(failure));
+            return Fail(failure, mayRepeat: _call is { HasRun: true } || GrainAttempt.MayPassLater(failure));
         }
         finally
         {
-            (_attempt, _callEnded) = (null, null);
-            foreach (AtomicState state in States) state.End();
-            ended.SetResult();
+            Close(ended);
         }
 
         Response Fail(Exception failure, bool mayRepeat) => envelope is not null && mayRepeat
             ? Response.FromResult(new UnsettledAttempt(failure.Message))
             : Response.FromException(failure);
+    }
+
+    /// <inheritdoc cref="CallDelivery.ExecuteAsync"/>
+    public async Task<DeliveryAnswer> DeliverAsync(StagedCall[] calls, SiloCalls silo)
+    {
+        if (IsOpen) throw Interleaves("The staged calls have not run");
+        TaskCompletionSource ended = _callEnded = new();
+        try
+        {
+            RequireStates();
+            // A silo whose build is refused must not turn calls into refusals.
+            await Silo.Build.RequireStoredAsync(default);
+            _marks ??= new CallMarks(Silo.Rows.Records, await silo.FindPlaceAsync(FirstAddress));
+            _call = new OpenCall(this, id: null) { IsDelivery = true };
+            return await new CallDelivery(Silo.Runtime, silo.Keys, _marks, new CalledGrain(_call, silo), calls)
+                .ExecuteAsync();
+        }
+        finally
+        {
+            Close(ended);
+        }
     }
 
     /// <summary>Runs the grain's own code as an atomic call, which nobody repeats.</summary>
@@ -119,7 +148,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         // Orleans passes a clear on only in a later turn, by which time its method may have thrown.
         bool isOfFailedMethod =
-            AtomicCall.Current.Value is GrainAttempt { IsUndone: true } undone && undone.Grain == this;
+            AtomicCall.Current.Value is OpenCall { IsUndone: true } undone && undone.Grain == this;
         if (clears && isOfFailedMethod)
             throw new InvalidOperationException("The atomic method has failed, so its clear was not stored.");
         if (!IsRunning) return false;
@@ -142,11 +171,18 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         }
     }
 
-    /// <summary>Whether events, reminders or keys are staged.</summary>
+    /// <summary>Whether events, reminders, keys or calls are staged.</summary>
     public bool HasStaged() => writes.HasStaged || States.Exists(state => state.ClaimEvents());
 
     public void Deactivate(string reason) => grain.Deactivate(
         new DeactivationReason(DeactivationReasonCode.ApplicationError, $"After an atomic call, {reason}."));
+
+    private void Close(TaskCompletionSource ended)
+    {
+        (_call, _callEnded) = (null, null);
+        foreach (AtomicState state in States) state.End();
+        ended.SetResult();
+    }
 
     private AtomicState? Find(object holder) => States.Find(state => state.Holder == holder);
 
@@ -176,8 +212,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
 
     private async Task<string> FindPlaceAsync()
     {
-        // A grain without states gets a place where no provider has any.
-        StateAddress first = States.Count > 0 ? States[0].Address : Silo.AddressOf("", new(grain.GrainId, ""));
+        StateAddress first = FirstAddress;
         StateKind kind = await Silo.ReceiptPlaces.FindAsync(first.Kind);
         return new StateAddress(kind, first.Key).Path;
     }

@@ -6,7 +6,8 @@ namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Collects the writes that Orleans hands to the grain storage for several states of one activation, and commits them as one, with the
-/// staged reminders and keys. So Orleans still orders each state's calls, and sets the ETags. Used only within the grain's turns.
+/// staged reminders, keys and calls. So Orleans still orders each state's calls, and sets the ETags.
+/// Used only within the grain's turns.
 /// </summary>
 /// <remarks>A state is known by its holder: the object that Orleans passes to the grain storage for it.</remarks>
 internal sealed class JointCommit(ActivationWrites activation)
@@ -70,7 +71,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
         {
             StateWrite[] writes = [.. _members.Select(member => member.Write!)];
-            if (await PlanRestAsync() is { } rest)
+            if (await PlanRestAsync(writes[0].Address) is { } rest)
                 writes[0] = writes[0] with { Change = writes[0].Change with { Also = rest.Add(writes[0].Change.Also), NeedsProof = true } };
             RecordWrite[] results = await store.CommitAsync(writes, token);
             RequireRest(results[0].Refusal);
@@ -88,7 +89,7 @@ internal sealed class JointCommit(ActivationWrites activation)
         try
         {
             await silo.Build.RequireStoredAsync(default);
-            RequireRest(await (await PlanRestAsync())!.CommitAsync(silo.Rows.Store, default));
+            RequireRest(await (await PlanRestAsync(state: null))!.CommitAsync(silo.Rows.Store, default));
         }
         catch (Exception failure)
         {
@@ -113,14 +114,15 @@ internal sealed class JointCommit(ActivationWrites activation)
     {
         if (refusal?.Reason == Reason.Receipt)
             throw new InconsistentStateException("Another attempt of this atomic call has stored its outcome. Nothing was written.");
-        if (refusal?.Reason == Reason.UnchangedState) throw NewOutdated();
+        if (refusal?.Reason is Reason.UnchangedState or Reason.Call) throw NewOutdated();
         if (refusal?.Reason != Reason.Key) return;
         string key = System.Text.Encoding.UTF8.GetString(refusal.Key.Span);
         throw new StagedConditionException(key, $"A staged condition or bound on the key '{key}' does not hold. Nothing was written.");
     }
 
     /// <summary>Plans what the commit has beside its states; null if that is nothing.</summary>
-    private async ValueTask<WritePlan?> PlanRestAsync() => _staged is null ? Also : (await _staged.PlanAsync(Content)).Add(Also);
+    private async ValueTask<WritePlan?> PlanRestAsync(StateAddress? state) =>
+        _staged is null ? Also : (await _staged.PlanAsync(Content, state)).Add(Also);
 
     private Member? Find(object holder) => _members.Find(member => member.Holder == holder);
 

@@ -5,7 +5,7 @@ using Orleans.Raft.Server;
 
 namespace Orleans;
 
-/// <summary>Lets a grain store several states, its reminders, its staged events and plain keys in one commit.</summary>
+/// <summary>Lets a grain store several states, reminders, events, plain keys and calls in one commit.</summary>
 public static class OrleansRaftCommitExtensions
 {
     /// <summary>
@@ -62,6 +62,55 @@ public static class OrleansRaftCommitExtensions
     }
 
     /// <summary>
+    /// Adds a call of another grain's atomic method to the commit of the running atomic method, or to the grain's next
+    /// write or clear of a state in the store. If that commit is stored, the call takes effect exactly once, after this
+    /// grain's earlier calls to the same target. If the target's method throws, the call becomes a dead letter.
+    /// </summary>
+    /// <param name="target">A grain reference, which may be that of this grain.</param>
+    /// <param name="call">
+    /// Makes one call on its parameter, as <c>other =&gt; other.Deposit(5)</c> does. Nothing is sent, and the
+    /// arguments are copied at once.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// The function does not make exactly one atomic call, the call exceeds 256 KiB, or 1,000 calls are staged already.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">The grain has no state in the store, and the method is not atomic.
+    /// </exception>
+    public static void StageCall<TTarget, TTask>(this IGrainBase grain, TTarget target, Func<TTarget, TTask> call)
+        where TTarget : IGrain
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        StagedChanges staged = ActivationWrites.Of(grain.GrainContext).Staged;
+        staged.Add(CaptureOf(grain).Capture(grain.GrainContext.GrainId, target, call));
+    }
+
+    /// <summary>
+    /// Stages a call, and says how this grain learns of its refusal. If the target's method throws, or its commit is
+    /// refused, the second call takes effect exactly once instead of the first. That method finds the reason in
+    /// <see cref="Raft.Grains.Interfaces.AtomicCall.Refusal"/>.
+    /// </summary>
+    /// <param name="ifRefused">
+    /// Makes one call of an atomic method of this grain, as <c>(IAccount self) =&gt; self.Refund(5)</c> does.
+    /// </param>
+    /// <inheritdoc cref="StageCall{TTarget, TTask}(IGrainBase, TTarget, Func{TTarget, TTask})"/>
+    public static void StageCall<TTarget, TTask, TSelf, TOwnTask>(
+        this IGrainBase grain, TTarget target, Func<TTarget, TTask> call, Func<TSelf, TOwnTask> ifRefused)
+        where TTarget : IGrain
+        where TSelf : IGrain
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        if (!typeof(TSelf).IsInterface || grain is not TSelf)
+        {
+            throw new ArgumentException(
+                $"{typeof(TSelf)} is no grain interface of {grain.GetType()}. Nothing was staged.", nameof(ifRefused));
+        }
+        StagedChanges staged = ActivationWrites.Of(grain.GrainContext).Staged;
+        (CallCapture capture, GrainId own) = (CaptureOf(grain), grain.GrainContext.GrainId);
+        OutgoingCall report = capture.Capture(own, grain.GrainContext.GrainReference.Cast<TSelf>(), ifRefused);
+        staged.Add(capture.Capture(own, target, call).IfRefused(report));
+    }
+
+    /// <summary>
     /// Runs the grain's own code as an atomic method runs: when it returns, its changes and all that it has staged are
     /// stored in one commit, and if it throws, the states are put back. Use it in timers, reminders and stream
     /// handlers, and to call an atomic method directly. Inside an atomic call, the work joins that call.
@@ -99,6 +148,9 @@ public static class OrleansRaftCommitExtensions
 
         async Task KeepResultAsync() => result = await work();
     }
+
+    private static CallCapture CaptureOf(IGrainBase grain) =>
+        grain.GrainContext.ActivationServices.GetRequiredService<CallCapture>();
 
     private static void Stage(IGrainBase grain, string reminderName, (TimeSpan, TimeSpan)? times)
     {

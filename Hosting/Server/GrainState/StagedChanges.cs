@@ -8,7 +8,10 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>A reminder, its removal, or changes of plain keys, that wait for a write. The members with an id move with a migrating grain.</summary>
+/// <summary>
+/// A reminder, its removal, changes of plain keys, or a call, that wait for a write. The members with an id move with a
+/// migrating grain.
+/// </summary>
 /// <param name="schedule">Null removes the reminder.</param>
 [GenerateSerializer, Alias("Orleans.Raft.StagedReminder")]
 internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Period)? schedule)
@@ -35,11 +38,18 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
     [field: NonSerialized]
     public Task? Write { get; set; }
 
-    /// <summary>Null for a reminder.</summary>
+    /// <summary>Null for a reminder or a call.</summary>
     [field: NonSerialized]
     public WritePlan? Keys { get; init; }
 
-    public string Description => Keys is null ? $"reminder '{Name}'" : $"change of the key '{Name}'";
+    /// <summary>Null for a reminder or keys.</summary>
+    [field: NonSerialized]
+    public OutgoingCall? Outgoing { get; init; }
+
+    public bool IsReminder => Keys is null && Outgoing is null;
+
+    public string Description =>
+        IsReminder ? $"reminder '{Name}'" : Keys is null ? $"call of {Name}" : $"change of the key '{Name}'";
 
     public bool IsBeingWritten => Write is { IsCompleted: false };
 
@@ -47,22 +57,28 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
     [field: NonSerialized]
     public object? Call { get; init; }
 
-    /// <summary>Whether both are about the same reminder. Changes of keys add up, so none replaces another.</summary>
-    public bool Replaces(StagedChange other) => other == this || (Keys is null && other.Keys is null && Name == other.Name);
+    /// <summary>Whether both are about the same reminder. Keys and calls add up, so none replaces another.</summary>
+    public bool Replaces(StagedChange other) => other == this || (IsReminder && other.IsReminder && Name == other.Name);
+
+    /// <summary>Whether the commits of both must not overlap. All calls are numbered from one counter.</summary>
+    public bool Excludes(StagedChange other) => Replaces(other) || (Outgoing is not null && other.Outgoing is not null);
 }
 
-/// <summary>The reminders and keys that an activation has staged and not yet written. Used only within the grain's turns.</summary>
+/// <summary>What an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
 /// Invariant: each is stored only with the change of states that it belongs to; see <see cref="CommitContent"/>.
 /// </remarks>
 internal sealed partial class StagedChanges
 {
-    private const int MaxReminders = 100, MaxKeyWrites = 10_000;
+    private const int MaxReminders = 100, MaxKeyWrites = 10_000, MaxCalls = 1000;
 
     private static readonly AsyncLocal<object?> s_call = new();
 
     private readonly IGrainContext _grain;
     private readonly ILogger _logger;
+
+    /// <summary>Null until a commit has calls.</summary>
+    private CallOutbox? _outbox;
 
     public StagedChanges(IGrainContext grain, List<StagedChange> staged)
     {
@@ -84,7 +100,7 @@ internal sealed partial class StagedChanges
         var added = new StagedChange(name, schedule) { Call = s_call.Value ??= new() };
         added.Holders = Staged.Find(one => added.Replaces(one) && one.Write is null)?.Holders;
         Staged.RemoveAll(one => added.Replaces(one) && !one.IsBeingWritten);
-        if (Staged.Count(one => one.Keys is null) >= MaxReminders)
+        if (Staged.Count(one => one.IsReminder) >= MaxReminders)
             throw new ArgumentException($"A grain may stage {MaxReminders} reminders. Nothing was staged. Write the state first.", nameof(name));
         Staged.Add(added);
     }
@@ -92,16 +108,23 @@ internal sealed partial class StagedChanges
     public void Add(StoreTransaction keys)
     {
         ReadOnlyMemory<byte>[] all = [.. keys.Writes.Select(write => write.Key), .. keys.Conditions.Select(condition => condition.Key)];
-        if (Staged.Find(one => one is { Keys: not null, FailedValues: not null }) is { } failed)
-        {
-            throw new InconsistentStateException($"A write of {_grain.GrainId} with the staged {failed.Description} has failed. "
-                + "Nothing was staged, because both changes would be stored. Repeat that write, or call ReadStateAsync.");
-        }
+        RequireNoFailedWrite();
         if (keys.Writes.Any(write => ReservedKeys.Contains(write.Key.Span))) throw ReservedKeys.Refusal();
         if (Staged.Sum(one => one.Keys?.Count ?? 0) + all.Length > MaxKeyWrites)
             throw new ArgumentException($"A grain may stage {MaxKeyWrites} writes and conditions. Nothing was staged.", nameof(keys));
         if (all is [var first, ..])
             Staged.Add(new(Encoding.UTF8.GetString(first.Span), schedule: null) { Call = s_call.Value ??= new(), Keys = WritePlan.Of(keys) });
+    }
+
+    public void Add(OutgoingCall call)
+    {
+        RequireNoFailedWrite();
+        if (Staged.Count >= MaxCalls && Staged.Count(one => one.Outgoing is not null) >= MaxCalls)
+        {
+            throw new ArgumentException(
+                $"A grain may stage {MaxCalls} calls for one commit. Nothing was staged.", nameof(call));
+        }
+        Staged.Add(new(call.Call.Body.Method, schedule: null) { Call = s_call.Value ??= new(), Outgoing = call });
     }
 
     /// <summary>Keeps the reminders for the write of these states, so that no call for another state takes or drops them.</summary>
@@ -121,9 +144,28 @@ internal sealed partial class StagedChanges
             Staged.FindAll(one => !one.IsBeingWritten && (holders is null || one.Holders?.Intersect(holders).Any() != false));
         if (taken.Count == 0) return null;
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task[] earlier = [.. Staged.Where(one => one.IsBeingWritten && taken.Exists(one.Replaces)).Select(one => one.Write!)];
+        Task[] earlier =
+            [.. Staged.Where(one => one.IsBeingWritten && taken.Exists(one.Excludes)).Select(one => one.Write!)];
         foreach (StagedChange one in taken) (one.Write, one.Holders) = (ended.Task, one.Holders ?? holders);
         return new Taken(this, taken, earlier, ended);
+    }
+
+    private void RequireNoFailedWrite()
+    {
+        if (Staged.Find(one => one is { IsReminder: false, FailedValues: not null }) is not { } failed) return;
+        throw new InconsistentStateException($"A write of {_grain.GrainId} with the staged {failed.Description} has "
+            + "failed. Nothing was staged, because both changes would be stored. Repeat that write, or call "
+            + "ReadStateAsync.");
+    }
+
+    /// <param name="state">One of the commit's states; null if it has none, which only an atomic call's can.</param>
+    private async ValueTask<PlannedCalls> PlanCallsAsync(OutgoingCall[] calls, StateAddress? state)
+    {
+        AtomicGrain? atomic = ActivationWrites.Of(_grain).Atomic;
+        SiloCalls silo = _grain.ActivationServices.GetRequiredService<SiloCalls>();
+        await silo.PrepareAsync(calls);
+        _outbox ??= new CallOutbox(silo.Courier, await silo.FindPlaceAsync(atomic?.FirstAddress ?? state!));
+        return await _outbox.PlanAsync(calls.Select(one => one.Call), mayPileUp: atomic is { IsDelivery: true });
     }
 
     [LoggerMessage(510, LogLevel.Warning, "{Grain} has ended with the staged {Change}, which no write has stored.")]
@@ -136,26 +178,35 @@ internal sealed partial class StagedChanges
     /// <param name="earlier">The writes of other states that change the same reminders, and must not be overtaken.</param>
     internal sealed class Taken(StagedChanges all, List<StagedChange> changes, Task[] earlier, TaskCompletionSource ended)
     {
+        /// <summary>Null unless the commit's plan has calls.</summary>
+        private PlannedCalls? _calls;
+
+        /// <param name="state">One of the commit's states; null if it has none.</param>
         /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
-        public async Task<WritePlan> PlanAsync(CommitContent commit)
+        public async Task<WritePlan> PlanAsync(CommitContent commit, StateAddress? state)
         {
             RequireSameChange(commit);
             await Together.AllAsync(earlier);
-            WritePlan plan = changes.FindAll(one => one.Keys is null) is [_, ..] reminders
+            WritePlan plan = changes.FindAll(one => one.IsReminder) is [_, ..] reminders
                 ? all._grain.ActivationServices.GetRequiredService<ReminderNotices>().Plan(all._grain.GrainId, reminders)
                 : new WritePlan();
             foreach (StagedChange one in changes) plan.Add(one.Keys);
-            return plan;
+            if (!changes.Exists(one => one.Outgoing is not null)) return plan;
+            _calls = await all.PlanCallsAsync([.. changes.Select(one => one.Outgoing).OfType<OutgoingCall>()], state);
+            return plan.Add(_calls.Plan);
         }
 
         public void NoteCommitted()
         {
             all.Staged.RemoveAll(changes.Contains);
+            if (_calls is not null) all._outbox!.NoteCommitted(_calls);
             ended.SetResult();
         }
 
         public void NoteFailed(CommitContent commit, Exception failure)
         {
+            bool isRefused = failure is UniqueIndexException or StagedConditionException;
+            if (_calls is not null && !isRefused) all._outbox!.NoteInDoubt();
             foreach (StagedChange one in changes)
             {
                 one.FailedValues ??= commit.Fingerprint(isRefused: failure is UniqueIndexException);
@@ -176,7 +227,7 @@ internal sealed partial class StagedChanges
                 {
                     throw new InconsistentStateException($"The states of {all._grain.GrainId} have changed since a write with the staged "
                         + $"{one.Description} failed, so its change may have been undone. Nothing was written. After a failed write, "
-                        + $"repeat it, {(one.Keys is null ? "stage the reminder again, " : "")}or call ReadStateAsync.");
+                        + $"repeat it, {(one.IsReminder ? "stage the reminder again, " : "")}or call ReadStateAsync.");
                 }
                 LogDropped(all._logger, all._grain.GrainId, one.Description);
                 changes.Remove(one);

@@ -26,6 +26,7 @@ internal static class ReservedKeyTable
         ("reminders/", Owner.Application),
         ("reminder-notices/", Owner.Application),
         ("receipts/", Owner.Application),
+        ("calls/", Owner.Application),
         ("cache/", Owner.Application),
         ("data-protection/", Owner.Application),
         ("streams/", Owner.Application),

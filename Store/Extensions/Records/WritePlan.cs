@@ -52,6 +52,9 @@ internal enum Reason : byte
     /// <summary>A state that an atomic method may have read, and has not changed.</summary>
     UnchangedState,
 
+    /// <summary>A staged call, its sender's counter, its target's mark, or its dead letter.</summary>
+    Call,
+
     /// <summary>Only in a refusal: the plans must be made again without patches.</summary>
     Patch,
 }
@@ -129,8 +132,9 @@ internal sealed class WritePlan
 
     public WritePlan RequireAbsent(ReadOnlyMemory<byte> key, Reason reason) => RequireVersion(key, 0, reason);
 
-    public WritePlan RequireValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason) =>
-        Require(new TransactionCondition(key, Version: null, value), reason);
+    public WritePlan RequireValue(
+        ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, ColumnFamily family = default) =>
+        Require(new TransactionCondition(key, Version: null, value, family), reason);
 
     public WritePlan Put(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value, Reason reason, TimeSpan? timeToLive = null,
         ColumnFamily family = default) =>

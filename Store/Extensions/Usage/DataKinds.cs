@@ -20,10 +20,11 @@ internal static class DataKinds
         return Array.IndexOf(Names, ProviderKeys.Describe(prefix.ToArray()).Split('/')[1] switch
         {
             _ when HistoryKey.IsOfHistory(family, prefix) => "histories",
+            "grains" when family == CallKeys.Family => "queues",
             "grains" when family == CallReceipt.Family => "replies and timers",
             "grains" or "state" or "transactional" or "deadlines" => "states",
             "indexes" => "indexes",
-            "streams" => "queues",
+            "streams" or "calls" => "queues",
             "cache" => "cache",
             "chunks" or "uploads" => "large values",
             _ => "other providers",

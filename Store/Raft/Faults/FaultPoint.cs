@@ -1041,4 +1041,18 @@ internal enum FaultPoint
     /// An open name admits every attempt. Breaks: a call that has ended in an outage never takes effect.
     /// </summary>
     OpenNameAdmitsLateAttempt,
+
+    /// <summary>A staged call is deleted after a failed delivery. Breaks: a stored staged call is settled.</summary>
+    UnansweredCallDeleted,
+
+    /// <summary>A delivery stores no mark. Breaks: a staged call is settled at most once.</summary>
+    DeliveryLeavesNoMark,
+
+    /// <summary>A refusal stores no mark. Breaks: a staged call that was refused never takes effect.</summary>
+    RefusalLeavesNoMark,
+
+    /// <summary>
+    /// A staged call does not name its predecessor. Breaks: the staged calls of one grain to another keep their order.
+    /// </summary>
+    StagedCallOvertakes,
 }

@@ -12,6 +12,12 @@ internal sealed class Account(string key, GrainId id)
     /// <summary>The ids of the scripts whose events were stored, in their order.</summary>
     public List<string> Events { get; } = [];
 
+    /// <summary>The ids of the scripts whose staged calls must take effect, in their order.</summary>
+    public List<string> Calls { get; } = [];
+
+    /// <summary>How many refusals of staged calls the account must be told of.</summary>
+    public long Refusals { get; private set; }
+
     /// <summary>Every value that the ledger has had, the oldest first.</summary>
     public List<Facts?> Versions { get; } = [];
 
@@ -23,6 +29,8 @@ internal sealed class Account(string key, GrainId id)
     {
         (Outcome outcome, Stored after) = Stored.Run(script);
         if (outcome.Ending == Ending.Replied && script.StagesEvent) Events.Add(script.Id);
+        if (outcome.Ending == Ending.Replied && script.StagesCall) Calls.Add(script.Id);
+        if (outcome.Ending == Ending.Replied && script.StagesRefusedCall) Refusals++;
         Become(after);
         return outcome;
     }

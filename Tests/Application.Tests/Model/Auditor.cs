@@ -28,6 +28,21 @@ internal sealed class Auditor(ClosedSilos silos, LedgerClass ledger, string pref
     public async Task CompareTallyAsync(Account account) => Same(
         account.Tally, await silos.Silo.Get<IGrainFactory>().GetGrain<ITally>(account.Key).Read(), "the tally");
 
+    /// <summary>Waits until the account's staged calls, and the reports of the refused ones, have arrived.</summary>
+    public async Task CompareCallsAsync(Account account)
+    {
+        IReceiver receiver = silos.Silo.Get<IGrainFactory>().GetGrain<IReceiver>(Names.ReceiverOf(account.Key));
+        (string[] calls, long refusals) = ([], 0);
+        await Wait.UntilAsync($"the staged calls of {account.Key} have arrived", async () =>
+        {
+            calls = await receiver.Read(account.Key);
+            refusals = await ReadNumberAsync(silos.Silo, Names.RefusalsOf(account.Key));
+            return calls.Length >= account.Calls.Count && refusals >= account.Refusals;
+        });
+        Same(string.Join(' ', account.Calls), string.Join(' ', calls), $"the staged calls of {account.Key}");
+        Same(account.Refusals, refusals, $"the refusals that {account.Key} was told of");
+    }
+
     public async Task CompareHistoryAsync(Account account, IServiceProvider reader) => Same(
         Changes(account.Versions), Changes(await ledger.ReadHistoryAsync(StatesOf(reader), account.Id)),
         $"the history of {account.Key}");

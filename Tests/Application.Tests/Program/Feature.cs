@@ -22,6 +22,8 @@ internal enum Feature
     Events,
     Reminders,
     InnerCalls,
+    StagedCalls,
+    RefusedCalls,
     Exceptions,
 
     // How a script is started.

@@ -24,6 +24,37 @@ internal sealed class TallyGrain([PersistentState("tally")] IPersistentState<Cou
     public Task<int> Read() => Task.FromResult(tally.State.Value);
 }
 
+public interface IReceiver : IGrainWithStringKey
+{
+    [Atomic]
+    Task Receive(string account, Script script, bool refuses);
+
+    /// <summary>The ids of the account's scripts whose calls have taken effect, in their order.</summary>
+    Task<string[]> Read(string account);
+}
+
+[GenerateSerializer]
+public sealed class Received
+{
+    [Id(0)]
+    public Dictionary<string, List<string>> Scripts { get; } = [];
+}
+
+/// <summary>Gets the staged calls of all accounts of an application.</summary>
+internal sealed class ReceiverGrain([PersistentState("received")] IPersistentState<Received> received)
+    : Grain, IReceiver
+{
+    public Task Receive(string account, Script script, bool refuses)
+    {
+        received.State.Scripts.TryAdd(account, []);
+        received.State.Scripts[account].Add(script.Id);
+        return refuses ? throw new InvalidOperationException(Names.NotEnough) : Task.CompletedTask;
+    }
+
+    public Task<string[]> Read(string account) =>
+        Task.FromResult(received.State.Scripts.GetValueOrDefault(account, []).ToArray());
+}
+
 public interface IBystander : IGrainWithStringKey
 {
     Task Write();

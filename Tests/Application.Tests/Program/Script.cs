@@ -60,6 +60,14 @@ public sealed record Script([property: Id(0)] string Id)
     [Id(16)]
     public Dictionary<string, decimal>? Memo { get; init; }
 
+    /// <summary>Stages a call of the application's <see cref="IReceiver"/>.</summary>
+    [Id(17)]
+    public bool StagesCall { get; init; }
+
+    /// <summary>Stages a call that the receiver refuses, and of which the account is told.</summary>
+    [Id(18)]
+    public bool StagesRefusedCall { get; init; }
+
     public override string ToString() => string.Join(' ', GetType().GetProperties()
         .Select(member => (member.Name, Value: member.GetValue(this)))
         .Where(member => member.Value is not (null or 0 or false or Dictionary<string, decimal>))
@@ -85,6 +93,11 @@ internal static class Names
 
     /// <param name="account">A grain key, which is the application's prefix, a dot and a name.</param>
     public static string TotalOf(string account) => $"{account.Split('.')[0]}.total";
+
+    /// <inheritdoc cref="TotalOf"/>
+    public static string ReceiverOf(string account) => account.Split('.')[0];
+
+    public static string RefusalsOf(string account) => $"{account}.refusals";
 
     public static string CountOf(string account) => $"{account}.count";
 

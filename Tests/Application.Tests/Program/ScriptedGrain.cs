@@ -18,6 +18,9 @@ public interface IScriptedGrain : IScripted, IGrainWithStringKey
     /// <summary>Activates the grain, and returns after all calls that have reached it before.</summary>
     Task Ping();
 
+    [Atomic]
+    Task CountRefusal();
+
     Task Deactivate();
 
     Task StartTimer(string script);
@@ -64,6 +67,13 @@ internal sealed class ScriptedGrain<TLedger>(
     }
 
     public Task Ping() => Task.CompletedTask;
+
+    public Task CountRefusal()
+    {
+        if (AtomicCall.Refusal?.Message == Names.NotEnough)
+            this.StageKeys(store.Transaction().Increment(Names.RefusalsOf(Key)));
+        return Task.CompletedTask;
+    }
 
     public Task Deactivate()
     {
@@ -134,6 +144,13 @@ internal sealed class ScriptedGrain<TLedger>(
         }
         if (script.Tickets > 0)
             this.StageKeys(store.Transaction().IncrementWithin(Names.StockOf(Key), -script.Tickets, min: 0));
+        IReceiver receiver = GrainFactory.GetGrain<IReceiver>(Names.ReceiverOf(Key));
+        if (script.StagesRefusedCall)
+        {
+            this.StageCall(receiver, other => other.Receive(Key, script, refuses: true),
+                ifRefused: (IScriptedGrain self) => self.CountRefusal());
+        }
+        if (script.StagesCall) this.StageCall(receiver, other => other.Receive(Key, script, refuses: false));
         if (script.StagesEvent) this.StageEvent(StreamOf(Names.Events, Key), script.Id, ledger);
         if (script.Reminder is not { } reminder) return;
         if (script.RemovesReminder) this.StageReminderRemoval(reminder);

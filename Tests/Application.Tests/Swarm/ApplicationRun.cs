@@ -88,11 +88,17 @@ internal sealed class ApplicationRun
 
     private async Task PlayRoundAsync()
     {
+        // A late report would find an activation out of date, and end it together with the timer of a script.
+        await CompareCallsAsync();
         Task playing = Task.WhenAll(_players.Select(player => player.PlayAsync()));
         await Task.WhenAll(
             [playing, .. Enumerable.Range(0, Bystanders).Select(number => StandByAsync(number, playing))]);
         await _auditor.CompareRowsAsync(Accounts, DrawReader());
     }
+
+    private Task CompareCallsAsync() => _switches.IsOn(Feature.StagedCalls) || _switches.IsOn(Feature.RefusedCalls)
+        ? Task.WhenAll(_players.Select(player => _auditor.CompareCallsAsync(player.Account)))
+        : Task.CompletedTask;
 
     private async Task StandByAsync(int number, Task playing)
     {
@@ -126,6 +132,7 @@ internal sealed class ApplicationRun
     /// <summary>Removes the application's ledgers and keys, and compares what arrives late.</summary>
     private async Task EndAsync()
     {
+        await CompareCallsAsync();
         await _auditor.CompareListAsync(Accounts, DrawReader());
         await Task.WhenAll(Everybody.Select(RemoveLedgerAsync));
         await _auditor.CompareRowsAsync(Accounts, DrawReader());

@@ -60,6 +60,8 @@ internal sealed class ScriptDrawer(Switches switches, Account account, string pr
     {
         StagesKeys = switches.Draw(Feature.StagedKeys),
         StagesEvent = switches.Draw(Feature.Events),
+        StagesCall = switches.Draw(Feature.StagedCalls),
+        StagesRefusedCall = switches.Draw(Feature.RefusedCalls, 0.3),
         Reminder = switches.Draw(Feature.Reminders) ? $"reminder-{Random.Next(3)}" : null,
         RemovesReminder = Random.Next(3) == 0,
     };

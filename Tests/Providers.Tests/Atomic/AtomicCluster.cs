@@ -47,6 +47,8 @@ public sealed class AtomicCluster : IAsyncLifetime, IAtomicQueues
 
     public IServiceProvider Silo => _cluster.Silos[0].ServiceProvider;
 
+    public IEnumerable<IServiceProvider> Silos => _cluster.Silos.Select(silo => silo.ServiceProvider);
+
     public IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
 
     public Task InitializeAsync() => _cluster.DeployAsync();

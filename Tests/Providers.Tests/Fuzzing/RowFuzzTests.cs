@@ -87,15 +87,37 @@ public sealed class RowFuzzTests
             row => ComparisonRow.Decode(Key, row).Encode()),
     };
 
+    private static readonly StagedCall Call = new(new("account", "a"), new("account", "\u00ff"), new("I.M", [1, 2]))
+    {
+        Incarnation = Id,
+        Number = 300,
+        After = 7,
+        StagedAt = Time,
+        IfRefused = new("I.R", [3]),
+        Refusal = new("E", "why"),
+    };
+
+    /// <summary>Like <see cref="Formats"/>, for staged calls.</summary>
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> CallFormats = new()
+    {
+        ["call"] = (Call.Encode(), row => StagedCall.Decode(Key, row).Encode()),
+        ["dead call"] = (new DeadCall(Call with { IfRefused = null, Refusal = null }, Time, new("E", "why")).Encode(),
+            row => DeadCall.Decode(Key, row).Encode()),
+        ["call counter"] = (new CallCounter(Id, 300).Encode(), row => CallCounter.Decode(Key, row).Encode()),
+        ["call mark"] = (CallMarks.Encode(300), row => CallMarks.Encode(CallMarks.Decode(Key, row))),
+        ["call key"] = (CallKeys.Of("line/", 300), key => CallKeys.Of(CallKeys.Parse(key).Line, 300)),
+    };
+
     public static TheoryData<string> Names =>
-        [.. Formats.Keys, .. MoveFormats.Keys, .. RecordingFormats.Keys, .. RehearsalFormats.Keys];
+        [.. Formats.Keys, .. MoveFormats.Keys, .. RecordingFormats.Keys, .. RehearsalFormats.Keys, .. CallFormats.Keys];
 
     [Theory]
     [MemberData(nameof(Names))]
     public void A_damaged_row_is_read_or_refused_in_bounded_memory(string format)
     {
         (byte[] valid, Func<byte[], byte[]> recode) =
-            Formats.Concat(MoveFormats).Concat(RecordingFormats).Concat(RehearsalFormats).ToDictionary()[format];
+            Formats.Concat(MoveFormats).Concat(RecordingFormats).Concat(RehearsalFormats).Concat(CallFormats)
+                .ToDictionary()[format];
         Assert.Equal(valid, recode(valid));
         int inputs = int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 1000;
         for (int seed = 0; seed < inputs; seed++)
@@ -113,6 +135,30 @@ public sealed class RowFuzzTests
     public void The_rows_keep_their_bytes() => Assert.Equal(
         "822C5A96BCC4CC77", Convert.ToHexString(SHA256.HashData(
             [.. Formats.Values.SelectMany(format => format.Row), .. Stream.Hash.ToByteArray()]))[..16]);
+
+    [Theory]
+    [InlineData("call", "01076163636F756E740161076163636F756E7401FF03492E4D020102"
+        + "33221100554477668899AABBCCDDEEFFAC020780A0F1C2B1340103492E52010301014503776879")]
+    [InlineData("dead call", "01076163636F756E740161076163636F756E7401FF03492E4D020102"
+        + "33221100554477668899AABBCCDDEEFFAC020780A0F1C2B134000080A0F1C2B134014503776879")]
+    [InlineData("call counter", "0133221100554477668899AABBCCDDEEFFAC02")]
+    [InlineData("call mark", "01AC02")]
+    public void The_rows_of_staged_calls_keep_their_bytes(string format, string bytes) =>
+        Assert.Equal(bytes, Convert.ToHexString(CallFormats[format].Row));
+
+    [Fact]
+    public void The_rows_of_staged_calls_keep_their_keys()
+    {
+        var place = new StateAddress(new("s", "p", "account", "n"), "a");
+        string bucket = $"~orleans/grains/s/p/account/n/{place.Bucket:x3}", id = "00112233445566778899aabbccddeeff";
+        byte[] waiting = CallKeys.Of(CallKeys.LineOf(CallKeys.OutboxOf(place), Call), Call.Number);
+        Assert.Equal($"{bucket}/!calls/{id}/7:account:%ff/000000000000012c", ProviderKeys.Describe(waiting));
+        Assert.Equal($"{bucket}/a/sent", ProviderKeys.Describe(CallKeys.CounterOf(place)));
+        Assert.Equal($"{bucket}/a/heard/{id}", ProviderKeys.Describe(CallKeys.MarkOf(place, Id)));
+        Assert.Equal("~orleans/calls/s/places/account", ProviderKeys.Describe(CallKeys.PlaceOf(place.Kind)));
+        Assert.Equal($"~orleans/calls/s/dead/{id}-300", new CallKeys("s").DeadLetters + Call.Id);
+        Assert.Equal("~orleans/calls/s/repeated/!calls/", new CallKeys("s").Repeated);
+    }
 
     private static byte[] Damage(byte[] valid, Random random)
     {

@@ -8,7 +8,8 @@ namespace Orleans.Raft.Extensions;
 /// Invariant: a type's place never changes. The first silo that needs one stores it, so a later build finds the
 /// receipts even if it has added or removed states.
 /// </remarks>
-internal sealed class ReceiptPlaces(IKeyValueStore store)
+/// <param name="keyOf">The row of a type's place. Null for that of receipts; staged calls have their own.</param>
+internal sealed class ReceiptPlaces(IKeyValueStore store, Func<StateKind, byte[]>? keyOf = null)
 {
     private readonly ConcurrentDictionary<string, StateKind> _known = [];
 
@@ -16,7 +17,8 @@ internal sealed class ReceiptPlaces(IKeyValueStore store)
     public async ValueTask<StateKind> FindAsync(StateKind proposal)
     {
         if (_known.TryGetValue(proposal.Type, out StateKind known)) return known;
-        byte[] key = ProviderKeys.Encode($"{ProviderKeys.Root}receipts/{proposal.Service}/{proposal.Type}");
+        byte[] key = keyOf?.Invoke(proposal)
+            ?? ProviderKeys.Encode($"{ProviderKeys.Root}receipts/{proposal.Service}/{proposal.Type}");
         VersionedValue? row;
         while ((row = await store.ReadAsync(key, default)) is null)
         {

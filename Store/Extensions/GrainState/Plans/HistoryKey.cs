@@ -13,9 +13,14 @@ internal readonly record struct HistoryKey(long Version, DateTimeOffset Replaced
 {
     public const ColumnFamily Family = ColumnFamily.Write;
 
+    /// <summary>Marks the keys of staged calls, which share this column family. It sorts before any grain's key.
+    /// </summary>
+    public const string CallsPart = "!calls";
+
     private const int Length = 16 + 1 + 16 + 1 + 16;
 
     private static readonly byte[] s_root = ProviderKeys.Encode(StateKind.Root);
+    private static readonly byte[] s_calls = ProviderKeys.Encode($"/{CallsPart}/");
 
     /// <summary>The keys from one version to before another.</summary>
     public static KeyRange Between(StateAddress state, long first, long before) =>
@@ -29,7 +34,11 @@ internal readonly record struct HistoryKey(long Version, DateTimeOffset Replaced
         plan.Put(StartKey(state), RowFormat.Write(writer => writer.WriteExactTime(now)), Reason.History, keep, Family);
 
     /// <summary>Whether a row belongs to any history.</summary>
-    public static bool IsOfHistory(ColumnFamily family, ReadOnlySpan<byte> key) => family == Family && key.StartsWith(s_root);
+    public static bool IsOfHistory(ColumnFamily family, ReadOnlySpan<byte> key) =>
+        family == Family && key.StartsWith(s_root) && !IsOfCall(key);
+
+    /// <summary>Whether a provider's key in this column family is that of a staged call.</summary>
+    public static bool IsOfCall(ReadOnlySpan<byte> key) => key.IndexOf(s_calls) >= 0;
 
     /// <exception cref="InvalidDataException">It is another key.</exception>
     public static HistoryKey Parse(ReadOnlyMemory<byte> key)
