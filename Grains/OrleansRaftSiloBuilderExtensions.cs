@@ -29,6 +29,7 @@ public static class OrleansRaftSiloBuilderExtensions
         IServiceCollection services = builder.Services;
         if (services.Any(service => service.ServiceType == typeof(SiloNodes))) return builder;
         ProbeTuning.AddTo(services);
+        RealTimers.AddTo(services);
         ProtectionReport.AddTo(services);
         services.TryAddSingleton<IStoreHost>(s => s.GetRequiredService<ProtectionReport>());
         SiloEnd.AddTo(services);

@@ -18,7 +18,8 @@ namespace Orleans.Raft.Grains;
 /// </summary>
 [StoreGrain("raftpeer")]
 [Reentrant, NoProfiling, KeepAlive, SiloNamePlacement, GrainDirectory(NoDirectory.Name)]
-internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger<RaftPeerGrain> logger)
+internal sealed class RaftPeerGrain(
+    SiloNodes nodes, OldSiloGuard guard, RealTimers timers, ILogger<RaftPeerGrain> logger)
     : Grain, IRaftPeerGrain, IIncomingGrainCallFilter
 {
     /// <summary>How long to wait before a replica that could not be opened is opened again.</summary>
@@ -43,8 +44,7 @@ internal sealed class RaftPeerGrain(SiloNodes nodes, OldSiloGuard guard, ILogger
             : throw new ArgumentException($"'{text}' is not a replica key.");
         _node = nodes.Find(_key.Node)
             ?? throw new InvalidOperationException($"{nodes.SiloName} does not host {_key.Node}, the node of {key}.");
-        _ticks = this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan) { Interleave = true });
+        _ticks = timers.Start(GrainContext, TickAsync, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _ = RunReplicaAsync(_node);
         return Task.CompletedTask;
     }

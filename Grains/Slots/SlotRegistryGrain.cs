@@ -14,7 +14,7 @@ namespace Orleans.Raft.Grains;
 [StoreGrain("slotregistry")]
 [Reentrant, KeepAlive, SiloKeyPlacement, GrainDirectory(NoDirectory.Name)]
 internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silos, ILocalSiloDetails self,
-    ILogger<SlotRegistryGrain> logger) : Grain, ISlotRegistryGrain
+    RealTimers timers, ILogger<SlotRegistryGrain> logger) : Grain, ISlotRegistryGrain
 {
     private static readonly TimeSpan ReviewPeriod = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(2);
@@ -48,8 +48,7 @@ internal sealed class SlotRegistryGrain(SlotTableStore store, SiloAddresses silo
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _table = await store.ReadAsync();
-        this.RegisterGrainTimer(_ => ReviewAsync(rows => rows),
-            new GrainTimerCreationOptions(ReviewPeriod, ReviewPeriod) { Interleave = true });
+        timers.Start(GrainContext, _ => ReviewAsync(rows => rows), ReviewPeriod, ReviewPeriod);
     }
 
     public async Task<SlotTable?> WaitForTable(SlotCandidate candidate, long seen)

@@ -20,6 +20,7 @@ public static class OrleansRaftWebHostExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.ConfigureServices(services =>
         {
+            new TestClock().AddTo(services);
             // The container creates this before the store, and therefore disposes of it after the store.
             services.Isolate().AddSingleton(_ => new TestResources(new TestClusterPortAllocator()));
             services.AddOptions<OrleansRaftSiloOptions>().PostConfigure<TestResources>((options, resources) =>

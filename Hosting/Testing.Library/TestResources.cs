@@ -19,6 +19,7 @@ internal sealed class TestResources(ITestClusterPortAllocator ports) : ITestClus
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return;
         ports.Dispose();
+        TestClock.Forget(Root);
         BusyFiles.OfThisSystem.Run(() => Directory.Delete(Root, recursive: true));
     }
 }

@@ -22,6 +22,7 @@ internal static class TestServices
                 // A test restarts its silos one after another. The first must not wait for a majority.
                 options.Recovering = own.IsAnotherDown;
             });
+        TestClock.Of(root).AddTo(silo.Services);
     }
 
     /// <summary>Removes the settings that would tie a test to a real cluster or to fixed ports.</summary>

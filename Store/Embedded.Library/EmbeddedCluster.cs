@@ -128,6 +128,20 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
         };
     }
 
+    /// <summary>
+    /// Moves the store's time forward for a test. Returns when the keys, cache entries and leases that would have
+    /// expired meanwhile are gone. It waits for as long as a group has no majority.
+    /// </summary>
+    /// <exception cref="InvalidOperationException"><see cref="EmbeddedOptions.HasTestClock"/> is off.</exception>
+    public Task AdvanceTimeAsync(TimeSpan time, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
+        return _options.HasTestClock
+            ? new TimeSkip(() => _nodes.Values, time + TimeSkip.Slack).RunAsync(cancellationToken)
+            : throw new InvalidOperationException(
+                "Advancing the time removes keys early, so it needs the option HasTestClock. Nothing was changed.");
+    }
+
     ValueTask<StoreRoutes?> IStoreConnection.GetRoutesAsync() => GetRoutesAsync();
 
     Task<GroupReply> IStoreConnection.ExecuteAsync(GroupId group, GroupRequest request) => ExecuteAsync(group, request);

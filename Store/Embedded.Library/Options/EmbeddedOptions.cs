@@ -48,6 +48,10 @@ public sealed record EmbeddedOptions
     /// </summary>
     public bool FlushToDisk { get; init; } = true;
 
+    /// <summary>Whether <see cref="EmbeddedCluster.AdvanceTimeAsync"/> may be called. Only for tests. Default false.
+    /// </summary>
+    public bool HasTestClock { get; init; }
+
     /// <summary>
     /// Where the nodes keep their rows. A data directory of the other engine is converted at the start. Default null:
     /// a directory keeps its engine, and a new one uses the disk.

@@ -30,6 +30,11 @@ internal sealed class StateExpiry(StateRows rows, IExpiryRules rules)
     public Task<Walk> SweepAsync(DateTimeOffset now, CancellationToken token) => Walk.OverAsync(
         rows.Store.ScanAsync(DueAt(now), default, token), queued => TryVisitAsync(queued, now, token), token);
 
+    /// <summary>The states that a sweep at that time would look at.</summary>
+    public IAsyncEnumerable<StateAddress> ListDueAsync(DateTimeOffset time, CancellationToken token) => rows.Store
+        .ScanAsync(DueAt(time), default, token)
+        .Select(queued => StateAddress.Parse(queued.Value.Span) ?? throw RowFormat.Unreadable(queued.Key));
+
     private KeyRange DueAt(DateTimeOffset now)
     {
         string queue = StateDeadline.QueueOf(rows.Service);

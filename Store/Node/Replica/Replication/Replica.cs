@@ -72,6 +72,8 @@ internal sealed partial class Replica : IPersistenceObserver, INodeWatcher, ILoc
 
     internal SilenceKeeper Silence { get; }
 
+    internal LeaderDuties Duties => _duties;
+
     internal GroupLevel Level => _duties.Level;
 
     internal ReplicaMaintenance Maintenance { get; }

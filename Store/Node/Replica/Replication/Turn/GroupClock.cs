@@ -115,6 +115,15 @@ internal sealed class GroupClock(Replica replica)
     /// </summary>
     public void NoteMergeStep() => _advancedAt = null;
 
+    /// <summary>Moves the count forward for a test, and logs it. <see cref="BringUpToDate"/> must have succeeded.
+    /// </summary>
+    public void SkipTo(long groupTimeMilliseconds)
+    {
+        if (Present >= groupTimeMilliseconds) return;
+        _start = (replica.Now, groupTimeMilliseconds);
+        Write();
+    }
+
     /// <summary>Called after each turn to record the latest applied group time.</summary>
     public void NoteApplied()
     {

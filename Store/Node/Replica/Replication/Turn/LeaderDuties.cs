@@ -1,3 +1,5 @@
+using Orleans.Raft.KeyValue;
+
 namespace Orleans.Raft.Node;
 
 /// <summary>
@@ -34,5 +36,21 @@ internal sealed class LeaderDuties
         Level.Raise();
         Expiry.Propose();
         _overdue.Tick();
+    }
+
+    /// <summary>Takes the next step towards a group time that a test wants to skip to.</summary>
+    /// <param name="findGoal">Gets the group and its present time.</param>
+    /// <returns>Whether this replica leads, and has removed all rows that expire until then.</returns>
+    public bool SkipTo(Func<GroupDescriptor, long, long> findGoal)
+    {
+        if (!Clock.IsLeading) return false;
+        if (!Clock.HasDeadlines) return true;
+        if (_replica.Core.IsSilent) _replica.Core.Wake(_replica.Now);
+        if (!Clock.BringUpToDate()) return false;
+        GroupState state = _replica.State;
+        long goal = findGoal(state.Descriptor, Clock.Present);
+        Clock.SkipTo(goal);
+        Expiry.Propose();
+        return state.GroupTimeMilliseconds >= goal && !state.HasRemovable(goal - GroupClock.SlackMilliseconds);
     }
 }
