@@ -16,6 +16,10 @@ internal enum AtomicVerdict
 
     /// <summary>The exception is stored, so no other attempt of the call can end differently.</summary>
     Stored,
+
+    /// <summary>The same, and an earlier call with the name has stored it. Only a <see cref="NamedEnvelope"/> gets it.
+    /// </summary>
+    Replayed,
 }
 
 /// <summary>
@@ -34,6 +38,10 @@ internal sealed class StoredReply(Response reply) : Response
 {
     [Id(0)]
     private readonly Response _reply = reply;
+
+    /// <summary>Whether an earlier call with the name has stored it.</summary>
+    [Id(1)]
+    public bool IsReplay { get; init; }
 
     public override object? Result
     {

@@ -3,8 +3,6 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// <summary>Gives a name to a call of an <see cref="AtomicAttribute">atomic method</see>.</summary>
 public static class AtomicCall
 {
-    private const int MaxNameLength = 1024;
-
     /// <summary>
     /// Inside an atomic method, an id that is the same each time that this call runs; otherwise null. Use it to name
     /// the calls that the method makes, or as the idempotency key of another service.
@@ -34,9 +32,23 @@ public static class AtomicCall
     public static TTask Named<TTask>(string name, Func<TTask> call)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, MaxNameLength, nameof(name));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(name.Length, NamedCall.MaxNameLength, nameof(name));
         ArgumentNullException.ThrowIfNull(call);
-        return CallName.OfferTo(call, name);
+        return CallName.OfferTo(call, name, options: null);
+    }
+
+    /// <summary>
+    /// Makes an atomic call under a name that is kept for a chosen time, and sets <see cref="NamedCall.IsReplay"/> when
+    /// the call ends. A silo of 0.8.0 refuses such a call.
+    /// </summary>
+    /// <param name="name">Use it for one call at a time.</param>
+    /// <inheritdoc cref="Named{TTask}(string, Func{TTask})"/>
+    public static TTask Named<TTask>(NamedCall name, Func<TTask> call)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(call);
+        name.IsReplay = false;
+        return CallName.OfferTo(call, name.Name, name);
     }
 
     /// <summary>The atomic call to which an asynchronous flow belongs.</summary>

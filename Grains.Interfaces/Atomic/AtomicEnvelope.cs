@@ -9,7 +9,7 @@ namespace Orleans.Raft.Grains.Interfaces;
 /// this message.
 /// </remarks>
 [GenerateSerializer, Alias("Orleans.Raft.AtomicEnvelope")]
-internal sealed class AtomicEnvelope : RequestBase
+internal class AtomicEnvelope : RequestBase
 {
     private const string VerdictKey = "Orleans.Raft.Atomic";
 
@@ -61,12 +61,15 @@ internal sealed class AtomicEnvelope : RequestBase
     }
 
     /// <summary>Makes the response that tells the caller an attempt's outcome.</summary>
-    public Response Answer(Response outcome, bool isStored)
+    /// <param name="isReplay">Whether another invocation has stored the outcome.</param>
+    public Response Answer(Response outcome, bool isStored, bool isReplay = false)
     {
         // A caller of 0.8.0 knows neither StoredReply nor AtomicVerdict.Stored.
         bool saysStored = isStored && InvocationId is not null;
-        if (outcome.Exception is not { } failure) return saysStored ? new StoredReply(outcome) : outcome;
-        Mark(failure, saysStored ? AtomicVerdict.Stored : AtomicVerdict.Final);
+        bool saysReplay = isReplay && this is NamedEnvelope;
+        if (outcome.Exception is not { } failure)
+            return saysStored ? new StoredReply(outcome) { IsReplay = saysReplay } : outcome;
+        Mark(failure, saysReplay ? AtomicVerdict.Replayed : saysStored ? AtomicVerdict.Stored : AtomicVerdict.Final);
         return outcome;
     }
 

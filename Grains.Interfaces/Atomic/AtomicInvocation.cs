@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using Orleans.Serialization.Invocation;
 
 namespace Orleans.Raft.Grains.Interfaces;
 
@@ -27,6 +28,9 @@ internal sealed class AtomicInvocation(
     private readonly List<Task<Answer>> _unanswered = new(capacity: 1);
 
     private bool _isRepeated;
+
+    /// <summary>How long the name is kept; null unless the call has a <see cref="NamedCall"/>.</summary>
+    public TimeSpan? Lifetime { get; init; }
 
     /// <summary>Whether the call has had one attempt, which its grain has ended.</summary>
     public bool HasEndedCleanly { get; private set; }
@@ -77,7 +81,7 @@ internal sealed class AtomicInvocation(
     private bool Settles(Answer answer) => answer.Verdict switch
     {
         _ when answer.Failure is OperationCanceledException && Cancellation.IsCancellationRequested => true,
-        AtomicVerdict.Stored => true,
+        AtomicVerdict.Stored or AtomicVerdict.Replayed => true,
         AtomicVerdict.Repeat => false,
         // A repeat stores whatever it answers.
         AtomicVerdict.Final => answer.IsOfRepeat || !_isRepeated,
@@ -105,19 +109,10 @@ internal sealed class AtomicInvocation(
     {
         try
         {
-            var envelope = new AtomicEnvelope
+            return await sender.Runtime.InvokeMethodAsync<object>(Grain, Wrap(isRepeat), default) switch
             {
-                // A grain in this silo gets the object itself. It may change the arguments, and Orleans clears them.
-                Call = sender.Copier.Copy(context.Request),
-                Id = name ?? id,
-                InvocationId = id,
-                Slot = slot,
-                IsRepeat = isRepeat,
-                Timeout = timeout,
-                TimeLeft = TimeLeft,
-            };
-            return await sender.Runtime.InvokeMethodAsync<object>(Grain, envelope, default) switch
-            {
+                StoredReply { IsReplay: true } stored =>
+                    new Answer(AtomicVerdict.Replayed, isRepeat) { Result = stored.Result },
                 StoredReply stored => new Answer(AtomicVerdict.Stored, isRepeat) { Result = stored.Result },
                 UnsettledAttempt attempt =>
                     new Answer(AtomicVerdict.Repeat, isRepeat) { Failure = new OrleansException(attempt.Reason) },
@@ -130,6 +125,33 @@ internal sealed class AtomicInvocation(
         {
             return new Answer(VerdictOf(failure), isRepeat) { Failure = failure };
         }
+    }
+
+    private AtomicEnvelope Wrap(bool isRepeat)
+    {
+        // A grain in this silo gets the object itself. It may change the arguments, and Orleans clears them.
+        IInvokable call = sender.Copier.Copy(context.Request);
+        return Lifetime is { } lifetime
+            ? new NamedEnvelope
+            {
+                Call = call,
+                Id = name!,
+                InvocationId = id,
+                IsRepeat = isRepeat,
+                Timeout = timeout,
+                TimeLeft = TimeLeft,
+                Lifetime = lifetime,
+            }
+            : new AtomicEnvelope
+            {
+                Call = call,
+                Id = name ?? id,
+                InvocationId = id,
+                Slot = slot,
+                IsRepeat = isRepeat,
+                Timeout = timeout,
+                TimeLeft = TimeLeft,
+            };
     }
 
     private static AtomicVerdict? VerdictOf(Exception failure)
@@ -151,7 +173,7 @@ internal sealed class AtomicInvocation(
         public Exception? Failure { get; init; }
 
         /// <summary>Whether this is the outcome of the method, or of its commit.</summary>
-        public bool IsFromGrain => Verdict is AtomicVerdict.Final or AtomicVerdict.Stored;
+        public bool IsFromGrain => Verdict is AtomicVerdict.Final or AtomicVerdict.Stored or AtomicVerdict.Replayed;
 
         public object? GetResult()
         {

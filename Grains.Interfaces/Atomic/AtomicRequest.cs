@@ -24,7 +24,7 @@ public abstract class AtomicRequest : RequestBase, IOutgoingGrainCallFilter
     public sealed override ValueTask<Response> Invoke() => ServeAsync(envelope: null);
 
     Task IOutgoingGrainCallFilter.Invoke(IOutgoingGrainCallContext context) =>
-        AtomicSender.Of(_services).SendAsync(context, _name?.Text);
+        AtomicSender.Of(_services).SendAsync(context, _name?.Text, _name?.Options);
 
     internal ValueTask<Response> ServeAsync(AtomicEnvelope? envelope) =>
         _services.GetService<IGrainContextAccessor>()?.GrainContext?.GetComponent<IAtomicGrain>() is { } grain

@@ -38,7 +38,8 @@ internal sealed class AtomicSender
     public static AtomicSender Of(IServiceProvider services) => s_senders.GetValue(services, static all => new(all));
 
     /// <param name="name">Null for a call without one.</param>
-    public async Task SendAsync(IOutgoingGrainCallContext context, string? name)
+    /// <param name="named">Null unless the caller has given the name in this form.</param>
+    public async Task SendAsync(IOutgoingGrainCallContext context, string? name, NamedCall? named)
     {
         if (!_options.DropExpiredMessages)
         {
@@ -48,7 +49,10 @@ internal sealed class AtomicSender
         }
         string id = Guid.NewGuid().ToString("N");
         (int slotNumber, string? slot) = name is null ? _slots.Take(context.TargetId, id) : (-1, null);
-        var invocation = new AtomicInvocation(this, context, id, name, slot, TimeoutOf(context));
+        var invocation = new AtomicInvocation(this, context, id, name, slot, TimeoutOf(context))
+        {
+            Lifetime = named?.Lifetime,
+        };
         AtomicInvocation.Answer answer;
         try
         {
@@ -58,6 +62,7 @@ internal sealed class AtomicSender
         {
             if (slotNumber >= 0) _slots.Release(context.TargetId, slotNumber, invocation.HasEndedCleanly);
         }
+        named?.IsReplay = answer.Verdict == AtomicVerdict.Replayed;
         // The attribute is being deployed or rolled back. Nothing has run, so this becomes an ordinary call.
         if (answer.Verdict == AtomicVerdict.NotAtomic && name is null) await context.Invoke();
         else context.Result = answer.GetResult();

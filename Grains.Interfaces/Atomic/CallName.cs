@@ -1,6 +1,6 @@
 namespace Orleans.Raft.Grains.Interfaces;
 
-/// <summary>Carries the name of <see cref="AtomicCall.Named"/> to the first atomic call of its function.</summary>
+/// <summary>Carries the name of <c>AtomicCall.Named</c> to the first atomic call of its function.</summary>
 internal sealed class CallName
 {
     private const string CameTooLate = "The function that was passed to AtomicCall.Named has not called a method with "
@@ -27,10 +27,13 @@ internal sealed class CallName
     /// </exception>
     public string Text => this == s_missed ? throw new InvalidOperationException(CameTooLate) : _text;
 
-    public static T OfferTo<T>(Func<T> function, string text)
+    /// <summary>Null if the caller has given only the text.</summary>
+    public NamedCall? Options { get; private init; }
+
+    public static T OfferTo<T>(Func<T> function, string text, NamedCall? options)
     {
         CallName? outer = s_offered.Value;
-        var name = new CallName(text);
+        var name = new CallName(text) { Options = options };
         s_offered.Value = name;
         try
         {

@@ -7,4 +7,8 @@ public sealed class StagedConditionException(string key, string message) : Orlea
     /// <summary>The key, as UTF-8 text.</summary>
     [Id(0)]
     public string Key { get; } = key;
+
+    /// <summary>The value that the counter had, if a bound has failed; null for any other condition.</summary>
+    [Id(1)]
+    public long? Value { get; init; }
 }

@@ -70,7 +70,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
             CallIdentity? call = envelope is null ? null : await IdentifyAsync(envelope);
             _call = new OpenCall(this, envelope?.Id);
             AttemptResult<Response> result = await new GrainAttempt(_call, method, envelope, call).ExecuteAsync();
-            return envelope is null ? result.Outcome : envelope.Answer(result.Outcome, result.IsStored);
+            return envelope?.Answer(result.Outcome, result.IsStored, result.IsReplay) ?? result.Outcome;
         }
         catch (Exception failure)
         {
@@ -207,7 +207,9 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         // If 0.8.0 cannot hash the arguments, it has refused such calls, and has neither stored nor compared a hash.
         byte[] formerHash = ApplicationCode.ResultOf(() => FormerFingerprint.Of(envelope.Call, services)) ?? [];
         var arguments = new NamedArguments(hash, formerHash);
-        return CallIdentity.Named(_place, envelope.Id, envelope.InvocationId, arguments, envelope.IsRepeat, timeout);
+        var call = CallIdentity.Named(
+            _place, envelope.Id, envelope.InvocationId, arguments, envelope.IsRepeat, timeout);
+        return envelope is NamedEnvelope named ? call with { NameLife = named.Lifetime } : call;
     }
 
     private async Task<string> FindPlaceAsync()

@@ -110,14 +110,18 @@ internal sealed class JointCommit(ActivationWrites activation)
         foreach (Task task in (Task[])[_failure.Task, _serialized.Task, _results.Task]) task.Ignore();
     }
 
-    private static void RequireRest(Refusal? refusal)
+    private void RequireRest(Refusal? refusal)
     {
         if (refusal?.Reason == Reason.Receipt)
             throw new InconsistentStateException("Another attempt of this atomic call has stored its outcome. Nothing was written.");
         if (refusal?.Reason is Reason.UnchangedState or Reason.Call) throw NewOutdated();
         if (refusal?.Reason != Reason.Key) return;
         string key = System.Text.Encoding.UTF8.GetString(refusal.Key.Span);
-        throw new StagedConditionException(key, $"A staged condition or bound on the key '{key}' does not hold. Nothing was written.");
+        // The method can react to this bound, so it runs again, as after any other conflict.
+        if (refusal.Counter is not null && activation.Atomic is { IsOpen: true } && _staged!.HasTried(refusal.Key))
+            throw new InconsistentStateException($"The counter '{key}' has reached its bound. Nothing was written.");
+        string message = $"A staged condition or bound on the key '{key}' does not hold. Nothing was written.";
+        throw new StagedConditionException(key, message) { Value = refusal.Counter };
     }
 
     /// <summary>Plans what the commit has beside its states; null if that is nothing.</summary>

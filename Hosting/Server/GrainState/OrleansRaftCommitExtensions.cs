@@ -62,6 +62,28 @@ public static class OrleansRaftCommitExtensions
     }
 
     /// <summary>
+    /// Reads a counter, and stages an increment as <see cref="StageKeys"/> does if the sum lies within the bounds.
+    /// Otherwise it stages nothing, so that the grain can do something else. If others use up the room before the
+    /// commit, an atomic method runs again, and a plain write throws
+    /// <see cref="Raft.Grains.Interfaces.StagedConditionException"/>.
+    /// </summary>
+    /// <param name="min">The least sum that is allowed; null for no such bound.</param>
+    /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>
+    /// <param name="timeToLive">Applies only if the increment creates the key. A missing key counts as 0.</param>
+    /// <returns>
+    /// Whether the increment is staged, and the value with all that the grain has staged. Others may still change it.
+    /// </returns>
+    /// <exception cref="CounterException">The key holds no integer, or the sum overflows.</exception>
+    public static Task<CounterResult> TryStageIncrementAsync(this IGrainBase grain, StoreBytes key, long by,
+        long? min = null, long? max = null, TimeSpan? timeToLive = null)
+    {
+        ArgumentNullException.ThrowIfNull(grain);
+        IKeyValueStore store = grain.GrainContext.ActivationServices.GetRequiredService<IKeyValueStore>();
+        StoreTransaction increment = store.Transaction().IncrementWithin(key, by, min, max, timeToLive);
+        return TriedIncrement.StageAsync(ActivationWrites.Of(grain.GrainContext).Staged, store, increment);
+    }
+
+    /// <summary>
     /// Adds a call of another grain's atomic method to the commit of the running atomic method, or to the grain's next
     /// write or clear of a state in the store. If that commit is stored, the call takes effect exactly once, after this
     /// grain's earlier calls to the same target. If the target's method throws, the call becomes a dead letter.

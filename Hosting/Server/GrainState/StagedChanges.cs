@@ -46,6 +46,10 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
     [field: NonSerialized]
     public OutgoingCall? Outgoing { get; init; }
 
+    /// <summary>Whether the keys are one increment, whose bounds held when it was staged.</summary>
+    [field: NonSerialized]
+    public bool IsTried { get; init; }
+
     public bool IsReminder => Keys is null && Outgoing is null;
 
     public string Description =>
@@ -59,6 +63,10 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
 
     /// <summary>Whether both are about the same reminder. Keys and calls add up, so none replaces another.</summary>
     public bool Replaces(StagedChange other) => other == this || (IsReminder && other.IsReminder && Name == other.Name);
+
+    /// <summary>The writes of one key of the default column family.</summary>
+    public IEnumerable<WriteOperation> WritesOf(ReadOnlyMemory<byte> key) => (Keys?.Writes ?? [])
+        .Select(one => one.Write).Where(write => write.Family == default && write.Key.Span.SequenceEqual(key.Span));
 
     /// <summary>Whether the commits of both must not overlap. All calls are numbered from one counter.</summary>
     public bool Excludes(StagedChange other) => Replaces(other) || (Outgoing is not null && other.Outgoing is not null);
@@ -105,15 +113,24 @@ internal sealed partial class StagedChanges
         Staged.Add(added);
     }
 
-    public void Add(StoreTransaction keys)
+    /// <inheritdoc cref="StagedChange.WritesOf"/>
+    public IEnumerable<WriteOperation> ListWrites(ReadOnlyMemory<byte> key) =>
+        Staged.Where(one => !one.IsBeingWritten).SelectMany(one => one.WritesOf(key));
+
+    public void Add(StoreTransaction keys, bool isTried = false)
     {
         ReadOnlyMemory<byte>[] all = [.. keys.Writes.Select(write => write.Key), .. keys.Conditions.Select(condition => condition.Key)];
         RequireNoFailedWrite();
         if (keys.Writes.Any(write => ReservedKeys.Contains(write.Key.Span))) throw ReservedKeys.Refusal();
         if (Staged.Sum(one => one.Keys?.Count ?? 0) + all.Length > MaxKeyWrites)
             throw new ArgumentException($"A grain may stage {MaxKeyWrites} writes and conditions. Nothing was staged.", nameof(keys));
-        if (all is [var first, ..])
-            Staged.Add(new(Encoding.UTF8.GetString(first.Span), schedule: null) { Call = s_call.Value ??= new(), Keys = WritePlan.Of(keys) });
+        if (all is not [var first, ..]) return;
+        Staged.Add(new(Encoding.UTF8.GetString(first.Span), schedule: null)
+        {
+            Call = s_call.Value ??= new(),
+            Keys = WritePlan.Of(keys),
+            IsTried = isTried,
+        });
     }
 
     public void Add(OutgoingCall call)
@@ -195,6 +212,11 @@ internal sealed partial class StagedChanges
             _calls = await all.PlanCallsAsync([.. changes.Select(one => one.Outgoing).OfType<OutgoingCall>()], state);
             return plan.Add(_calls.Plan);
         }
+
+        /// <summary>Whether the grain has tried each of the commit's bounds on a key before it staged them.</summary>
+        public bool HasTried(ReadOnlyMemory<byte> key) =>
+            changes.FindAll(one => one.WritesOf(key).Any(write => write.Bounds is not null)) is [_, ..] bounded
+            && bounded.TrueForAll(one => one.IsTried);
 
         public void NoteCommitted()
         {

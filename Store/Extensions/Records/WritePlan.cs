@@ -62,7 +62,11 @@ internal enum Reason : byte
 /// <summary>A condition that did not hold.</summary>
 /// <param name="Plan">Its plan's place among those that were committed together.</param>
 /// <param name="Version">The version that the key had; 0 if it was missing.</param>
-internal sealed record Refusal(int Plan, Reason Reason, ReadOnlyMemory<byte> Key, long Version);
+internal sealed record Refusal(int Plan, Reason Reason, ReadOnlyMemory<byte> Key, long Version)
+{
+    /// <summary>The value of a counter whose bound has refused an increment; null for any other condition.</summary>
+    public long? Counter { get; init; }
+}
 
 /// <summary>Conditions and writes, each with its reason. Making a plan changes nothing. Not thread-safe.</summary>
 internal sealed class WritePlan
@@ -112,7 +116,8 @@ internal sealed class WritePlan
         }
         if (result.Conflict is not { } conflict) return (result.Versions, null);
         // Only staged keys have bounds, and they go with the first plan.
-        if (conflict.Counter is not null) return ([], new Refusal(Plan: 0, Reason.Key, conflict.Key, conflict.Version));
+        if (conflict.Counter is { } counter)
+            return ([], new Refusal(Plan: 0, Reason.Key, conflict.Key, conflict.Version) { Counter = counter.Value });
         (int failed, int place) = (0, conflict.Condition);
         while (place >= plans[failed]._conditions.Count) place -= plans[failed++]._conditions.Count;
         return ([], new Refusal(failed, plans[failed]._conditions[place].Reason, conflict.Key, conflict.Version));

@@ -28,7 +28,7 @@ internal sealed record Stored(Facts? Ledger, int Points, long Count, string? Las
             Points + script.Points,
             Count: script.StagesKeys ? Count + 1 : Count,
             Last: script.StagesKeys ? script.Id : Last,
-            Stock - script.Tickets,
+            Stock - script.Tickets - (script.TriedTickets <= Stock ? script.TriedTickets : 0),
             RemindersAfter(script));
         return (new Outcome(Ending.Replied, new Reply(after.Balance, after.Points)), after);
     }

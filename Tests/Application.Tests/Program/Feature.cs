@@ -19,6 +19,7 @@ internal enum Feature
     Expiry,
     StagedKeys,
     Bounds,
+    TriedBounds,
     Events,
     Reminders,
     InnerCalls,
@@ -33,6 +34,9 @@ internal enum Feature
     TimerHandlers,
     ReminderHandlers,
     StreamHandlers,
+
+    // Whether a named call has a lifetime, and learns of a replay.
+    NameLifetimes,
 
     // The callers.
     SiloCaller,

@@ -68,6 +68,10 @@ public sealed record Script([property: Id(0)] string Id)
     [Id(18)]
     public bool StagesRefusedCall { get; init; }
 
+    /// <summary>Is taken from the stock if that has enough. Otherwise the script continues without.</summary>
+    [Id(19)]
+    public int TriedTickets { get; init; }
+
     public override string ToString() => string.Join(' ', GetType().GetProperties()
         .Select(member => (member.Name, Value: member.GetValue(this)))
         .Where(member => member.Value is not (null or 0 or false or Dictionary<string, decimal>))

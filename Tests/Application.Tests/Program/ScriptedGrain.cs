@@ -114,6 +114,8 @@ internal sealed class ScriptedGrain<TLedger>(
         run.CountStart();
         Change(script);
         Stage(script);
+        if (script.TriedTickets > 0)
+            await this.TryStageIncrementAsync(Names.StockOf(Key), -script.TriedTickets, min: 0);
         if (script.CallsTally)
             await AtomicCall.Named($"{AtomicCall.Id}/tally", () => GrainFactory.GetGrain<ITally>(Key).Add());
         await run.MeetFaultsAsync(token);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Application.Tests;
@@ -183,7 +184,9 @@ internal sealed class AccountPlayer(
             Caller = switches.DrawOne(Features.Callers),
             Script = step.Script with { Memo = new() { ["ink"] = 2.00m, ["pen"] = 10.5m } },
         };
+        Assert.False(step.Name is { IsReplay: true }, $"{step} was told of a replay.");
         Auditor.Same(outcome, await _caller.CallAsync(repeat), $"the repeat of {step}");
+        Assert.False(step.Name is { IsReplay: false }, $"The repeat of {step} was not told of its replay.");
         Step reuse = repeat with { Script = repeat.Script with { Memo = new() { ["ink"] = 10.5m, ["pen"] = 2 } } };
         Require(Ending.NameReused, await _caller.CallAsync(reuse), reuse);
     }
@@ -195,7 +198,11 @@ internal sealed class AccountPlayer(
         // The method calls the tally before it meets any fault or refusal, so that call always counts.
         if (script.CallsTally) account.Tally++;
         if (way == Feature.NamedCalls) script = script with { Memo = new() { ["pen"] = 10.50m, ["ink"] = 2 } };
-        return new Step(script, way, switches.DrawOne(Features.Callers));
+        bool hasLifetime = way == Feature.NamedCalls && switches.Draw(Feature.NameLifetimes, 0.7);
+        return new Step(script, way, switches.DrawOne(Features.Callers))
+        {
+            Name = hasLifetime ? new NamedCall(script.Id) { Lifetime = TimeSpan.FromHours(1) } : null,
+        };
     }
 
     private async Task<Outcome> RequireModelAsync(Step step)

@@ -7,6 +7,9 @@ namespace Orleans.Raft.Application.Tests;
 /// <param name="Way">One of <see cref="Features.Ways"/>.</param>
 internal sealed record Step(Script Script, Feature Way, Feature Caller)
 {
+    /// <summary>Null unless the call is named, and has a lifetime.</summary>
+    public NamedCall? Name { get; init; }
+
     public override string ToString() => $"{Way} from {Caller}: {Script}";
 }
 
@@ -35,6 +38,8 @@ internal sealed class ScriptCaller(ClosedSilos silos, LedgerClass ledger, string
         {
             Feature.PlainCalls => grain.RunPlain(step.Script, token),
             Feature.AtomicCalls => grain.RunAtomic(step.Script, token),
+            Feature.NamedCalls when step.Name is { } name =>
+                AtomicCall.Named(name, () => grain.RunAtomic(step.Script, token)),
             Feature.NamedCalls => AtomicCall.Named(step.Script.Id, () => grain.RunAtomic(step.Script, token)),
             Feature.TimerHandlers => AwaitHandlerAsync(step.Script.Id, grain.StartTimer),
             Feature.ReminderHandlers => AwaitHandlerAsync(step.Script.Id, grain.StartReminder),

@@ -23,6 +23,8 @@ internal sealed class ScriptDrawer(Switches switches, Account account, string pr
         if (!isPlain && switches.Draw(Feature.InnerCalls)) script = script with { CallsTally = true };
         if (switches.Draw(Feature.Exceptions, 0.2)) return script with { Amount = -account.Stored.Balance - 1 };
         if (switches.Draw(Feature.UniqueIndex, 0.15)) return script with { Email = Names.TakenEmailOf(prefix) };
+        if (switches.Draw(Feature.TriedBounds, 0.4))
+            return script with { TriedTickets = Random.Next(1, Stored.InitialStock) };
         return switches.Draw(Feature.Bounds)
             ? script with { Tickets = Random.Next(1, Stored.InitialStock / 2) }
             : script;

@@ -51,7 +51,13 @@ public sealed class AtomicCluster : IAsyncLifetime, IAtomicQueues
 
     public IKeyValueStore Store => Silo.GetRequiredService<IKeyValueStore>();
 
-    public Task InitializeAsync() => _cluster.DeployAsync();
+    public async Task InitializeAsync()
+    {
+        await _cluster.DeployAsync();
+        // Otherwise the receipts would lie beside the state that the first wallet happens to read first.
+        SiloStates states = Silo.GetRequiredService<SiloStates>();
+        await states.ReceiptPlaces.FindAsync(states.KindOf(Storage, GrainType.Create("wallet"), "cash"));
+    }
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 

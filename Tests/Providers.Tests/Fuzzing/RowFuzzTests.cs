@@ -67,7 +67,7 @@ public sealed class RowFuzzTests
         ["subscriber class"] = (new SubscriberClass("type", "namespace:a").Encode(),
             row => SubscriberClass.Decode(Key, row).Encode()),
         ["receipt"] = (new CallReceipt([1], [2, 3]).Encode(), row => CallReceipt.Decode(Key, row).Encode()),
-        ["named receipt"] = (new CallReceipt([1], [2, 3]) { Name = new(7, IsOpen: true) }.Encode(),
+        ["named receipt"] = (new CallReceipt([1], [2, 3]) { Name = new(7, IsOpen: true, 9) }.Encode(),
             row => CallReceipt.Decode(Key, row).Encode()),
         ["receipts' place"] = (ReceiptPlaces.Encode(RecordedFormatTests.State.Kind),
             row => ReceiptPlaces.Encode(ReceiptPlaces.Decode(Key, row))),
@@ -145,6 +145,11 @@ public sealed class RowFuzzTests
     [InlineData("call mark", "01AC02")]
     public void The_rows_of_staged_calls_keep_their_bytes(string format, string bytes) =>
         Assert.Equal(bytes, Convert.ToHexString(CallFormats[format].Row));
+
+    [Fact]
+    public void The_receipt_of_a_named_call_keeps_its_bytes() => Assert.Equal(
+        "01" + "0101" + "20" + "0203" + "07000000000000000000000000000000" + "0900000000000000" + "01" + "6E616D6532",
+        Convert.ToHexString(RecordingFormats["named receipt"].Row));
 
     [Fact]
     public void The_rows_of_staged_calls_keep_their_keys()

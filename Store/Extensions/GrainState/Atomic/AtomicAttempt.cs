@@ -5,7 +5,8 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>What an attempt answers.</summary>
 /// <param name="IsStored">If false, another attempt of the call could still end differently.</param>
-internal readonly record struct AttemptResult<TOutcome>(TOutcome Outcome, bool IsStored);
+/// <param name="IsReplay">Whether an earlier invocation with the call's name has stored the outcome.</param>
+internal readonly record struct AttemptResult<TOutcome>(TOutcome Outcome, bool IsStored, bool IsReplay = false);
 
 /// <summary>One attempt of an atomic call, in one activation of its grain.</summary>
 /// <remarks>
@@ -42,7 +43,9 @@ internal abstract class AtomicAttempt<TOutcome>(RecordStore records, CallIdentit
         {
             // The activation may have read its states before an earlier activation's commit arrived.
             if (!await IsCurrentAsync()) Retire();
-            return new(call.Matches(receipt) ? Decode(receipt.Outcome) : OutcomeOfReusedName(), IsStored: true);
+            return call.Matches(receipt)
+                ? new(Decode(receipt.Outcome), IsStored: true, call.IsReplayOf(receipt))
+                : new(OutcomeOfReusedName(), IsStored: true);
         }
         TOutcome outcome;
         try

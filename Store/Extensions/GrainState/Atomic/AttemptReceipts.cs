@@ -49,7 +49,7 @@ internal sealed class AttemptReceipts(RecordStore records, CallIdentity call)
         }
         // An open receipt still gives the name's key a new version, which fences every attempt that has read it.
         bool leavesNameOpen = kind != ReceiptKind.Outcome && call.OutageKey is not null;
-        NameUse? name = call.ArgumentHash is { } hash ? new NameUse(hash, leavesNameOpen) : null;
+        NameUse? name = call.ArgumentHash is { } hash ? new NameUse(hash, leavesNameOpen, call.Invocation) : null;
         byte[] row = new CallReceipt(call.Fingerprint, outcome) { Name = name }.Encode();
         if (leavesNameOpen) plan.Put(call.OutageKey!, row, Reason.Receipt, call.AttemptsLife, CallReceipt.Family);
         // An outage that cannot leave its name open closes it only for as long as its own attempts may arrive.

@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
 namespace Orleans.Raft.Extensions;
 
 /// <summary>How the attempts of one atomic call find each other.</summary>
@@ -9,7 +12,11 @@ namespace Orleans.Raft.Extensions;
 /// <param name="Timeout">How long the caller repeats the call.</param>
 internal sealed record CallIdentity(byte[] Fingerprint, byte[] OwnKey, byte[]? SlotKey, bool IsRepeat, TimeSpan Timeout)
 {
-    private static readonly TimeSpan NamedLife = TimeSpan.FromHours(24);
+    /// <summary>How long the caller wants a name to be kept.</summary>
+    public TimeSpan NameLife { get; init; } = TimeSpan.FromHours(24);
+
+    /// <summary>A hash of the id of a named call's invocation; 0 if there is no such id.</summary>
+    public ulong Invocation { get; private init; }
 
     /// <summary>The hash of a named call's method and arguments; null for a call without a name.</summary>
     public UInt128? ArgumentHash { get; private init; }
@@ -32,7 +39,7 @@ internal sealed record CallIdentity(byte[] Fingerprint, byte[] OwnKey, byte[]? S
     public TimeSpan AttemptsLife => Timeout + CommitLimit + TimeSpan.FromSeconds(50);
 
     /// <summary>How long the call's receipt is kept.</summary>
-    public TimeSpan Life => SlotKey is null ? NamedLife : AttemptsLife;
+    public TimeSpan Life => SlotKey is null && NameLife > AttemptsLife ? NameLife : AttemptsLife;
 
     /// <param name="place">
     /// The grain's key below the kind that <see cref="ReceiptPlaces"/> has for its type. So the keys sort right after a
@@ -48,6 +55,9 @@ internal sealed record CallIdentity(byte[] Fingerprint, byte[] OwnKey, byte[]? S
         new(arguments.FormerHash, KeyOf(place, "named", name), SlotKey: null, isRepeat, timeout)
         {
             ArgumentHash = arguments.Hash,
+            Invocation = invocation is null
+                ? 0
+                : BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(ProviderKeys.Encode(invocation))),
             OutageKey = invocation is null ? null : KeyOf(place, "repeat", invocation),
         };
 
@@ -55,6 +65,9 @@ internal sealed record CallIdentity(byte[] Fingerprint, byte[] OwnKey, byte[]? S
     public bool Matches(CallReceipt receipt) => receipt.Name is { } name
         ? name.ArgumentHash == ArgumentHash
         : receipt.Fingerprint.AsSpan().SequenceEqual(Fingerprint);
+
+    /// <summary>Whether another invocation has stored this named call's receipt.</summary>
+    public bool IsReplayOf(CallReceipt receipt) => SlotKey is null && receipt.Name?.Invocation != Invocation;
 
     private static byte[] KeyOf(string place, string kind, string name) =>
         ProviderKeys.Encode($"{place}/{kind}/{ProviderKeys.Part(name)}");

@@ -5,7 +5,8 @@ namespace Orleans.Raft.Extensions;
 
 /// <summary>What the receipt of a named call says about its name.</summary>
 /// <param name="IsOpen">Whether the call has ended in an outage, so that a later call with the name runs.</param>
-internal sealed record NameUse(UInt128 ArgumentHash, bool IsOpen);
+/// <param name="Invocation">The <see cref="CallIdentity.Invocation"/> that has stored the receipt.</param>
+internal sealed record NameUse(UInt128 ArgumentHash, bool IsOpen, ulong Invocation = 0);
 
 /// <summary>The row that says how an atomic call has ended. It is part of the call's commit.</summary>
 /// <remarks>
@@ -20,15 +21,18 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
 
     public const int MaxOutcomeBytes = 256 << 10;
 
-    private const int HashBytes = 16;
+    private const int ArgumentHashBytes = 16, HashBytes = ArgumentHashBytes + sizeof(ulong);
 
     /// <summary>Null for a call without a name, and in the receipts of 0.8.0.</summary>
     public NameUse? Name { get; init; }
 
     /// <summary>
-    /// The last bytes of a name's part, which follow its hash and whether it is open. The digit is its version.
+    /// The last bytes of a name's part, which follow its hashes and whether it is open. The digit is its version.
     /// </summary>
-    private static ReadOnlySpan<byte> NameEnd => "name1"u8;
+    private static ReadOnlySpan<byte> NameEnd => "name2"u8;
+
+    /// <summary>The end of the version that has no hash of the invocation.</summary>
+    private static ReadOnlySpan<byte> FormerNameEnd => "name1"u8;
 
     /// <summary>Whether a row is a receipt, or says where those of a grain type lie.</summary>
     public static bool IsOfReceipts(ColumnFamily family, ReadOnlySpan<byte> key) => key.StartsWith("~orleans/"u8)
@@ -42,12 +46,16 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     public static CallReceipt Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row)
     {
         CallReceipt whole = RowFormat.Read(key, row, reader => new CallReceipt(reader.ReadRun(), reader.ReadRun()));
-        if (!whole.Outcome.AsSpan().EndsWith(NameEnd)) return whole;
-        int start = whole.Outcome.Length - HashBytes - 1 - NameEnd.Length;
-        if (start < 0 || whole.Outcome[start + HashBytes] > 1) throw RowFormat.Unreadable(key);
-        UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(whole.Outcome.AsSpan(start));
-        bool isOpen = whole.Outcome[start + HashBytes] == 1;
-        return whole with { Outcome = whole.Outcome[..start], Name = new NameUse(hash, isOpen) };
+        bool isFormer = whole.Outcome.AsSpan().EndsWith(FormerNameEnd);
+        if (!isFormer && !whole.Outcome.AsSpan().EndsWith(NameEnd)) return whole;
+        int hashBytes = isFormer ? ArgumentHashBytes : HashBytes;
+        int start = whole.Outcome.Length - hashBytes - 1 - NameEnd.Length;
+        if (start < 0 || whole.Outcome[start + hashBytes] > 1) throw RowFormat.Unreadable(key);
+        ReadOnlySpan<byte> hashes = whole.Outcome.AsSpan(start, hashBytes);
+        UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(hashes);
+        ulong invocation = isFormer ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(hashes[ArgumentHashBytes..]);
+        bool isOpen = whole.Outcome[start + hashBytes] == 1;
+        return whole with { Outcome = whole.Outcome[..start], Name = new NameUse(hash, isOpen, invocation) };
     }
 
     public byte[] Encode() => RowFormat.Write(writer =>
@@ -60,6 +68,7 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     {
         Span<byte> hash = stackalloc byte[HashBytes];
         BinaryPrimitives.WriteUInt128LittleEndian(hash, name.ArgumentHash);
+        BinaryPrimitives.WriteUInt64LittleEndian(hash[ArgumentHashBytes..], name.Invocation);
         return [.. Outcome, .. hash, name.IsOpen ? (byte)1 : (byte)0, .. NameEnd];
     }
 }
