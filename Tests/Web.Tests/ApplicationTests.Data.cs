@@ -95,6 +95,19 @@ public sealed partial class ApplicationTests
     }
 
     [Fact]
+    public async Task A_refused_call_is_shown_resent_and_discarded()
+    {
+        (string first, string second) = (await Shop.AddDeadCallAsync(Store), await Shop.AddDeadCallAsync(Store));
+        Assert.Equal(200, (await Api.SendAsync("POST /raft/v1/actions/discard-call", first)).Status);
+        var letter = Assert.Single((await Api.GetAsync("/raft/v1/dead-calls"))["rows"]!.AsArray())!;
+        Assert.Equal("account/bob Closed: The account is closed.", $"{letter["target"]} {letter["reason"]}");
+        Assert.Equal(202, (await Api.SendAsync("POST /raft/v1/actions/resend-call", second)).Status);
+        Assert.Equal(404, (await Api.SendAsync("POST /raft/v1/actions/resend-call", second)).Status);
+        var backlog = Assert.Single((await Api.GetAsync("/raft/v1/calls"))["rows"]!.AsArray())!;
+        Assert.Equal("account/bob 1 IAccount.Deposit", $"{backlog["target"]} {backlog["calls"]} {backlog["method"]}");
+    }
+
+    [Fact]
     public async Task A_dead_letter_is_resent_and_discarded()
     {
         string body = await Shop.AddDeadLetterAsync(Store);

@@ -71,6 +71,13 @@ public sealed partial class PageTests
         await Expect(Page.GetByText("There are none.")).ToBeVisibleAsync();
         await Shop.AddDeadLetterAsync(store);
 
+        await Shop.AddDeadCallAsync(store);
+        await Link("Calls").ClickAsync();
+        await Button("Discard account/bob").ClickAsync();
+        await FinishAsync("Discard");
+        await Expect(Page.GetByText("No call waits as a dead letter.")).ToBeVisibleAsync();
+        await Shop.AddDeadCallAsync(store);
+
         var move = new MoveRows(store, new RecordStore(store), new MoveKeys("elsewhere", "Default"));
         await store.PutAsync(move.Keys.Stage, new[] { (byte)MoveStage.Moving });
         await move.WriteAccountAsync(new("copying", DateTimeOffset.UtcNow, [("visited", 700), ("failed", 0)], []), default);

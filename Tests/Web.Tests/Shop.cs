@@ -33,6 +33,22 @@ internal sealed class Shop : IAsyncDisposable
         return """{"service":"shop","provider":"mail","queue":0,"id":"7"}""";
     }
 
+    /// <summary>Its service has no silo, so the call waits if it is sent again.</summary>
+    /// <returns>The body of an action on the letter.</returns>
+    public static async Task<string> AddDeadCallAsync(IKeyValueStore store)
+    {
+        var call = new StagedCall(new("account", "ada"), new("account", "bob"), new("IAccount.Deposit", [1]))
+        {
+            Incarnation = Guid.NewGuid(),
+            Number = 7,
+            StagedAt = DateTimeOffset.UnixEpoch,
+        };
+        await new ReceiptPlaces(store, CallKeys.PlaceOf).FindAsync(AddressOf("account", "ada").Kind);
+        await store.PutAsync(ProviderKeys.Encode(new CallKeys("shop").DeadLetters + call.Id),
+            new DeadCall(call, DateTimeOffset.UnixEpoch, new("Closed", "The account is closed.")).Encode());
+        return $$"""{"service":"shop","id":"{{call.Id}}"}""";
+    }
+
     public static StateAddress AddressOf(string type, string key) => new(new("shop", "Default", type, "state"), key);
 
     public async Task WriteAsync(StateAddress state, string json) => await _states.ChangeAsync(state,

@@ -34,6 +34,8 @@ internal sealed record AuditedAction(string Name, byte[] Target)
     public static AuditedAction OfLetter(string verb, string provider, string id) =>
         new($"streams {verb}", $"provider={provider} id={id}");
 
+    public static AuditedAction OfCall(string verb, string id) => new($"calls {verb}", $"id={id}");
+
     public static AuditedAction OfMove(string verb, MoveKeys move) =>
         new($"moves {verb}", $"service={TextOf(move.Service)} storage={TextOf(move.Provider)}");
 

@@ -15,7 +15,8 @@ internal static class CommandTable
         ]),
         ("Files", [new ImportCommand(), new ExportCommand()]),
         ("Monitoring", [new StatusCommand(), new TopCommand(), new DiskUsageCommand()]),
-        ("Grains and streams", [new StreamsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand()]),
+        ("Grains and streams",
+            [new StreamsCommand(), new CallsCommand(), new StateCommand(), new RemindersCommand(), new MovesCommand()]),
         ("Backups and the standby", [new BackupCommand(), new BackupsCommand(), new RestoreCommand(), new PromoteCommand(), new DemoteCommand()]),
         ("Groups and nodes",
         [

@@ -31,6 +31,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
             (body, call) => Task.FromResult(FinishMove(body, call))),
         Of<LetterBody>("resend-letter", "Sends a dead letter to its subscriber again.", (body, _) => Resend(body)),
         Of<LetterBody>("discard-letter", "Deletes a dead letter.", (body, _) => Discard(body)),
+        Of<DeadCallBody>("resend-call", "Sends a refused staged call again.", (body, _) => Resend(body)),
+        Of<DeadCallBody>("discard-call", "Deletes a refused staged call.", (body, _) => Discard(body)),
         .. backend.Faults is { } faults ? OfFaults(faults) : [],
     ];
 
@@ -223,6 +225,20 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
         }) with
     { Audited = AuditedAction.OfLetter("discard", body.Provider, body.Id) };
 
+    private Plan Resend(DeadCallBody body) => new(
+        "The call goes to its target again. If that refuses it again, it comes back as a new dead letter.",
+        async (_, token) => await new CallInspector(backend.Store).ResendAsync(body.Service, body.Id, token)
+            ? new Outcome("requested", "The call waits again, and a silo delivers it within seconds.")
+            : throw NoLetter())
+    { Audited = AuditedAction.OfCall("resend", body.Id) };
+
+    private Plan Discard(DeadCallBody body) => Simple(
+        "The call is deleted, and its sender is not told. This cannot be undone.", async token =>
+        {
+            if (!await new CallInspector(backend.Store).DiscardAsync(body.Service, body.Id, token)) throw NoLetter();
+        }) with
+    { Audited = AuditedAction.OfCall("discard", body.Id) };
+
     private ResentLetters LettersOf(LetterBody body) =>
         new(backend.Store, new StreamKeys(body.Service, body.Provider).Queue(body.Queue));
 
@@ -251,6 +267,8 @@ internal sealed class ActionRoutes(Backend backend, ClusterWatch watch)
     private sealed record Outcome(string Status, string Text);
 
     private sealed record LetterBody(string Service, string Provider, int Queue, string Id);
+
+    private sealed record DeadCallBody(string Service, string Id);
 
     private sealed record StorageBody(string Storage, string Service);
 

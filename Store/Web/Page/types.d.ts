@@ -150,6 +150,16 @@ interface StateIndex {
   kinds: StateName[];
 }
 
+interface DeadCall {
+  service: string;
+  id: string;
+  time: string;
+  method: string;
+  sender: string;
+  target: string;
+  reason: string;
+}
+
 interface DeadLetter {
   service: string;
   provider: string;

@@ -74,7 +74,7 @@ public sealed class AuditTests(SecuredCluster cluster) : IDisposable
         string[] ofData =
         [
             "status", "nodes", "groups", "top --count 1", "upgrade status", "backups", "streams", "reminders", "moves",
-            "state types", $"export '{Path.Combine(_directory, "rows")}'",
+            "calls", "state types", $"export '{Path.Combine(_directory, "rows")}'",
         ];
         string[] ofAdministrators =
         [

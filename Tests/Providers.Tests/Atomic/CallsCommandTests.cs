@@ -1,0 +1,51 @@
+using System.Text.RegularExpressions;
+
+namespace Orleans.Raft.Providers.Tests;
+
+[Collection(nameof(AtomicCluster))]
+public sealed class CallsCommandTests(AtomicCluster cluster)
+{
+    private readonly IWalletGrain _sender = cluster.NewWallet(), _target = cluster.NewWallet();
+
+    [Fact]
+    public async Task An_operator_lists_resends_and_discards_dead_letters()
+    {
+        await _sender.DoAsync(own =>
+        {
+            own.StageCall(_target, other => other.Add(-1));
+            own.StageCall(_target, other => other.Add(-2));
+        });
+        string listed = "";
+        await Wait.UntilAsync(async () =>
+            (listed = await RunAsync("calls dead")).EndsWith("(2 dead letters)", StringComparison.Ordinal));
+        Assert.Matches($"method=IWalletGrain.Add sender={_sender.GetGrainId()} target={_target.GetGrainId()} "
+            + @"reason=System.InvalidOperationException:\S+Not\S+enough\S+money", listed);
+        string[] ids = [.. Regex.Matches(listed, @" id=(\S+)").Select(match => match.Groups[1].Value)];
+
+        await _target.Add(10);
+        Assert.Equal("(1 dead letters deleted)", await RunAsync($"calls discard {ids[0]}"));
+        Assert.Contains("there is no dead letter", await RunAsync($"calls resend {ids[0]}"), StringComparison.Ordinal);
+        Assert.Equal("(1 dead letters sent again)", await RunAsync("calls resend all"));
+        await Wait.UntilAsync(async () => await RunAsync("calls") == "(0 waiting calls)");
+        Assert.Equal((8, "(0 dead letters)"), ((await _target.View()).Cash, await RunAsync("calls dead")));
+    }
+
+    [Fact]
+    public async Task Calls_that_can_never_run_are_shown_and_given_up()
+    {
+        IWalletGrain absent = cluster.Client.GetGrain<IWalletGrain>(GrainId.Create("removed", "7"));
+        await _sender.DoAsync(own =>
+        {
+            own.StageCall(absent, other => other.Add(1));
+            own.StageCall(absent, other => other.Add(2));
+        });
+        Assert.Matches($@"target=removed/7 calls=2 since=\S+ method=IWalletGrain.Add sender={_sender.GetGrainId()}",
+            await RunAsync("calls"));
+        Assert.Equal("(0 waiting calls deleted)", await RunAsync("calls give-up removed --service other"));
+        Assert.Equal("(0 waiting calls deleted)", await RunAsync("calls give-up removed/8"));
+        Assert.Equal("(2 waiting calls deleted)", await RunAsync("calls give-up removed"));
+        Assert.DoesNotContain("removed/7", await RunAsync("calls"), StringComparison.Ordinal);
+    }
+
+    private Task<string> RunAsync(string line) => SharedCluster.RunAsync(cluster.Client.ServiceProvider, line);
+}
