@@ -13,11 +13,9 @@ internal sealed class CalledGrain(OpenCall open, SiloCalls silo) : ICalledGrain
 
     public async ValueTask<Func<Task>> ReadAsync(StagedCall staged)
     {
-        AtomicRequest request = silo.Read(staged.Body);
-        await silo.RequireReadableAsync(request);
         IGrainContext grain = open.Grain.Context;
-        if (!request.GetInterfaceType().IsInstanceOfType(grain.GrainInstance))
-            throw new InvalidOperationException($"{grain.GrainId} lacks {staged.Body.Method} in this build.");
+        AtomicRequest request = silo.Read(staged.Body, grain.GrainInstance!.GetType());
+        await silo.RequireReadableAsync(request);
         request.SetTarget(grain);
         return async () =>
         {

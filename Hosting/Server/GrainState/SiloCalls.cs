@@ -54,8 +54,9 @@ internal sealed class SiloCalls(
         }
     }
 
+    /// <param name="grain">The class of the call's target.</param>
     /// <exception cref="InvalidOperationException">This build cannot run the call.</exception>
-    public AtomicRequest Read(CallBody body)
+    public AtomicRequest Read(CallBody body, Type grain)
     {
         object? request;
         try
@@ -67,8 +68,11 @@ internal sealed class SiloCalls(
             throw new InvalidOperationException(
                 $"This build cannot read the staged call of {body.Method}. {failure.Message}", failure);
         }
-        return request as AtomicRequest
-            ?? throw new InvalidOperationException($"{body.Method} has no [Atomic] in this build.");
+        if (request is not AtomicRequest atomic)
+            throw new InvalidOperationException($"{body.Method} has no [Atomic] in this build.");
+        return atomic.GetInterfaceType().IsAssignableFrom(grain)
+            ? atomic
+            : throw new InvalidOperationException($"{grain} lacks {body.Method} in this build.");
     }
 
     /// <exception cref="InvalidOperationException">Another build has stored the arguments with another meaning.

@@ -55,6 +55,9 @@ internal sealed class SiloStates(
 
     public BuildRecord Build => field ??= services.GetRequiredService<BuildRecord>();
 
+    /// <summary>Null in a silo without a grain storage in the store.</summary>
+    public CallCheck? WaitingCalls => services.GetService<CallCheck>();
+
     public ReceiptPlaces ReceiptPlaces => field ??= new(Rows.Store);
 
     public KeyConversion Keys => field ??= ActivatorUtilities.CreateInstance<KeyConversion>(services, this);

@@ -105,7 +105,8 @@ internal static class ProviderServices
         services.AddSingleton<IConfigureGrainContextProvider, ActivationWrites.Provider>();
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
         AtomicClasses.AddTo(services);
-        services.AddSingleton<CallCapture>().AddSingleton<SiloCalls>().AddJob<StagedCallJob>();
+        services.AddSingleton<CallCapture>().AddSingleton<SiloCalls>().AddSingleton<CallCheck>();
+        services.AddJob<StagedCallJob>();
         services.AddKeyedTransient<IGrainExtension, StagedCallTarget>(typeof(IStagedCallTarget));
     }
 

@@ -236,6 +236,7 @@ internal sealed partial class ServingHost(SiloNodes nodes, StoreHost host, Store
             services.GetService<SiloStates>() is null ? Task.CompletedTask : CheckRestoreAsync(token),
             services.GetService<OtherProviderGuard>()?.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<TypeCheck>()?.CheckStartAsync(token) ?? Task.CompletedTask,
+            services.GetService<CallCheck>()?.CheckStartAsync(token) ?? Task.CompletedTask,
             services.GetService<SiloStates>()?.Rollout.CheckStartAsync(token) ?? Task.CompletedTask);
         await checks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         RefuseOnce(checks.Exception?.InnerExceptions ?? []);

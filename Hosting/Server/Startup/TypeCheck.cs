@@ -160,6 +160,7 @@ internal sealed partial class TypeCheck(ProviderRuntime runtime, Late<StateCodec
     private async Task RequireOtherChecksAsync()
     {
         if (states.OrNull is { } ofSilo) await ofSilo.Rollout.CheckStartAsync(default);
+        if (states.OrNull?.WaitingCalls is { } calls) await calls.CheckStartAsync(default);
         if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(default);
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Backups;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Shell;
 
@@ -45,6 +46,40 @@ public sealed class StandbyJobTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Staged_calls_that_the_first_cluster_has_left_take_effect_once_after_the_promotion()
+    {
+        Directory.CreateDirectory(Path.Combine(_folder, "backups"));
+        using (IHost first = await StartAsync("first", follows: false))
+        {
+            foreach (string label in (string[])["delivered", "fragile", "behind"]) await SendAsync(first, label);
+            await Wait.UntilAsync(async () => await ReadAsync(first) is ["delivered"]);
+            await Wait.UntilAsync(() => TryRunAsync(first, "demote"));
+            await first.StopAsync().WaitAsync(Wait.Deadline);
+        }
+        using IHost standby = await StartAsync("standby", follows: true);
+        try
+        {
+            await Wait.UntilAsync(() => TryRunAsync(standby, "promote"));
+            await Wait.UntilAsync(() => !standby.Services.GetRequiredService<ServingDriver>().State.AwaitsApplication);
+
+            await Wait.UntilAsync(async () => await ReadAsync(standby) is [_, _, _, ..]);
+            await SendAsync(standby, "new");
+            await Wait.UntilAsync(async () => await ReadAsync(standby) is [.., "new"]);
+            Assert.Equal(["delivered", "fragile", "behind", "new"], await ReadAsync(standby));
+        }
+        finally
+        {
+            await standby.StopAsync();
+        }
+
+        static Task SendAsync(IHost host, string label) =>
+            host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPostOfficeGrain>("a").Send("a", new(label));
+
+        static Task<string[]> ReadAsync(IHost host) =>
+            host.Services.GetRequiredService<IGrainFactory>().GetGrain<IParcelGrain>("a").Read();
+    }
+
     private static async Task ScheduleAsync(IHost host, Guid id) =>
         await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IJobGrain>(id).Schedule(TimeSpan.Zero);
 
@@ -54,6 +89,7 @@ public sealed class StandbyJobTests : IDisposable
         faults: null, nodes: null, new ShellOptions()).ExecuteAsync([command, "--yes"], Stream.Null) == 0;
 
     private Task<IHost> StartAsync(string data, bool follows) => SampleApplication.StartAsync(_folder, data, add: silo => silo
+        .AddParcels(isOpen: follows)
         .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, failure) =>
             failure is InvalidOperationException ? DateTimeOffset.UtcNow.AddSeconds(1) : null)
         .Configure<OrleansRaftSiloOptions>(options =>
