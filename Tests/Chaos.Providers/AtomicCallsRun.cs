@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Raft.Processes;
 
 namespace Orleans.Raft.Chaos.Providers;
 
@@ -12,10 +11,7 @@ namespace Orleans.Raft.Chaos.Providers;
 /// </summary>
 internal sealed class AtomicCallsRun(Silos silos)
 {
-    private const int Callers = 256, PlainCallers = 32, Accounts = 128, CallsBetweenFaults = 1000;
-
-    /// <summary>Longer than Orleans takes to declare a silent silo dead.</summary>
-    private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(14);
+    private const int Callers = 256, PlainCallers = 32, Accounts = 128;
 
     private readonly long[] _cash = new long[Accounts], _savings = new long[Accounts];
     private readonly ConcurrentQueue<string> _failures = [];
@@ -33,7 +29,7 @@ internal sealed class AtomicCallsRun(Silos silos)
         using var stop = new CancellationTokenSource();
         Task<TimeSpan[]> calling = Task.WhenAll(
             Enumerable.Range(0, Callers + PlainCallers).Select(caller => Task.Run(() => CallAsync(caller, stop.Token))));
-        string? problem = await MakeFaultsAsync(kills);
+        string? problem = await new SiloFaults(silos, () => _acknowledged).MakeAsync(kills);
         await stop.CancelAsync();
         TimeSpan slowest = (await calling).Take(Callers).Max();
         Console.WriteLine($"atomic: {_acknowledged} acknowledged, {_refused} refused by their method, {_failures.Count} failed, "
@@ -44,30 +40,6 @@ internal sealed class AtomicCallsRun(Silos silos)
         silos.Dispose();
         if (problem is null) Directory.Delete(silos.Folder, recursive: true);
         return problem is null;
-    }
-
-    private async Task<string?> MakeFaultsAsync(int kills)
-    {
-        for (int fault = 0; fault < kills + Silos.Count; fault++)
-        {
-            if (await WaitForProgressAsync() is { } problem) return problem;
-            await silos.EndAsync(fault % Silos.Count, kills: fault < kills);
-            await silos.StartMissingAsync();
-            Console.WriteLine($"{(fault < kills ? "killed" : "stopped")} silo {fault % Silos.Count}, and started it again");
-        }
-        foreach (TimeSpan pause in (TimeSpan[])[TimeSpan.FromSeconds(3), LongPause])
-        {
-            if (await WaitForProgressAsync() is { } problem) return problem;
-            using (PausedProcess.Stop(silos.ProcessIdOf(0))) await Task.Delay(pause);
-            Console.WriteLine($"paused silo 0 for {pause.TotalSeconds} s");
-        }
-        return await WaitForProgressAsync();
-    }
-
-    private Task<string?> WaitForProgressAsync()
-    {
-        int wanted = _acknowledged + CallsBetweenFaults;
-        return Checks.UntilFineAsync(() => Task.FromResult(_acknowledged < wanted ? "the calls do not move on" : null));
     }
 
     /// <returns>The time of the slowest call.</returns>

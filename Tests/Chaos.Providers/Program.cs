@@ -27,4 +27,11 @@ atomic.SetAction(async (parsed, _) =>
     return await new AtomicCallsRun(silos).RunAsync(parsed.GetValue(kills)) ? 0 : 1;
 });
 root.Add(atomic);
+var transfers = new Command("transfers", "Kills, restarts and pauses closed silos under staged calls.") { kills };
+transfers.SetAction(async (parsed, _) =>
+{
+    using var silos = new Silos();
+    return await new TransfersRun(silos).RunAsync(parsed.GetValue(kills)) ? 0 : 1;
+});
+root.Add(transfers);
 return await StrictCommandLine.RunAsync(root, args);

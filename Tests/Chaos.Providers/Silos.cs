@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Processes;
@@ -14,16 +15,23 @@ internal sealed class Silos : IDisposable
     public static readonly TimeSpan Deadline = TimeSpan.FromMinutes(4);
 
     private readonly ApplicationProcesses _processes;
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
 
     public Silos() => _processes = new(Folder, Deadline, _ =>
     {
         ProcessStartInfo start = ProgramFiles.Command(typeof(Silos).Assembly.Location, ["silo"]);
         start.Environment[nameof(HaveSecondIndex)] = $"{HaveSecondIndex}";
+        if (Token is null) return start;
+        start.Environment["OrleansRaft__Secret"] = _secret;
+        start.Environment["OrleansRaft__DataToken"] = Token;
         return start;
     });
 
     /// <summary>Whether silos that start from now on have the ordinary index too, as after a deployment.</summary>
     public bool HaveSecondIndex { get; set; }
+
+    /// <summary>If it is set before the silos start, the cluster is closed, and a client needs this token.</summary>
+    public string? Token { get; set; }
 
     public string Folder { get; } = Directory.CreateTempSubdirectory("chaos-providers-").FullName;
 
