@@ -28,6 +28,8 @@ internal static class BenchCommands
         GrainStateCommand.Create(options),
         GrainStateCommand.CreateStep<ApplicationSilo>(ApplicationSilo.StepName, (silo, token) => silo.RunAsync(token)),
         GrainStateCommand.CreateStep<CartSilo>(CartSilo.StepName, (silo, token) => silo.RunAsync(token)),
+        TransfersCommand.Create(options),
+        GrainStateCommand.CreateStep<TransferSilo>(TransferSilo.StepName, (silo, token) => silo.RunAsync(token)),
         CostsCommand.Create(options),
         OverloadCommand.Create(options),
         StreamsCommand.Create(options),
