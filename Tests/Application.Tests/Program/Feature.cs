@@ -19,9 +19,12 @@ internal enum Feature
     Expiry,
     StagedKeys,
     Bounds,
+    TriedBounds,
     Events,
     Reminders,
     InnerCalls,
+    StagedCalls,
+    RefusedCalls,
     Exceptions,
 
     // How a script is started.
@@ -31,6 +34,9 @@ internal enum Feature
     TimerHandlers,
     ReminderHandlers,
     StreamHandlers,
+
+    // Whether a named call has a lifetime, and learns of a replay.
+    NameLifetimes,
 
     // The callers.
     SiloCaller,

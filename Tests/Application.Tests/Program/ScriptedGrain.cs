@@ -18,6 +18,9 @@ public interface IScriptedGrain : IScripted, IGrainWithStringKey
     /// <summary>Activates the grain, and returns after all calls that have reached it before.</summary>
     Task Ping();
 
+    [Atomic]
+    Task CountRefusal();
+
     Task Deactivate();
 
     Task StartTimer(string script);
@@ -65,6 +68,13 @@ internal sealed class ScriptedGrain<TLedger>(
 
     public Task Ping() => Task.CompletedTask;
 
+    public Task CountRefusal()
+    {
+        if (AtomicCall.Refusal?.Message == Names.NotEnough)
+            this.StageKeys(store.Transaction().Increment(Names.RefusalsOf(Key)));
+        return Task.CompletedTask;
+    }
+
     public Task Deactivate()
     {
         DeactivateOnIdle();
@@ -104,6 +114,8 @@ internal sealed class ScriptedGrain<TLedger>(
         run.CountStart();
         Change(script);
         Stage(script);
+        if (script.TriedTickets > 0)
+            await this.TryStageIncrementAsync(Names.StockOf(Key), -script.TriedTickets, min: 0);
         if (script.CallsTally)
             await AtomicCall.Named($"{AtomicCall.Id}/tally", () => GrainFactory.GetGrain<ITally>(Key).Add());
         await run.MeetFaultsAsync(token);
@@ -134,6 +146,13 @@ internal sealed class ScriptedGrain<TLedger>(
         }
         if (script.Tickets > 0)
             this.StageKeys(store.Transaction().IncrementWithin(Names.StockOf(Key), -script.Tickets, min: 0));
+        IReceiver receiver = GrainFactory.GetGrain<IReceiver>(Names.ReceiverOf(Key));
+        if (script.StagesRefusedCall)
+        {
+            this.StageCall(receiver, other => other.Receive(Key, script, refuses: true),
+                ifRefused: (IScriptedGrain self) => self.CountRefusal());
+        }
+        if (script.StagesCall) this.StageCall(receiver, other => other.Receive(Key, script, refuses: false));
         if (script.StagesEvent) this.StageEvent(StreamOf(Names.Events, Key), script.Id, ledger);
         if (script.Reminder is not { } reminder) return;
         if (script.RemovesReminder) this.StageReminderRemoval(reminder);
