@@ -19,6 +19,7 @@ internal static class RealSizeCommand
         Option<int> warmUp = BenchOptions.Count("--warmup", 1, 600, "The longest warm-up, in seconds.", 30);
         Option<int> seconds = BenchOptions.Count("--seconds", 1, 600, "The length of a turn.", 20);
         Option<int> runs = BenchOptions.Count("--runs", 2, 1000, "Turns of each storage.", 6);
+        Option<int> memory = BenchOptions.Count("--memory", 0, 1 << 20, "MemoryLimit in MiB; 0 for the default.", 0);
         Option<int[]> rates = BenchOptions.Rates("Their turns follow those of the 256 callers.");
         Option<int> rateSeconds = BenchOptions.Count("--rate-seconds", 1, 600, "The length of a turn at a rate.", 20);
         var storages = new Option<CartStorage[]>("--storages")
@@ -31,7 +32,7 @@ internal static class RealSizeCommand
         var command = new Command("real-size", "Writes to 100,000 grain states of 4 KB on three silos, for two minutes "
             + "with each storage, and then the restart of a killed silo.")
         {
-            storages, bytes, grains, warmUp, seconds, runs, rates, rateSeconds, options.Open, options.Data,
+            storages, bytes, grains, warmUp, seconds, runs, memory, rates, rateSeconds, options.Open, options.Data,
         };
         command.SetAction(async (parsed, token) =>
         {
@@ -43,6 +44,7 @@ internal static class RealSizeCommand
             await using var cluster = new CartCluster(parsed.GetValue(options.Data)!, connections: 12)
             {
                 IsClosed = !parsed.GetValue(options.Open),
+                MemoryLimit = parsed.GetValue(memory) is > 0 and var limit ? limit : null,
             };
             Console.WriteLine(MachineFacts.Describe(parsed.GetValue(options.Data)!));
             await cluster.StartAsync(chosen, sharesJson: true, token);

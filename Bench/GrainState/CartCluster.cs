@@ -28,6 +28,9 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
     /// <summary>Whether the silos get a secret, so that their traffic is encrypted.</summary>
     public bool IsClosed { get; init; }
 
+    /// <inheritdoc cref="CartSilo.MemoryLimit"/>
+    public int? MemoryLimit { get; init; }
+
     private TimeSpan ProcessorTime =>
         _silos!.ProcessorTime + TimeSpan.FromTicks(_redis!.Processes.Sum(one => one.TotalProcessorTime.Ticks));
 
@@ -49,7 +52,11 @@ internal sealed class CartCluster(string parentDirectory, int connections) : IAs
         var servers = new CartServers(endpoints,
             _database is null ? null : ApplicationSilo.Tune(_database.ConnectionString(), $"Maximum Pool Size={connections}"));
         _silos = new(_data.Path, Timeout.InfiniteTimeSpan, number => CommandOf(
-            new(number, [.. _silos!.SiloPorts, .. _silos.SeedPorts], _data.Path, servers) { SharesJson = sharesJson }));
+            new(number, [.. _silos!.SiloPorts, .. _silos.SeedPorts], _data.Path, servers)
+            {
+                SharesJson = sharesJson,
+                MemoryLimit = MemoryLimit,
+            }));
         await _silos.StartMissingAsync(token);
         // Grains can be placed on a silo only once its manifest has arrived.
         await Task.Delay(TimeSpan.FromSeconds(2), token);

@@ -27,6 +27,9 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
     /// <summary>Whether Redis gets the store's JSON, so that the serializer does not count.</summary>
     public bool SharesJson { get; init; }
 
+    /// <summary>The silo's setting of that name; null for the default.</summary>
+    public int? MemoryLimit { get; init; }
+
     /// <summary>Answers each line of its input with a run, until the input ends.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -50,6 +53,7 @@ internal sealed record CartSilo(int Number, int[] Ports, string Directory, CartS
         {
             (options.Name, options.DataDirectory) =
                 ($"silo-{Number}", Path.GetFullPath(Path.Combine(Directory, $"silo-{Number}")));
+            options.MemoryLimit = MemoryLimit;
             options.Seeds = string.Join(',', Ports[Count..].Select(port => $"127.0.0.1:{port}"));
             (options.SiloPort, options.SeedPort, options.GatewayPort) = (Ports[Number], Ports[Count + Number], 0);
         });
