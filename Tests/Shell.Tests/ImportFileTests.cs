@@ -203,6 +203,23 @@ public sealed class ImportFileTests : ShellTests
         await ExpectAsync(["get AD"], "Andorra");
     }
 
+    [Fact]
+    public async Task A_tsv_file_with_quoted_fields_needs_its_format_and_an_export_does_not()
+    {
+        File.WriteAllText(PathOf("rows.tsv"), "\n\"AD\"\t\"An \"\"d\"\"\"\r\n\"AT\"\t\"a\tb\"\t\"lock\"\r\n");
+        Assert.Contains("line 2: the fields are in quotes; add --format csv",
+            await ExpectErrorAsync("BadLine", $"import {PathOf("rows.tsv")}"));
+        Assert.Equal(0, _cluster.Puts);
+        await RunAsync($"import {PathOf("rows.tsv")} --format csv");
+        await ExpectAsync(["get AD"], "An \"d\"");
+
+        var exported = new System.Buffers.ArrayBufferWriter<byte>();
+        new TsvFormat().Append(exported, new TransferRow(default, "\"q\""u8.ToArray(), "\"v\""u8.ToArray()));
+        File.WriteAllBytes(PathOf("rows.tsv"), exported.WrittenSpan);
+        await RunAsync($"import {PathOf("rows.tsv")}");
+        await ExpectAsync(["get '\"q\"'"], "\"v\"");
+    }
+
     [Theory]
     [InlineData("Countries\t2026\n\nKey\tValue\nAD\tAndorra\n",
         "line 3 of '.*' looks like a spreadsheet's column names")]

@@ -39,6 +39,18 @@ internal sealed record CsvHeader(char Delimiter, int LinesAbove, int Titles, boo
         return null;
     }
 
+    /// <summary>The number of the first line with text, if it has tabs between quoted fields; else null.</summary>
+    public static int? FindQuotedRow(string head)
+    {
+        string[] lines = head.Split(["\r\n", "\r", "\n"], StringSplitOptions.None);
+        int first = Array.FindIndex(lines, line => !string.IsNullOrWhiteSpace(line));
+        return first >= 0 && lines[first].Split('\t') is [['"', .., '"'], ['"', ..], ..] ? first + 1 : null;
+    }
+
+    /// <summary>Whether <see cref="FindQuotedRow"/> would find this row.</summary>
+    public static bool LooksQuoted(in TransferRow row) =>
+        row.Key.Span is [(byte)'"', .., (byte)'"'] && row.Value.Span is [(byte)'"', ..];
+
     public static string NameOf(string column) => column.Trim().ToLowerInvariant();
 
     public static bool NamesKeyAndValue(in TransferRow row) =>

@@ -23,9 +23,9 @@ internal sealed class TsvFormat : ITransferFormat
             output.Write(@"\xef\xbb\xbf"u8);
             key = key[ByteOrderMark.Length..];
         }
-        else if (CsvHeader.NamesKeyAndValue(row))
+        else if (CsvHeader.NamesKeyAndValue(row) || CsvHeader.LooksQuoted(row))
         {
-            // An import would take this row for a header.
+            // An import would take this row for a header, or its quotes for those of a spreadsheet.
             output.Write(Encoding.ASCII.GetBytes($@"\x{key[0]:x2}"));
             key = key[1..];
         }

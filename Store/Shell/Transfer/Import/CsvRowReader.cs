@@ -16,13 +16,15 @@ internal sealed class CsvRowReader : IRowReader
     private string[]? _columns;
     private long _firstLine = 1; // The first line of the row that is being read.
 
-    /// <param name="header">Null if none was found. The first read then fails.</param>
-    public CsvRowReader(TextReader text, CsvHeader? header)
+    /// <param name="header">Null if none was found. The first read then fails, unless there are only rows.</param>
+    /// <param name="hasOnlyRows">Whether the text has no header, but the columns and tabs of a tsv file.</param>
+    public CsvRowReader(TextReader text, CsvHeader? header, bool hasOnlyRows = false)
     {
+        if (hasOnlyRows) _columns = ["key", "value", "cf"];
         _linesAbove = header?.LinesAbove ?? 0;
         var configuration = new CsvConfiguration(CultureInfo.InvariantCulture)
         {
-            Delimiter = (header?.Delimiter ?? ',').ToString(),
+            Delimiter = (header?.Delimiter ?? (hasOnlyRows ? '\t' : ',')).ToString(),
             TrimOptions = header is { HasBlanks: true } ? TrimOptions.Trim : TrimOptions.None,
             MaxFieldSize = TransferFormats.LineMaxBytes,
             BadDataFound = _ => throw new BadLineException(

@@ -22,6 +22,7 @@ internal static class ImportFormats
         Without --format: .ndjson and .jsonl are ndjson; else the first line decides: with a tab it is tsv, with [ or {
         json, with the columns' names csv. A file named .csv that names the columns is csv, with tabs too.
         Any other file that begins with key<TAB>value needs --format: csv if that is a header, tsv if it is a row.
+        So does one that begins with "a"<TAB>"b": csv removes the quotes, and tsv stores them.
         Blank lines are skipped; columns and names not listed here are refused.
         Text is UTF-8, or what its byte-order mark says; --encoding names another encoding, such as windows-1252 or
         utf-16le, and --encoding bytes takes any bytes of a tsv file as they are. Files of gzip are unpacked.
@@ -72,7 +73,9 @@ internal static class ImportFormats
             ImportFormat.Tsv => new LineRowReader(text, new TsvFormat(), source.IsBytes),
             ImportFormat.Ndjson => new LineRowReader(text, new NdjsonFormat()),
             ImportFormat.Json => new JsonRowReader(text),
-            ImportFormat.Csv => new CsvRowReader(text, CsvHeader.Find(source.Head)),
+            ImportFormat.Csv when CsvHeader.Find(source.Head) is { } header => new CsvRowReader(text, header),
+            ImportFormat.Csv =>
+                new CsvRowReader(text, header: null, hasOnlyRows: CsvHeader.FindQuotedRow(source.Head) is not null),
             _ => throw new ArgumentOutOfRangeException(nameof(format), format, "no such format"),
         };
     }

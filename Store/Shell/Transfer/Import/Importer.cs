@@ -51,6 +51,9 @@ internal sealed class Importer(
             if (format is null && found == ImportFormat.Tsv && CsvHeader.Find(source.Head) is { Delimiter: '\t' } names)
                 throw Refusal(names.LinesAbove + 1, new BadLineException("this line looks like the names of the "
                     + "columns; add --format csv if it is a header, or --format tsv if it is a row"));
+            if (format is null && found == ImportFormat.Tsv && CsvHeader.FindQuotedRow(source.Head) is { } line)
+                throw Refusal(line, new BadLineException("the fields are in quotes; add --format csv to remove the "
+                    + "quotes, or --format tsv to store them"));
             long rows = await CheckAsync(source, found, progress, cancellationToken);
             if (found == ImportFormat.Csv && CsvHeader.Find(source.Head) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
