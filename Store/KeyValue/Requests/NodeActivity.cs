@@ -20,8 +20,16 @@ internal sealed record ActivitySlice(
 
 /// <param name="Latencies">How many operations were answered within each step of a logarithmic scale.</param>
 /// <param name="Keys">The starts of the keys of some operations, each of which was as likely to be chosen.</param>
-internal sealed record OperationSample(long Count, IReadOnlyList<long> Latencies, IReadOnlyList<byte[]> Keys)
+/// <param name="Digests">For each key, a hash of all its bytes if it is cut, and else 0. Null if no key is near
+/// <see cref="KeyBytes"/>, and from 0.8.0.</param>
+internal sealed record OperationSample(
+    long Count, IReadOnlyList<long> Latencies, IReadOnlyList<byte[]> Keys, IReadOnlyList<uint>? Digests = null)
 {
+    /// <summary>A longer key is cut, and so much earlier that no character is cut.</summary>
+    internal const int KeyBytes = 160;
+
+    internal const int ShortestCutBytes = KeyBytes - 3;
+
     internal const int LatencySteps = 80;
 
     private const double StepsPerDoubling = 4;
@@ -40,8 +48,23 @@ internal sealed record OperationSample(long Count, IReadOnlyList<long> Latencies
         return null;
     }
 
+    /// <summary>Without digests, all long keys with the same start count as one that is cut.</summary>
+    public IEnumerable<SampledKey> ListKeys() => Keys.Select((start, position) =>
+        new SampledKey(start, Digests?[position] ?? (start.Length >= ShortestCutBytes ? 1u : 0)));
+
     internal static int StepOf(TimeSpan latency) => (int)Math.Min(LatencySteps - 1,
         StepsPerDoubling * Math.Log2(Math.Max(1, latency.TotalMicroseconds / LeastMicroseconds)));
+}
+
+/// <summary>The start of a key, and what tells it from other keys with that start.</summary>
+/// <param name="Digest">0 if the key is whole.</param>
+internal readonly record struct SampledKey(byte[] Start, uint Digest)
+{
+    public bool IsCut => Digest != 0;
+
+    public bool Equals(SampledKey other) => Digest == other.Digest && Start.AsSpan().SequenceEqual(other.Start);
+
+    public override int GetHashCode() => BytesComparer.Instance.GetHashCode(Start.AsMemory()) ^ (int)Digest;
 }
 
 /// <param name="Time">In milliseconds since 1970.</param>

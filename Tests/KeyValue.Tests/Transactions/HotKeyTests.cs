@@ -103,6 +103,26 @@ public sealed class HotKeyTests
         Assert.Equal(new string('日', 53), Encoding.UTF8.GetString(sampler.Describe(1).Keys[0]));
     }
 
+    [Fact]
+    public void Long_keys_with_the_same_start_are_counted_apart()
+    {
+        string start = new('u', 200);
+        var sampler = new OperationSampler(1);
+        for (int page = 0; page < 100; page++) sampler.Add(Bytes.Of($"{start}{page}"));
+        for (int read = 0; read < 20; read++) sampler.Add(Bytes.Of($"{start}hot"));
+        OperationSample reads = sampler.Describe(128);
+
+        Assert.Equal((2, true), HottestOf(reads));
+        Assert.Equal((12, true), HottestOf(reads with { Digests = null }));
+
+        static (int Reads, bool IsCut) HottestOf(OperationSample reads)
+        {
+            var told = new NodeActivity([new(0, 2000, reads, new(0, [], []))], [], End: 2000);
+            HotKey key = Assert.Single(HotKeys.Of([(new("node"), told)], DateTimeOffset.UnixEpoch).Keys);
+            return ((int)Math.Round(key.Reads), key.IsCut);
+        }
+    }
+
     private static string Name(HotKey key) => Encoding.UTF8.GetString(key.Key.Span);
 
     /// <summary>Waits until the present slice has ended.</summary>

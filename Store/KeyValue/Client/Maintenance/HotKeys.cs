@@ -5,7 +5,8 @@ namespace Orleans.Raft.KeyValue;
 
 /// <summary>A key's requests for each second.</summary>
 /// <param name="Key">Its first 160 bytes.</param>
-internal sealed record HotKey(ReadOnlyMemory<byte> Key, double Reads, double Writes, double Conflicts);
+/// <param name="IsCut">Whether the key may be longer.</param>
+internal sealed record HotKey(ReadOnlyMemory<byte> Key, double Reads, double Writes, double Conflicts, bool IsCut);
 
 /// <summary>The keys with the most conflicts and requests in the last seconds, from the nodes' samples.</summary>
 /// <param name="Keys">Those with conflicts first, and then the busiest.</param>
@@ -56,15 +57,15 @@ internal sealed record HotKeys(IReadOnlyList<HotKey> Keys, double Conflicts, IRe
         long end = now.ToUnixTimeMilliseconds() - (now.ToUnixTimeMilliseconds() % NodeActivity.SliceMilliseconds[0]);
         ActivitySlice[] slices = [.. answers.Select(answer => answer.Told).OfType<NodeActivity>().SelectMany(
             told => told.Slices.Where(slice => slice.Start >= (told.End ?? end) - (1000 * Seconds)))];
-        Dictionary<ReadOnlyMemory<byte>, double> reads = RatesOf(slices.Select(slice => slice.Reads));
-        Dictionary<ReadOnlyMemory<byte>, double> writes = RatesOf(slices.Select(slice => slice.Writes));
+        Dictionary<SampledKey, double> reads = RatesOf(slices.Select(slice => slice.Reads));
+        Dictionary<SampledKey, double> writes = RatesOf(slices.Select(slice => slice.Writes));
         OperationSample[] refused = [.. slices.Select(slice => slice.Conflicts).OfType<OperationSample>()];
-        Dictionary<ReadOnlyMemory<byte>, double> conflicts = RatesOf(refused);
+        Dictionary<SampledKey, double> conflicts = RatesOf(refused);
         IEnumerable<HotKey> keys =
-            from key in conflicts.Keys.Concat(writes.Keys).Concat(reads.Keys).Distinct(BytesComparer.Instance)
-            let hot = new HotKey(
-                key, reads.GetValueOrDefault(key), writes.GetValueOrDefault(key), conflicts.GetValueOrDefault(key))
-            where hot.Conflicts > 0 || hot.Reads + hot.Writes >= (IsPolled(key.Span) ? MinPolledRate : 1)
+            from key in conflicts.Keys.Concat(writes.Keys).Concat(reads.Keys).Distinct()
+            let hot = new HotKey(key.Start,
+                reads.GetValueOrDefault(key), writes.GetValueOrDefault(key), conflicts.GetValueOrDefault(key), key.IsCut)
+            where hot.Conflicts > 0 || hot.Reads + hot.Writes >= (IsPolled(key.Start) ? MinPolledRate : 1)
             orderby hot.Conflicts descending, hot.Reads + hot.Writes descending
             select hot;
         return new HotKeys([.. keys.Take(MaxKeys)], (double)refused.Sum(sample => sample.Count) / Seconds,
@@ -73,18 +74,18 @@ internal sealed record HotKeys(IReadOnlyList<HotKey> Keys, double Conflicts, IRe
 
     private static bool IsPolled(ReadOnlySpan<byte> key) => key.StartsWith("~orleans/"u8) && !StateSplits.IsState(key);
 
-    private static Dictionary<ReadOnlyMemory<byte>, double> RatesOf(IEnumerable<OperationSample> samples)
+    private static Dictionary<SampledKey, double> RatesOf(IEnumerable<OperationSample> samples)
     {
-        Dictionary<ReadOnlyMemory<byte>, (int Samples, double Count)> found = new(BytesComparer.Instance);
+        Dictionary<SampledKey, (int Samples, double Count)> found = [];
         foreach (OperationSample sample in samples)
         {
-            foreach (byte[] key in sample.Keys)
+            foreach (SampledKey key in sample.ListKeys())
             {
                 ref (int Samples, double Count) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(found, key, out _);
                 sum = (sum.Samples + 1, sum.Count + ((double)sample.Count / sample.Keys.Count));
             }
         }
         return found.Where(key => key.Value.Samples >= MinSamples)
-            .ToDictionary(key => key.Key, key => key.Value.Count / Seconds, BytesComparer.Instance);
+            .ToDictionary(key => key.Key, key => key.Value.Count / Seconds);
     }
 }

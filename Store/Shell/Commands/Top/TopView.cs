@@ -50,7 +50,7 @@ internal static class TopView
         // The screen would cut a state's key before the part that names the grain.
         string NameOf(HotKey key) => isForScreen && StateSplits.FindGrain(key.Key.Span) is { } grain
             ? $"state of {Fields.Of(grain)}"
-            : Fields.Typed(key.Key);
+            : Fields.Typed(key.Key) + (key.IsCut ? "..." : "");
     }
 
     private static string Summary(LoadSample sample)

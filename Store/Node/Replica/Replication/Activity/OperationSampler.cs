@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Text.Unicode;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
@@ -12,12 +13,12 @@ namespace Orleans.Raft.Node;
 internal sealed class OperationSampler(ulong seed)
 {
     private const int MostKeys = 128;
-    private const int KeyBytes = 160;
+    private const int KeyBytes = OperationSample.KeyBytes;
 
     private readonly long[] _latencies = new long[OperationSample.LatencySteps];
 
     // The highest rank leaves first.
-    private readonly PriorityQueue<byte[], double> _keys = new();
+    private readonly PriorityQueue<SampledKey, double> _keys = new();
     private SplitMix64 _random = new(seed);
     private long _skip;
 
@@ -47,7 +48,7 @@ internal sealed class OperationSampler(ulong seed)
 
     public void Keep(ReadOnlySpan<byte> key)
     {
-        Keep(Shorten(key).ToArray(), Bound * _random.NextUnit());
+        Keep(new SampledKey(Shorten(key).ToArray(), DigestOf(key)), Bound * _random.NextUnit());
         _skip = Bound is < 1 and var bound ? (long)(Math.Log(1 - _random.NextUnit()) / Math.Log(1 - bound)) : 0;
     }
 
@@ -55,22 +56,36 @@ internal sealed class OperationSampler(ulong seed)
     {
         Count += other.Count;
         for (int step = 0; step < _latencies.Length; step++) _latencies[step] += other._latencies[step];
-        foreach ((byte[] key, double negated) in other._keys.UnorderedItems) Keep(key, -negated);
+        foreach ((SampledKey key, double negated) in other._keys.UnorderedItems) Keep(key, -negated);
     }
 
-    public OperationSample Describe(int mostKeys) => new(Count, _latencies[..(_latencies.LastIndexOfAnyExcept(0) + 1)],
-        [.. _keys.UnorderedItems.OrderByDescending(item => item.Priority).Take(mostKeys).Select(item => item.Element)]);
+    public OperationSample Describe(int mostKeys)
+    {
+        SampledKey[] keys =
+            [.. _keys.UnorderedItems.OrderByDescending(item => item.Priority).Take(mostKeys).Select(one => one.Element)];
+        bool hasLongKey = keys.Any(key => key.Start.Length >= OperationSample.ShortestCutBytes);
+        return new OperationSample(Count, _latencies[..(_latencies.LastIndexOfAnyExcept(0) + 1)],
+            [.. keys.Select(key => key.Start)], hasLongKey ? [.. keys.Select(key => key.Digest)] : null);
+    }
+
+    private static uint DigestOf(ReadOnlySpan<byte> key)
+    {
+        if (key.Length <= KeyBytes) return 0;
+        uint digest = uint.MaxValue;
+        foreach (byte one in key) digest = BitOperations.Crc32C(digest, one);
+        return Math.Max(digest, 1);
+    }
 
     /// <summary>Cuts a text before a character, so that it stays a text.</summary>
     private static ReadOnlySpan<byte> Shorten(ReadOnlySpan<byte> key)
     {
         if (key.Length <= KeyBytes) return key;
-        for (int length = KeyBytes; length > KeyBytes - 4; length--)
+        for (int length = KeyBytes; length >= OperationSample.ShortestCutBytes; length--)
             if (Utf8.IsValid(key[..length])) return key[..length];
         return key[..KeyBytes];
     }
 
-    private void Keep(byte[] key, double rank)
+    private void Keep(SampledKey key, double rank)
     {
         if (_keys.Count < MostKeys) _keys.Enqueue(key, -rank);
         else _keys.EnqueueDequeue(key, -rank);
