@@ -109,11 +109,13 @@ public sealed partial class EmbeddedCluster : IClusterAdministration, IFaultCont
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         FormationRecord formation = _formation ?? throw new InvalidOperationException("The cluster is not started.");
-        ClusterStatus status = ClusterView.Merge(formation, [.. _names.Select(name =>
-            _nodes.TryGetValue(name, out StoreNode? node) ? NodeViews.Of(node) : new NodeView(name, new NodeStatus(
-                name, IsUp: false, LogBytes: 0, Snapshots: 0, MemoryBytes: 0, ProblemOf(name))))],
-            _routes?.Routes.Ranges);
+        ClusterStatus status = ClusterView.Merge(formation, [.. _names.Select(ViewOf)], _routes?.Routes.Ranges);
         return Task.FromResult(status with { Members = [.. status.Members.Select(WithOwnBounds)] });
+
+        NodeView ViewOf(NodeName name) => _nodes.TryGetValue(name, out StoreNode? node)
+            ? NodeViews.Of(node) with { IsIsolated = _network.IsIsolated(name) }
+            : new NodeView(
+                name, new NodeStatus(name, IsUp: false, LogBytes: 0, Snapshots: 0, MemoryBytes: 0, ProblemOf(name)));
     }
 
     public async Task<AdministrationAnswer> AdministerAsync(

@@ -5,7 +5,13 @@ namespace Orleans.Raft.KeyValue;
 /// <summary>
 /// A node's report on itself and its replicas. <paramref name="Status"/> is null if it did not answer.
 /// </summary>
-internal sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnlyList<ReplicaView>? Replicas = null);
+internal sealed record NodeView(NodeName Name, NodeStatus? Status = null, IReadOnlyList<ReplicaView>? Replicas = null)
+{
+    /// <summary>
+    /// Whether the node reaches no other, although it answers the caller. Its idle replicas may not have noticed that.
+    /// </summary>
+    public bool IsIsolated { get; init; }
+}
 
 /// <summary>A replica's status, with its view of the group's range and leader.</summary>
 internal sealed record ReplicaView(ReplicaStatus Status, GroupDescriptor Descriptor, NodeName? Leader);
@@ -30,6 +36,7 @@ internal static class ClusterView
             .Where(replica => replica.Status.Group != GroupId.Meta)
             .ToLookup(r => r.Status.Group);
         HashSet<NodeName> up = [.. views.Where(v => v.Replicas is [_, ..]).Select(v => v.Name)];
+        HashSet<NodeName> isolated = [.. views.Where(v => v.IsIsolated).Select(v => v.Name)];
         IEnumerable<GroupDescriptor> unheard =
             (lastKnown?.Groups ?? []).Where(group => !group.Replicas.Any(place => up.Contains(place.Node)));
         foreach (GroupDescriptor descriptor in NewestDescriptors(formation, byGroup, unheard))
@@ -37,7 +44,7 @@ internal static class ClusterView
             ReplicaView[] known = [.. byGroup[descriptor.Group]];
             ReplicaStatus? leader =
                 known.Select(r => r.Status).Where(s => s.Phase == ReplicaPhase.Leader).MaxBy(s => s.Term);
-            if (leader is not null && !IsFollowed(leader, known, descriptor)) leader = null;
+            if (leader is not null && !IsFollowed(leader, known, descriptor, isolated)) leader = null;
             Term term = leader?.Term ?? known.Select(r => r.Status.Term).DefaultIfEmpty().Max();
             LogIndex commit = known.Select(r => r.Status.Commit).DefaultIfEmpty().Max();
             groups.Add(new GroupStatus(descriptor.Group, descriptor.Start, descriptor.End, leader?.Node, term, commit));
@@ -94,8 +101,14 @@ internal static class ClusterView
     }
 
     /// <summary>A replica that opens, has failed, campaigns or is in a later term does not help the leader.</summary>
-    private static bool IsFollowed(ReplicaStatus leader, ReplicaView[] known, GroupDescriptor descriptor) =>
-        descriptor.HasMajority(node => known.Any(replica =>
+    private static bool IsFollowed(
+        ReplicaStatus leader, ReplicaView[] known, GroupDescriptor descriptor, HashSet<NodeName> isolated)
+    {
+        return descriptor.HasMajority(node => ReachesLeader(node) && known.Any(replica =>
             replica.Status is { Phase: ReplicaPhase.Leader or ReplicaPhase.Follower } status
             && status.Node == node && status.Term <= leader.Term));
+
+        bool ReachesLeader(NodeName node) =>
+            node == leader.Node || !(isolated.Contains(node) || isolated.Contains(leader.Node));
+    }
 }

@@ -27,6 +27,10 @@ public class ClusterViewTests
     [InlineData("leader 3,leader 5,follower 5", "node-2", 5ul)]
     [InlineData("leader 3,follower 5,follower 5", null, 5ul)]
     [InlineData("follower 3,follower 3,down 0", null, 3ul)]
+    // An isolated node still answers its own process, and its idle replicas have not noticed anything.
+    [InlineData("leader 3,follower 3,follower 3 isolated", "node-1", 3ul)]
+    [InlineData("leader 3,follower 3 isolated,follower 3 isolated", null, 3ul)]
+    [InlineData("leader 3 isolated,follower 3,follower 3", null, 3ul)]
     [InlineData("down 0,down 0,down 0", null, 0ul)]
     public void The_latest_leader_is_shown_only_while_a_majority_can_follow_it(string replicas, string? leader,
         ulong term)
@@ -39,7 +43,7 @@ public class ClusterViewTests
                 LogIndex.Zero, LogIndex.Zero);
             views.Add(words[0] == "down" ? new NodeView(name)
                 : new NodeView(name, new NodeStatus(name, IsUp: true, 0, 0, 0),
-                [new ReplicaView(status, Plan.Groups[0], null)]));
+                [new ReplicaView(status, Plan.Groups[0], null)]) { IsIsolated = words.Contains("isolated") });
         }
         GroupStatus group = Assert.Single(ClusterView.Merge(Record, views).Groups);
         Assert.Equal(leader is null ? null : new NodeName(leader), group.Leader);
