@@ -184,6 +184,9 @@ public sealed record NodeStatusMessage(
 
     [Id(22)]
     public string? WhySlow { get; init; }
+
+    [Id(23)]
+    internal bool? IsEncrypted { get; init; }
 }
 
 /// <summary>The status of a replica.</summary>

@@ -24,8 +24,8 @@ internal interface IStoreHost
     /// <summary>Reads the rows to restore from the backup with a given name; null without <c>RestoreFrom</c>.</summary>
     Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup => null;
 
-    /// <summary>When the silo's certificate expires, and a warning about its security, for the status. Both may be null.</summary>
-    (DateTimeOffset? CertificateEnd, string? Notice) Protection { get; }
+    /// <summary>What the status says about the silo's security. See <see cref="SiloProtection"/>.</summary>
+    (DateTimeOffset? CertificateEnd, string? Notice, bool IsEncrypted) Protection { get; }
 
     /// <summary>The background jobs of this silo, which has the given name, for the status.</summary>
     JobStatus[] ListJobs(string silo) => [];

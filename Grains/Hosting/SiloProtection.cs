@@ -16,6 +16,9 @@ internal sealed record SiloProtection(Func<DateTimeOffset?> CertificateEnd, Func
 
     private static readonly string[] KeyPrefixes = ["Secret", "EarlierSecret", "Tls", "Admin", "DataToken", "DataName"];
 
+    /// <summary>Returns whether the silo refuses plain traffic.</summary>
+    public Func<bool> IsEncrypted { get; init; } = () => false;
+
     /// <summary>Whether a key of the section OrleansRaft is meant for security, even if it is misspelt.</summary>
     public static bool IsSecurityKey(string key) =>
         KeyPrefixes.Any(prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
@@ -56,8 +59,9 @@ internal sealed class ProtectionReport(
             key.Key.StartsWith("OrleansRaftSecret", StringComparison.OrdinalIgnoreCase)),
     ];
 
-    public (DateTimeOffset? CertificateEnd, string? Notice) Protection =>
-        (protection?.CertificateEnd(), _given is [] ? protection?.Notice() : SiloProtection.OpenByChoice);
+    public (DateTimeOffset? CertificateEnd, string? Notice, bool IsEncrypted) Protection =>
+        (protection?.CertificateEnd(), _given is [] ? protection?.Notice() : SiloProtection.OpenByChoice,
+            protection?.IsEncrypted() ?? false);
 
     /// <summary>Whether nothing but loopback protects the silo, and its settings do not ask for that.</summary>
     private bool IsBare => protection is null && _given is [];

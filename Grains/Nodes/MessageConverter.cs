@@ -39,6 +39,7 @@ internal static class MessageConverter
                 FormattableString.Invariant($"{work.What}\n{work.Share}\n{work.Left?.TotalSeconds}")).ToArray(),
             Time = TimeProvider.System.GetUtcNow(),
             CertificateEnd = silo.Host.Protection.CertificateEnd,
+            IsEncrypted = silo.Host.Protection.IsEncrypted,
             Notice = string.Join("; ", new[] { status.Health?.Notice, silo.Host.Protection.Notice }.OfType<string>())
                 is { Length: > 0 } notices ? notices : null,
         };

@@ -26,7 +26,9 @@ internal static class OwnAccountConnections
         services.AddOptions<SiloConnectionOptions>().PostConfigure<IServiceProvider>((options, provider) =>
         {
             if (!isNeeded(provider)) return;
-            var log = new SecurityLog(provider.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category));
+            ILogger logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger(SecurityLog.Category);
+            AccountCheck.WarnIfOff(logger);
+            var log = new SecurityLog(logger);
             options.ConfigureSiloInboundConnection(builder => Check(new MiddlewarePipeline(builder), "silo", log));
             options.ConfigureGatewayInboundConnection(builder =>
                 Check(new MiddlewarePipeline(builder), "gateway", log));

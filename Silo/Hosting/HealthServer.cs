@@ -39,7 +39,7 @@ internal sealed class HealthServer : IAsyncDisposable
             "/health/space" => Answer("room", health.WhyShortOfSpace),
             "/health/load" => Answer("keeps up", health.WhyStrained),
             "/health/redundancy" => Answer("redundant", health.WhyNotRedundant),
-            "/health/security" => Answer("closed", health.WhyOpen),
+            "/health/security" => Answer("closed", health.SecurityProblem),
             "/health/backup" => Answer(health.BackupSummary, health.WhyNotBackedUp),
             _ => (StatusCodes.Status404NotFound,
                 "There are /health/live, /health/ready, /health/caught-up, /health/next, /health/may-stop, "

@@ -104,6 +104,7 @@ internal sealed class ClusterAdministration(
         SlowestFlush = node.SlowestFlush,
         ClockOffset = node.ClockOffset,
         CertificateEnd = node.CertificateEnd,
+        IsEncrypted = node.IsEncrypted,
         Notice = node.Notice,
         WhyOverloaded = node.WhyOverloaded,
         WhySlow = node.WhySlow,

@@ -1,9 +1,13 @@
+using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Common;
 
-/// <summary>The check of a caller's account needs Orleans' connection middleware, which Orleans 11 removes.</summary>
-internal static class AccountCheck
+/// <summary>
+/// The check of a caller's account needs Linux's tables of sockets, and Orleans' connection middleware, which
+/// Orleans 11 removes.
+/// </summary>
+internal static partial class AccountCheck
 {
     /// <summary>Call this if a silo relies on the check, and Orleans lacks the middleware.</summary>
     /// <exception cref="OrleansConfigurationException">The check would work on this system.</exception>
@@ -15,4 +19,14 @@ internal static class AccountCheck
             + $"{OrleansTie.TestedVersions}, or a newer Orleans.Raft. To let all accounts in, set "
             + "OrleansRaft__Secret=none.");
     }
+
+    /// <summary>Call this if a silo relies on the check.</summary>
+    public static void WarnIfOff(ILogger logger)
+    {
+        if (LocalAccounts.AreHidden) LogOff(logger);
+    }
+
+    [LoggerMessage(311, LogLevel.Warning, "Every account of this machine can use this silo, because /proc/self/net "
+        + "does not show who owns a connection. To keep other accounts out, set OrleansRaft:Secret.")]
+    private static partial void LogOff(ILogger logger);
 }

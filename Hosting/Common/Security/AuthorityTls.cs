@@ -44,6 +44,9 @@ internal sealed class AuthorityTls
         ? $"the authority {authority} expires before this silo's certificate"
         : null;
 
+    /// <inheritdoc cref="Reloaded{T}.WhyStale"/>
+    public string? WhyStale => _certificates.WhyStale;
+
     /// <summary>Reloads changed files, and warns when the certificate's chain is about to expire.</summary>
     public void Refresh(ILogger logger)
     {

@@ -15,7 +15,7 @@ internal sealed class Reloaded<T> where T : class
     private byte[][] _contents;
     private byte[][] _lastRead;
     private volatile T _value;
-    private string? _problem;
+    private volatile string? _problem;
 
     /// <param name="parse">Gets the content of each source, in their order.</param>
     /// <exception cref="SecuritySettingException">The files cannot be used.</exception>
@@ -27,6 +27,11 @@ internal sealed class Reloaded<T> where T : class
     }
 
     public T Value => _value;
+
+    /// <summary>Why <see cref="Value"/> is not what the files say; null while they can be used.</summary>
+    public string? WhyStale => _problem is { } problem
+        ? $"the previous {_name} stay in use, and a restart would be refused, because {problem.TrimEnd('.')}"
+        : null;
 
     /// <summary>Only one thread at a time may call this.</summary>
     public void Refresh(ILogger logger)

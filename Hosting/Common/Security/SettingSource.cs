@@ -16,6 +16,8 @@ internal sealed class SettingSource
 
     public bool IsSet => (_path ?? _text) is not null;
 
+    public bool IsFile => _path is not null;
+
     public static SettingSource OfFile(string key, string? path) => new(key, path, null);
 
     /// <summary>A secret that is given either as text in the setting <paramref name="key"/>, or as a path in the

@@ -14,6 +14,11 @@ internal sealed class SharedKey(string id, byte[] serverKey, byte[] proofHash)
 {
     public const int Bytes = 32;
 
+    /// <summary>The name in the certificate of a silo that accepts a proof from <see cref="Bind"/>.</summary>
+    public const string SiloName = "silo 2";
+
+    private SslStreamCertificateContext? _certificate;
+
     public string Id => id;
 
     public ReadOnlySpan<byte> ServerKey => serverKey;
@@ -26,11 +31,20 @@ internal sealed class SharedKey(string id, byte[] serverKey, byte[] proofHash)
     /// <summary>Empty for a stored token, so that the store cannot give a token away.</summary>
     public ReadOnlyMemory<byte> Proof { get; init; }
 
-    public SslStreamCertificateContext Certificate => field ??= SelfSign("silo", ECDsa.Create(new ECParameters
+    /// <summary>Only a silo may use this. On Windows it needs a user profile, and writes the key to a file.</summary>
+    public SslStreamCertificateContext Certificate => _certificate ??= SelfSign(SiloName, CreateServerKey());
+
+    public bool HasCertificate => _certificate is not null;
+
+    private byte[] PublicKey
     {
-        Curve = ECCurve.NamedCurves.nistP256,
-        D = serverKey,
-    }));
+        get
+        {
+            if (field is not null) return field;
+            using ECDsa key = CreateServerKey();
+            return field = key.ExportSubjectPublicKeyInfo();
+        }
+    }
 
     public static SharedKey Of(SecretText text, bool isSecret)
     {
@@ -51,9 +65,24 @@ internal sealed class SharedKey(string id, byte[] serverKey, byte[] proofHash)
         }
     }
 
-    public bool IsOf(X509Certificate2 shown) => shown.PublicKey.ExportSubjectPublicKeyInfo().AsSpan()
-        .SequenceEqual(Certificate.TargetCertificate.PublicKey.ExportSubjectPublicKeyInfo());
+    public bool IsOf(X509Certificate2 shown) =>
+        shown.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(PublicKey);
+
+    /// <summary>
+    /// Masks a proof so that it is valid on one connection only, as SCRAM does (RFC 5802 §3). A second call with the
+    /// same <paramref name="handshake"/> removes the mask.
+    /// </summary>
+    /// <param name="handshake">The bytes that the caller has sent in its TLS handshake.</param>
+    public byte[] Bind(ReadOnlySpan<byte> proof, ReadOnlySpan<byte> handshake)
+    {
+        byte[] masked = HMACSHA256.HashData(proofHash, handshake);
+        for (int i = 0; i < Bytes; i++) masked[i] ^= proof[i];
+        return masked;
+    }
 
     public bool IsProvenBy(ReadOnlySpan<byte> proof) =>
         CryptographicOperations.FixedTimeEquals(SHA256.HashData(proof), proofHash);
+
+    private ECDsa CreateServerKey() =>
+        ECDsa.Create(new ECParameters { Curve = ECCurve.NamedCurves.nistP256, D = serverKey });
 }

@@ -47,37 +47,49 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
 
     /// <param name="plain">Belongs to the result, and is closed if the handshake fails.</param>
     /// <exception cref="AuthenticationException">The handshake has failed; the message says why.</exception>
-    public Task<SslStream> AcceptAsync(Stream plain, CancellationToken token) => SecureAsync(plain, async stream =>
+    public Task<SslStream> AcceptAsync(Stream plain, CancellationToken token)
     {
-        await stream.AuthenticateAsServerAsync(
-            (_, hello, _, _) => ChooseAsync(hello.ServerName, token), state: null, token);
-        if (_refusal is not null) throw new AuthenticationException();
-        if (Key is not null) await CheckProofAsync(stream, token);
-    }, token);
+        var received = new HandshakeRecorder(plain, isCaller: false);
+        return SecureAsync(received, async stream =>
+        {
+            await stream.AuthenticateAsServerAsync(
+                (_, hello, _, _) => ChooseAsync(hello.ServerName, token), state: null, token);
+            if (_refusal is not null) throw new AuthenticationException();
+            if (Key is not null) await CheckProofAsync(stream, received, token);
+        }, token);
+    }
 
     /// <inheritdoc cref="AcceptAsync"/>
-    public Task<SslStream> ConnectAsync(Stream plain, CancellationToken token) => SecureAsync(plain, async stream =>
+    public Task<SslStream> ConnectAsync(Stream plain, CancellationToken token)
     {
-        await stream.AuthenticateAsClientAsync(AsClient(), token);
-        if (Key is null) return;
-        await stream.WriteAsync(ProofMessage, token);
-        await stream.FlushAsync(token);
-        byte[] answer = new byte[1];
-        await stream.ReadExactlyAsync(answer, token);
-        TakeAnswer(answer[0]);
-    }, token);
+        var sent = new HandshakeRecorder(plain, isCaller: true);
+        return SecureAsync(sent, async stream =>
+        {
+            await stream.AuthenticateAsClientAsync(AsClient(), token);
+            if (Key is null) return;
+            await stream.WriteAsync(EncodeProof(sent), token);
+            await stream.FlushAsync(token);
+            byte[] answer = new byte[1];
+            await stream.ReadExactlyAsync(answer, token);
+            TakeAnswer(answer[0]);
+        }, token);
+    }
 
     /// <summary>Like <see cref="ConnectAsync"/>, with blocking calls only.</summary>
-    public SslStream Connect(Stream plain) => SecureAsync(plain, stream =>
+    public SslStream Connect(Stream plain)
     {
-        stream.AuthenticateAsClient(AsClient());
-        if (Key is null) return Task.CompletedTask;
-        stream.Write(ProofMessage);
-        byte[] answer = new byte[1];
-        stream.ReadExactly(answer);
-        TakeAnswer(answer[0]);
-        return Task.CompletedTask;
-    }, CancellationToken.None).GetAwaiter().GetResult();
+        var sent = new HandshakeRecorder(plain, isCaller: true);
+        return SecureAsync(sent, stream =>
+        {
+            stream.AuthenticateAsClient(AsClient());
+            if (Key is null) return Task.CompletedTask;
+            stream.Write(EncodeProof(sent));
+            byte[] answer = new byte[1];
+            stream.ReadExactly(answer);
+            TakeAnswer(answer[0]);
+            return Task.CompletedTask;
+        }, CancellationToken.None).GetAwaiter().GetResult();
+    }
 
     /// <summary>Sets up a silo's side for callers with certificates of its authority.</summary>
     public SslServerAuthenticationOptions AsServer(SslServerAuthenticationOptions options)
@@ -104,12 +116,14 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
         AllowRenegotiation = false,
     };
 
-    private async Task<SslStream> SecureAsync(Stream plain, Func<SslStream, Task> shakeHands, CancellationToken token)
+    private async Task<SslStream> SecureAsync(
+        HandshakeRecorder plain, Func<SslStream, Task> shakeHands, CancellationToken token)
     {
         var secured = new SslStream(plain);
         try
         {
             await shakeHands(secured);
+            plain.End();
             return secured;
         }
         catch (Exception failure) when (failure is AuthenticationException or IOException or CryptographicException
@@ -124,6 +138,7 @@ internal sealed partial class TlsHandshake(ClusterTls tls, TlsPeer expected)
     private bool AcceptsSilo(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
         Key = shown is X509Certificate2 silo ? _keys.FirstOrDefault(key => key.IsOf(silo)) : null;
+        _bindsProof = shown?.Subject == $"CN={SharedKey.SiloName}";
         if (Key is not null) return true;
         if (_certificates is not null && (_keys.Count == 0 || shown?.Subject != $"CN={NotReady}"))
             return Accepts(sender, shown, chain, errors);

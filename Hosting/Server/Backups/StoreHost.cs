@@ -23,7 +23,7 @@ internal sealed class StoreHost(
     public Func<string, IAsyncEnumerable<ArraySegment<BackupRow>>>? ReadBackup { get; set; } =
         backups.Source == StoreSource.None ? null : name => FillSource.ReadAsync(backups.OpenSource, name);
 
-    public (DateTimeOffset? CertificateEnd, string? Notice) Protection => protection.Protection;
+    public (DateTimeOffset? CertificateEnd, string? Notice, bool IsEncrypted) Protection => protection.Protection;
 
     public JobStatus[] ListJobs(string silo) => jobs.List(silo);
 }

@@ -15,6 +15,7 @@ internal sealed class AccessRules
     private readonly CertificateNames _dataNames;
     private readonly Reloaded<SetTokens> _adminTokens;
     private readonly Reloaded<SetTokens> _dataTokens;
+    private readonly string _keysOfTokens;
     private volatile StoredTokens? _stored;
 
     /// <exception cref="SecuritySettingException">A setting or its file cannot be used.</exception>
@@ -26,7 +27,9 @@ internal sealed class AccessRules
         _adminNames = new CertificateNames(nameof(options.AdminNames), options.AdminNames);
         _dataNames = new CertificateNames(nameof(options.DataNames), options.DataNames);
         (_adminTokens, _dataTokens) = (Load(admin), Load(data));
-        if (_dataTokens.Value.Hashes.Overlaps(_adminTokens.Value.Hashes))
+        _keysOfTokens = $"{admin.Key} and {data.Key}";
+        // A file can come to this state while the silo runs, and the next start must not fail then.
+        if (HasTokenInBothRoles && !admin.IsFile && !data.IsFile)
             throw data.Refuse($"has a token that {admin.Key} has too");
         bool hasAdministrators = admin.IsSet || _adminNames.IsSet, hasAuthority = options.TlsCa is not null;
         Everybody = data.IsSet || _dataNames.IsSet ? Access.None
@@ -51,6 +54,12 @@ internal sealed class AccessRules
 
     /// <summary>The tokens of <c>kv token</c>; null until the silo has read them from the store.</summary>
     public StoredTokens? Stored { get => _stored; set => _stored = value; }
+
+    /// <summary>Why the tokens do not have the access that their files give them; null if they do.</summary>
+    public string? WhyNotAsSet => _adminTokens.WhyStale ?? _dataTokens.WhyStale
+        ?? (HasTokenInBothRoles ? $"a token is in both {_keysOfTokens}, so it is only an application's" : null);
+
+    private bool HasTokenInBothRoles => _dataTokens.Value.Hashes.Overlaps(_adminTokens.Value.Hashes);
 
     /// <summary>Tokens are compared by their hashes, so that timing a comparison reveals nothing about them.</summary>
     public static string Hash(string token) => Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
@@ -89,12 +98,9 @@ internal sealed class AccessRules
         _dataTokens.Refresh(logger);
     }
 
-    /// <summary>An empty file is refused at the start. Emptying the file later revokes all its tokens.</summary>
-    private static Reloaded<SetTokens> Load(SettingSource source)
-    {
-        TokenList.Parse(source, source.Read());
-        return new("tokens", [source], files => new SetTokens(TokenList.Parse(source, files[0], mayBeEmpty: true)));
-    }
+    /// <summary>A file may be empty, because removing its last token revokes that token.</summary>
+    private static Reloaded<SetTokens> Load(SettingSource source) =>
+        new("tokens", [source], files => new SetTokens(TokenList.Parse(source, files[0], mayBeEmpty: source.IsFile)));
 
     /// <summary>The tokens of one setting.</summary>
     private sealed class SetTokens(string[] tokens)

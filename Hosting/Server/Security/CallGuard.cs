@@ -39,6 +39,9 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <summary>Whether the silo has no access rules, so that a client may use any id.</summary>
     public bool IsOpen { get; init; }
 
+    /// <summary>Null to admit an id that another client uses.</summary>
+    public ClientIdClaim? Claim { get; init; }
+
     /// <summary>Without it, a client that may only read can call no grain.</summary>
     public GrainClassMap? Classes { get; init; }
 
@@ -87,7 +90,9 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
                     log.RefusedCall(caller.ToString(), "further calls", "a client with a valid token");
                     break;
                 }
-                input.AdvanceTo(Pass(read.Buffer, output, access), read.Buffer.End);
+                ReadOnlySequence<byte> bytes = read.Buffer;
+                if (!_hasPreamble) bytes = await PassPreambleAsync(bytes, output);
+                input.AdvanceTo(_hasPreamble ? Pass(bytes, output, access) : bytes.Start, read.Buffer.End);
                 if ((await output.FlushAsync(ended)).IsCompleted || read.IsCompleted) break;
                 if (LargeCalls is { } large) await large.PaceAsync(ended);
             }
@@ -127,22 +132,10 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
     /// <returns>Where the first incomplete message begins.</returns>
     private SequencePosition Pass(ReadOnlySequence<byte> bytes, PipeWriter output, Access access)
     {
-        if (!_hasPreamble)
-        {
-            if (FindPreamble(bytes) is not { } preamble) return bytes.Start;
-            Copy(preamble, output);
-            bytes = bytes.Slice(preamble.End);
-            _hasPreamble = true;
-        }
         DropRefused(ref bytes);
         while (OrleansMessage.Find(bytes, limits) is { } message)
         {
-            if (!IsOpen && !message.IsFrom(_client, serializer))
-                throw new InvalidDataException("it sent a message in the name of another sender");
-            // Responses come from the client's observers, and invoke no method. A client that may only read has no
-            // observers, and a forged response could steer a grain.
-            if (message.IsResponse && access == Access.Read)
-                throw new InvalidDataException("it sent a response, although it may only read");
+            if (!IsOpen) CheckHeader(message, access);
             Exception? refusal = message.IsResponse ? null : LargeCalls?.Check(message);
             if (refusal is null && !message.IsComplete) break;
             if (access != Access.Administration && !message.IsResponse) refusal ??= Check(message, access);
@@ -158,7 +151,8 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
             }
             if (refusal is null)
             {
-                Copy(message.Bytes, output);
+                if (message.UpdatesCache && !IsOpen) message.CopyWithoutCacheUpdates(output);
+                else Copy(message.Bytes, output);
                 bytes = bytes.Slice(message.Bytes.End);
                 continue;
             }
@@ -169,12 +163,30 @@ internal sealed class CallGuard(GatewayCaller caller, Serializer serializer, Mes
         return bytes.Start;
     }
 
-    private ReadOnlySequence<byte>? FindPreamble(ReadOnlySequence<byte> bytes)
+    /// <returns>The bytes after the preamble; all of them while it is incomplete.</returns>
+    private async Task<ReadOnlySequence<byte>> PassPreambleAsync(ReadOnlySequence<byte> bytes, PipeWriter output)
     {
-        if (OrleansPreamble.Find(bytes, serializer, allowsAnyId: IsOpen) is not { } preamble) return null;
+        if (OrleansPreamble.Find(bytes, serializer, allowsAnyId: IsOpen) is not { } preamble) return bytes;
+        if (Claim is { } claim) await claim.AdmitAsync(preamble.Client);
         _client = preamble.Client;
+        _hasPreamble = true;
         Clients?.Add(_client, caller.ToString);
-        return preamble.Bytes;
+        Copy(preamble.Bytes, output);
+        return bytes.Slice(preamble.Bytes.End);
+    }
+
+    /// <exception cref="InvalidDataException">No Orleans client with this access sends such a message.</exception>
+    private void CheckHeader(OrleansMessage message, Access access)
+    {
+        if (!message.IsFrom(_client, serializer))
+            throw new InvalidDataException("it sent a message in the name of another sender");
+        // Responses come from the client's observers, and invoke no method. A client that may only read has no
+        // observers, and a forged response could steer a grain.
+        if (message.IsResponse && access == Access.Read)
+            throw new InvalidDataException("it sent a response, although it may only read");
+        // A response repeats the updates of its request, so they are only removed from it.
+        if (message.UpdatesCache && !message.IsResponse)
+            throw new InvalidDataException("it sent a call that changes the cache of the grain directory");
     }
 
     /// <summary>Drops the bytes of a refused message as they arrive.</summary>

@@ -20,6 +20,9 @@ internal sealed class GatewayCaller(
     /// <summary>The secret or token that the caller has proven.</summary>
     public SharedKey? Key => _key;
 
+    /// <summary>Is the same on all silos for callers with the same credentials, and reveals no token.</summary>
+    public string Identity => field ??= $"{_key?.Id ?? _hash} {(tls is { Peer: not null } ? tls.Caller : "")}";
+
     /// <summary>The access of the caller's token or secret. It changes when a token is added or revoked.</summary>
     public Access OfToken => _key is null ? rules.OfToken(_hash) : rules.OfKey(_key);
 

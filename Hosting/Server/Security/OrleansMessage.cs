@@ -25,10 +25,15 @@ internal readonly record struct OrleansMessage(
     private const int DirectionMask = 0xF << 16;
     private const int RequestDirection = 1 << 16;
     private const int ResponseDirection = 2 << 16;
+    private const int HasRequestContext = 1 << 4;
+    private const int HasCacheUpdates = 1 << 7;
 
     public bool IsResponse => (Flags & DirectionMask) == ResponseDirection;
 
     public bool AwaitsResponse => (Flags & DirectionMask) == RequestDirection;
+
+    /// <summary>Whether the header tells the silos that it passes where grains are, or are no longer.</summary>
+    public bool UpdatesCache => (Flags & HasCacheUpdates) != 0;
 
     public bool IsComplete => Body.Length == BodyBytes;
 
@@ -60,6 +65,18 @@ internal readonly record struct OrleansMessage(
         var reader = Reader.Create(Bytes.Slice(LengthsBytes + sizeof(int) + sizeof(long), Body.Start), session);
         return IdSpanCodec.ReadRaw(ref reader) == client.Type.Value
             && IdSpanCodec.ReadRaw(ref reader).AsSpan().StartsWith(client.Key.AsSpan());
+    }
+
+    /// <summary>
+    /// Copies a response so that Orleans stops reading its header before the updates. Only the request context
+    /// follows them, and nobody reads that of a response.
+    /// </summary>
+    public void CopyWithoutCacheUpdates(IBufferWriter<byte> output)
+    {
+        byte[] copy = Bytes.ToArray();
+        int flags = Flags & ~(HasCacheUpdates | HasRequestContext);
+        BinaryPrimitives.WriteInt32LittleEndian(copy.AsSpan(LengthsBytes), flags);
+        output.Write(copy);
     }
 
     public GrainId ReadTarget(Serializer serializer)

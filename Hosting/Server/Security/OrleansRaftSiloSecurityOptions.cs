@@ -23,7 +23,7 @@ public sealed class OrleansRaftSiloSecurityOptions : OrleansRaftTlsOptions
     /// <summary>Whether clients may connect without a certificate. Silos always need one. Default: false.</summary>
     public bool TlsOptionalClientCert { get; set; }
 
-    /// <summary>The tokens of administrators, one on each line, of at least 16 characters.</summary>
+    /// <summary>The tokens of administrators, separated by commas or lines, of at least 16 characters.</summary>
     public string? AdminToken { get; set; }
 
     /// <summary>A file that holds <see cref="AdminToken"/>.</summary>

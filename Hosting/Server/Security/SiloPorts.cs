@@ -16,7 +16,7 @@ namespace Orleans.Raft.Server;
 /// </summary>
 internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IOptions<SiloMessagingOptions> messaging,
     Late<Serializer> serializers, Late<GrainClassMap> classes, Late<EarlyGateway> earlyGateway,
-    Late<GatewayClients> clients, Late<Backups.ServingDriver> serving)
+    Late<GatewayClients> clients, Late<Backups.ServingDriver> serving, ClientIds ids, Late<ClientIdPeers> peers)
 {
     private const string Gateway = "gateway";
     private const string PlainClientHint = $"; {PlainClientAdvice.Text}";
@@ -109,6 +109,17 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IOption
             await RefuseAsync(connection, state);
             return;
         }
+        await GuardAsync(connection, caller, next);
+    }
+
+    private async Task GuardAsync(IPeerConnection connection, GatewayCaller caller, Func<Task> next)
+    {
+        // Without credentials and rules, all callers have the same rights.
+        using var claim = new ClientIdClaim(ids, caller, () => security.IsOpen ? [] : peers.Value.Others, end: () =>
+        {
+            _log.RefusedConnection(caller.Address, Gateway, $"{ClientIdClaim.Refusal}; it has {caller.Credentials}");
+            connection.Abort("A client with more rights uses the same id.");
+        });
         Serializer serializer = serializers.Value;
         MessagingOptions limits = messaging.Value;
         using var large = new LargeCalls(_arriving, load, mostCallBytes: CallMemory.HeapBytes / 4, serializer)
@@ -119,6 +130,7 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IOption
         {
             IsOpen = security.Rules.Everybody == Access.Administration && caller.Key is not { IsSecret: false }
                 && caller.Access == Access.Administration,
+            Claim = claim,
             Classes = classes.Value,
             LargeCalls = large,
             Clients = clients.OrNull,

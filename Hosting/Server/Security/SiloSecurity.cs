@@ -78,7 +78,16 @@ internal sealed class SiloSecurity : IDisposable
             ? "the cluster is open, because its clients need neither a certificate nor a token"
         : null;
 
-    public SiloProtection Protection => new(() => Certificates?.CertificateEnd, () => WhyOpen ?? Certificates?.Notice);
+    /// <summary>Why the silo admits other callers than its operator may believe; null if it does not.</summary>
+    public string? Problem => Rules.WhyNotAsSet ?? Certificates?.WhyStale ?? WhyOpen;
+
+    /// <summary>Whether the traffic of this silo is encrypted, and plain callers are refused.</summary>
+    public bool IsEncrypted => !Tls.AllowsPlain;
+
+    public SiloProtection Protection => new(() => Certificates?.CertificateEnd, () => Problem ?? Certificates?.Notice)
+    {
+        IsEncrypted = () => IsEncrypted,
+    };
 
     /// <summary>Whether a caller with TLS and without a token gets <see cref="AccessRules.Everybody"/>.</summary>
     public bool Trusts(TlsHandshake tls) => tls.Peer is not null || (tls.Key is null && Secret.Current is null);

@@ -49,6 +49,9 @@ public sealed class OrleansRaftHealth
     /// <summary>Why anybody who reaches this silo can use it without a secret or a token.</summary>
     public string? WhyOpen => _security?.WhyOpen;
 
+    /// <inheritdoc cref="SiloSecurity.Problem"/>
+    internal string? SecurityProblem => _security?.Problem;
+
     /// <inheritdoc cref="Raft.Backups.ServingState.AwaitsStore"/>
     internal bool AwaitsStore => _store is { Nodes.Host.Gate.AwaitsStore: true };
 

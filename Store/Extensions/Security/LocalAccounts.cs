@@ -25,6 +25,9 @@ internal static class LocalAccounts
     /// <summary>Whether this system tells the accounts of its sockets.</summary>
     public static bool AreKnown => s_own.Value is not null;
 
+    /// <summary>Whether this is a Linux without the tables, where users expect a check that cannot be made.</summary>
+    public static bool AreHidden => OperatingSystem.IsLinux() && !AreKnown;
+
     /// <summary>Whether the caller is neither this process's account nor root. False where nobody can tell.</summary>
     public static bool IsStranger(EndPoint? local, EndPoint? caller) =>
         local is IPEndPoint here && caller is IPEndPoint there && s_own.Value is { } own

@@ -26,8 +26,11 @@ public sealed record NodeHealth(string Version)
     /// Differences that the network's delay could explain count as zero.</summary>
     public TimeSpan? ClockOffset { get; init; }
 
-    /// <summary>When the silo's certificate expires; null without TLS.</summary>
+    /// <summary>When the silo's certificate expires; null without one, also if the secret gives TLS.</summary>
     public DateTimeOffset? CertificateEnd { get; init; }
+
+    /// <summary>Whether the silo accepts only the store's TLS; null for an embedded node, and from 0.8.0.</summary>
+    public bool? IsEncrypted { get; init; }
 
     /// <summary>A warning, such as of missing TLS or of memory that runs low; null if there is none.</summary>
     public string? Notice { get; init; }

@@ -18,6 +18,7 @@ namespace Orleans.Raft.Orleans.Tests;
 public sealed class CallGuardTests(SecuredCluster cluster)
 {
     private const string Client = "sys.client/0123456789abcdef0123456789abcdef";
+    private const int Request = 1 << 16, Response = 2 << 16;
 
     private readonly Serializer _serializer = cluster.Silos[0].Get<Serializer>();
 
@@ -30,21 +31,17 @@ public sealed class CallGuardTests(SecuredCluster cluster)
     public async Task A_client_may_send_only_under_its_own_random_id(string client, string sender, string? refusal)
     {
         byte[] sent = Encode(GrainId.Parse(client), GrainId.Parse(sender));
-        var log = new LoggedLines();
-        var rules = new AccessRules(new() { AdminToken = SecuredCluster.AdminToken });
-        var guard = new CallGuard(new(rules, null, null, null), _serializer, new SiloMessagingOptions(), new(log));
-        await using var connection = new DefaultConnectionContext
-        {
-            Transport = new DuplexPipe(PipeReader.Create(new MemoryStream(sent)), PipeWriter.Create(Stream.Null)),
-        };
-        using var passed = new MemoryStream();
-        Task running =
-            guard.RunAsync(new MiddlewarePipeline.Peer(connection),
-                () => connection.Transport.Input.CopyToAsync(passed));
-        if (refusal is null) await running;
-        else await Assert.ThrowsAsync<InvalidDataException>(() => running);
-        Assert.Equal(refusal is null ? sent : [], passed.ToArray());
-        Assert.Equal(refusal is not null, log.With("Refused", refusal ?? "").Any());
+        Assert.Equal(refusal is null ? sent : [], await PassAsync(sent, refusal));
+    }
+
+    [Fact]
+    public async Task A_client_cannot_change_the_cache_of_the_grain_directory()
+    {
+        const int CacheUpdates = 1 << 7, RequestContext = 1 << 4;
+        GrainId client = GrainId.Parse(Client);
+        Assert.Empty(await PassAsync(Encode(client, client, Request | CacheUpdates), "the grain directory"));
+        Assert.Equal(Encode(client, client),
+            await PassAsync(Encode(client, client, Response | CacheUpdates | RequestContext), refusal: null));
     }
 
     [Fact]
@@ -70,8 +67,28 @@ public sealed class CallGuardTests(SecuredCluster cluster)
         Assert.Equal(request, output.WrittenSpan.ToArray());
     }
 
-    /// <summary>Encodes an Orleans connection preamble, followed by a response message without a body.</summary>
-    private byte[] Encode(GrainId client, GrainId sender)
+    /// <summary>Returns what the guard passes to Orleans, and checks how the connection ends.</summary>
+    private async Task<byte[]> PassAsync(byte[] sent, string? refusal)
+    {
+        var log = new LoggedLines();
+        var rules = new AccessRules(new() { AdminToken = SecuredCluster.AdminToken });
+        var guard = new CallGuard(new(rules, null, null, null), _serializer, new SiloMessagingOptions(), new(log));
+        await using var connection = new DefaultConnectionContext
+        {
+            Transport = new DuplexPipe(PipeReader.Create(new MemoryStream(sent)), PipeWriter.Create(Stream.Null)),
+        };
+        using var passed = new MemoryStream();
+        Task running =
+            guard.RunAsync(new MiddlewarePipeline.Peer(connection),
+                () => connection.Transport.Input.CopyToAsync(passed));
+        if (refusal is null) await running;
+        else await Assert.ThrowsAsync<InvalidDataException>(() => running);
+        Assert.Equal(refusal is not null, log.With("Refused", refusal ?? "").Any());
+        return passed.ToArray();
+    }
+
+    /// <summary>Encodes an Orleans connection preamble, followed by a message without a body.</summary>
+    private byte[] Encode(GrainId client, GrainId sender, int flags = Response)
     {
         Type type = OrleansPreamble.Type;
         object preamble = Activator.CreateInstance(type)!;
@@ -82,7 +99,7 @@ public sealed class CallGuardTests(SecuredCluster cluster)
         session.CodecProvider.GetCodec(type).WriteField(ref writer, 0, type, preamble);
         writer.Commit();
         writer = Writer.Create(header, session);
-        writer.WriteInt32(2 << 16);
+        writer.WriteInt32(flags);
         writer.WriteInt64(1);
         IdSpanCodec.WriteRaw(ref writer, sender.Type.Value);
         IdSpanCodec.WriteRaw(ref writer, sender.Key);

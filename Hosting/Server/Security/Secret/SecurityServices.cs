@@ -21,8 +21,11 @@ internal static class SecurityServices
         if (services.Any(service => service.ServiceType == typeof(SiloSecurity))) return;
         services.ReadFirst<OrleansRaftSiloSecurityOptions>(builder.Configuration);
         services.AddLateServices().AddSingleton(Create).AddSecretKeeper();
+        services.AddGrainService<ClientIdPeer>().QuietGrainService<ClientIdPeer>().AddSingleton<ClientIdPeers>();
+        services.AddSingleton(provider =>
+            new ClientIds(provider.GetOptions<SiloMessagingOptions>().ClientDropTimeout, TimeProvider.System));
         KeyRingJob.AddTo(services);
-        services.AddHealthChecks().AddCheck<OpenCheck>("orleans-raft-security", tags: ["security"]);
+        services.AddHealthChecks().AddCheck<SecurityCheck>("orleans-raft-security", tags: ["security"]);
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Protection);
         services.AddSingleton(provider => provider.GetRequiredService<SiloSecurity>().Secret);
         ProtectionReport.AddTo(services);
@@ -47,6 +50,7 @@ internal static class SecurityServices
             memory?.LastExposure);
         bool reliesOnAccounts = security.Tls is { AllowsPlain: true, ChecksAccounts: true };
         if (reliesOnAccounts && SiloConnections.Middleware.Member is null) AccountCheck.RefuseWithoutMiddleware();
+        if (reliesOnAccounts) AccountCheck.WarnIfOff(security.Logger);
         memory?.Begin(security.Exposure);
         if (security.WhyOpen is { } why) SecretLog.Open(security.Logger, why);
         // The keeper is made later, because it needs services that need this one.
@@ -56,11 +60,11 @@ internal static class SecurityServices
         return security;
     }
 
-    private sealed class OpenCheck(SiloSecurity security) : IHealthCheck
+    private sealed class SecurityCheck(SiloSecurity security) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(
             HealthCheckContext context, CancellationToken cancellationToken = default) =>
             Task.FromResult(
-                security.WhyOpen is { } why ? HealthCheckResult.Degraded(why) : HealthCheckResult.Healthy());
+                security.Problem is { } why ? HealthCheckResult.Degraded(why) : HealthCheckResult.Healthy());
     }
 }
