@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Microsoft.Extensions.Configuration;
 using Npgsql;
 using Orleans.Raft.CommandLine;
 using Orleans.Raft.Common;
@@ -13,13 +14,20 @@ namespace Orleans.Raft.Client;
 /// <param name="Security">The options for TLS and the token, as configuration.</param>
 internal sealed record KvRequest(IReadOnlyList<HostAddress> Gateways, string? Database, string ClusterId,
     int ConnectWithinSeconds, int TimeoutSeconds, bool NoColor, bool Verbose, IReadOnlyList<string> Command,
-    IReadOnlyList<KeyValuePair<string, string?>> Security);
+    IReadOnlyList<KeyValuePair<string, string?>> Security)
+{
+    /// <summary>The seeds that list the gateways; null if the environment names none, or an option overrides them.
+    /// <see cref="Gateways"/> then has those of the seeds' own hosts.</summary>
+    public IReadOnlyList<HostAddress>? Seeds { get; init; }
+}
 
 /// <summary>The command line of the <c>kv</c> tool.</summary>
 internal sealed class KvArguments
 {
     /// <summary>The environment variable with the database's connection string. Silos read the same one.</summary>
     public const string DatabaseVariable = "OrleansRaft__Database";
+
+    public const string SeedsVariable = "OrleansRaft__Seeds";
 
     /// <summary>The environment variable with the default of <c>--timeout</c>.</summary>
     public const string TimeoutVariable = "ORLEANS_RAFT_KV_TIMEOUT";
@@ -29,7 +37,8 @@ internal sealed class KvArguments
     private const int MostSeconds = 3600;
 
     private readonly Option<string> _gateways = new("--gateways") { Description =
-        "The gateways of silos, comma-separated: hosts, each with its port unless that is 30000.",
+        "The gateways of silos, comma-separated: hosts, each with its port unless that is 30000. "
+            + $"Without this option, the seeds in {SeedsVariable} are asked, if that is set.",
         DefaultValueFactory = _ => DefaultGateways };
     private readonly Option<string> _database = new("--database") { Description =
         "Instead of --gateways: a connection string for Npgsql of the database by which the silos find each other. "
@@ -110,9 +119,28 @@ internal sealed class KvArguments
         if (database is not null && areGatewaysGiven)
             throw new ArgumentException("--gateways and --database are two ways to find the silos; give one of them.");
         if (!areGatewaysGiven) database ??= Environment.GetEnvironmentVariable(DatabaseVariable);
-        return new KvRequest(ParseGateways(parsed.GetValue(_gateways)!), CheckDatabase(database), clusterId,
+        HostAddress[]? seeds = areGatewaysGiven || database is not null ? null : ReadSeeds();
+        HostAddress[] gateways = seeds is null
+            ? ParseGateways(parsed.GetValue(_gateways)!)
+            : [.. seeds.Select(SeedGateways.GuessGateway).Distinct()];
+        return new KvRequest(gateways, CheckDatabase(database), clusterId,
             parsed.GetValue(_connectWithin), ReadTimeout(parsed), parsed.GetValue(_noColor), parsed.GetValue(_verbose),
-            parsed.GetValue(_command) ?? [], [.. _security.Read(parsed)]);
+            parsed.GetValue(_command) ?? [], [.. _security.Read(parsed)]) { Seeds = seeds };
+    }
+
+    /// <exception cref="ArgumentException">A seed is invalid.</exception>
+    private static HostAddress[]? ReadSeeds()
+    {
+        IConfiguration environment = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        string? list = environment.GetSection("OrleansRaft:Seeds").ReadList();
+        try
+        {
+            return string.IsNullOrWhiteSpace(list) ? null : HostAddress.ParseSeeds(list);
+        }
+        catch (ArgumentException failure)
+        {
+            throw new ArgumentException($"{SeedsVariable}: {failure.Message}", failure);
+        }
     }
 
     private int ReadTimeout(ParseResult parsed)

@@ -127,7 +127,9 @@ internal static class KvTool
     }
 
     private static string WaysOf(KvRequest request) =>
-        request.Database is null ? $"at {string.Join(',', request.Gateways)}" : "through its database";
+        request.Database is not null ? "through its database"
+        : request.Seeds is { } seeds ? $"through {KvArguments.SeedsVariable}={string.Join(',', seeds)}"
+        : $"at {string.Join(',', request.Gateways)}";
 
     private static IHost Build(KvRequest request)
     {
@@ -140,6 +142,7 @@ internal static class KvTool
         builder.UseOrleansClient(client =>
         {
             if (request.Database is { } database) client.UseGatewaysOfDatabase(database);
+            else if (request.Seeds is not null) SeedGateways.AddTo(client.Services, request);
             else client.UseGatewayHosts(string.Join(',', request.Gateways));
             client.Configure<ClusterOptions>(cluster =>
             {

@@ -7,14 +7,15 @@ using Orleans.Raft.Storage.PostgreSql;
 var arguments = new SiloArguments();
 arguments.Root.SetAction((parsed, _) =>
 {
-    IConfigurationRoot configuration = Configure(parsed);
+    if (TryConfigure(parsed) is not { } configuration) return Task.FromResult(SiloRun.BadStart);
     return SiloSettings.Read(configuration, out IReadOnlyList<string> problems) is { } settings
         ? new SiloRun(settings, configuration).RunAsync()
         : Task.FromResult(StrictCommandLine.Refuse(string.Join(" ", problems)));
 });
 arguments.InitDatabase.SetAction(async (parsed, cancellation) =>
 {
-    var reader = new SettingsReader(Configure(parsed));
+    if (TryConfigure(parsed) is not { } configuration) return SiloRun.BadStart;
+    var reader = new SettingsReader(configuration);
     string? database = reader.ReadDatabase();
     IReadOnlyList<Slot>? slots = reader.ReadSlots();
     if (database is null || reader.Problems.Count > 0)
@@ -27,7 +28,8 @@ arguments.InitDatabase.SetAction(async (parsed, cancellation) =>
 });
 arguments.AcceptDatabase.SetAction((parsed, _) =>
 {
-    var reader = new SettingsReader(Configure(parsed));
+    if (TryConfigure(parsed) is not { } configuration) return Task.FromResult(SiloRun.BadStart);
+    var reader = new SettingsReader(configuration);
     IReadOnlyList<Slot>? slots = reader.ReadSlots();
     if (reader.Problems.Count > 0) return Task.FromResult(StrictCommandLine.Refuse(string.Join(" ", reader.Problems)));
     return WithDatabaseAsync(async () => Console.WriteLine(
@@ -50,8 +52,18 @@ static async Task<int> WithDatabaseAsync(Func<Task> work)
     }
 }
 
-IConfigurationRoot Configure(ParseResult parsed) => new ConfigurationBuilder()
-    .AddJsonFile(Path.Combine(AppContext.BaseDirectory, "appsettings.json"), optional: true, reloadOnChange: false)
-    .AddEnvironmentVariables()
-    .AddInMemoryCollection(arguments.Read(parsed))
-    .Build();
+// Returns null after it has said why the file of settings cannot be read.
+IConfigurationRoot? TryConfigure(ParseResult parsed)
+{
+    string file = Path.Combine(AppContext.BaseDirectory, "appsettings.json");
+    try
+    {
+        return new ConfigurationBuilder().AddJsonFile(file, optional: true, reloadOnChange: false)
+            .AddEnvironmentVariables().AddInMemoryCollection(arguments.Read(parsed)).Build();
+    }
+    catch (Exception failure) when (failure is InvalidDataException or IOException or UnauthorizedAccessException)
+    {
+        StrictCommandLine.Refuse($"{file} cannot be read: {failure.GetBaseException().Message}");
+        return null;
+    }
+}

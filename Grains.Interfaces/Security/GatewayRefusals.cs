@@ -52,7 +52,7 @@ internal sealed class GatewayRefusals(GatewayRefusals.HandledByLibrary? library 
     {
         public Task<bool> ShouldRetryConnectionAttempt(Exception exception, CancellationToken cancellationToken) =>
             refusals.Refusal is { } refusal
-                ? Task.FromException<bool>(new ConnectionFailedException(refusal, exception))
+                ? Task.FromException<bool>(RefusalExit.OfClient(new ConnectionFailedException(refusal, exception)))
                 : orleans.ShouldRetryConnectionAttempt(exception, cancellationToken);
     }
 }

@@ -69,7 +69,7 @@ internal sealed class ClientSecurity : IDisposable
     /// <summary>If Orleans' connections cannot be extended, a client with TLS or a token refuses to start.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        services.AddSingleton<ClientSecurity>().AddSingleton(provider =>
+        services.AddSingleton(Create).AddSingleton(provider =>
             new GatewayRefusals.HandledByLibrary(() => provider.GetRequiredService<ClientSecurity>().Refusal));
         GatewayRefusals.AddTo(services);
         if (ClientConnections.Tie.Member is not null)
@@ -87,6 +87,20 @@ internal sealed class ClientSecurity : IDisposable
     }
 
     public void Dispose() => _timer?.Dispose();
+
+    private static ClientSecurity Create(IServiceProvider services)
+    {
+        try
+        {
+            return new ClientSecurity(services.GetRequiredService<IOptions<OrleansRaftClientSecurityOptions>>(),
+                services.GetRequiredService<ILoggerFactory>());
+        }
+        catch (SecuritySettingException refusal)
+        {
+            RefusalExit.OfClient(refusal);
+            throw;
+        }
+    }
 
     private async Task GreetAsync(IPeerConnection connection, Func<Task> next)
     {

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Messaging;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Runtime.Messaging;
 
@@ -50,10 +51,10 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
         catch (UnavailableException failure)
         {
             if (_links.Listed.All(link => link.Contact is { } seed && _links.WhyForeign(seed.Hello) is not null))
-                throw new OrleansConfigurationException($"The seeds belong to another cluster ({_links.Describe()}).");
+                throw Refuse($"The seeds belong to another cluster ({_links.Describe()}).");
             // One seed may only be ahead of the others, or behind them, while the secret changes.
             if (_links.Listed is [_, ..] seeds && seeds.All(link => link.IsRefused))
-                throw new OrleansConfigurationException($"The seeds refuse this client ({_links.Describe()}).");
+                throw Refuse($"The seeds refuse this client ({_links.Describe()}).");
             throw NotUp($"No majority of the seeds answers ({_links.Describe()}).", failure);
         }
         Uri[] gateways = [.. table.Members.Select(row => row.Item1)
@@ -69,6 +70,8 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
         await _store.DisposeAsync();
         await _links.DisposeAsync();
     }
+
+    private static Exception Refuse(string reason) => RefusalExit.OfClient(new OrleansConfigurationException(reason));
 
     /// <summary>Orleans logs this failure for a running client. A starting one would try again for minutes, silently.</summary>
     private ConnectionFailedException NotUp(string reason, Exception? cause)

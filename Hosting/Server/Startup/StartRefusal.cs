@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Common;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Storage;
 
@@ -18,14 +19,11 @@ namespace Orleans.Raft.Server;
 /// this is the first provider of the log, and the filters of the others ask it whether the start was refused.</remarks>
 internal sealed partial class StartRefusal : ILoggerProvider, ILogger, IStartFailures
 {
-    private const string ReasonKey = "Orleans.Raft.Refusal";
-
     /// <summary>The categories that log an error only if the start has failed, or after it.</summary>
     private static readonly string[] s_starters =
         ["Orleans.Runtime.SiloLifecycleSubject", "Orleans.Runtime.Silo", "Microsoft.Extensions.Hosting.Internal.Host"];
 
     private static readonly string s_category = typeof(StartRefusal).FullName!;
-    private static int s_isSubscribed;
 
     private IServiceProvider? _services;
 
@@ -62,13 +60,12 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger, IStartFai
         var lifetime = _services!.GetRequiredService<IHostApplicationLifetime>();
         if (lifetime.ApplicationStarted.IsCancellationRequested) return;
         string reason = IsCausedByData(failure) ? WithFolderFirst(found) : found;
-        failure.Data[ReasonKey] = reason;
+        RefusalExit.Mark(failure, $"This silo does not start. {reason}");
         if (_isRefused) return;
         _isRefused = true;
         // A host may be set to ignore the failure of a background service.
         lifetime.ApplicationStarted.Register(() => _isRefused = false);
         LogRefused(_services!.GetRequiredService<ILogger<StartRefusal>>(), reason);
-        if (Interlocked.Exchange(ref s_isSubscribed, 1) == 0) AppDomain.CurrentDomain.UnhandledException += End;
     }
 
     public void Dispose()
@@ -98,14 +95,6 @@ internal sealed partial class StartRefusal : ILoggerProvider, ILogger, IStartFai
         FormationException or BackupException or IOException or InvalidDataException => true,
         _ => refusal.Data.Contains(SiloFolder.ConflictKey),
     };
-
-    /// <summary>The process ends in any case. The handlers that the application has added have run by now.</summary>
-    private static void End(object sender, UnhandledExceptionEventArgs crash)
-    {
-        if (crash.ExceptionObject is not Exception failure || failure.Data[ReasonKey] is not string reason) return;
-        Console.Error.WriteLine($"This silo does not start. {reason}");
-        Environment.Exit(1);
-    }
 
     private StartRefusal With(IServiceProvider services)
     {

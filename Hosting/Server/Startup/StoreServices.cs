@@ -42,6 +42,7 @@ internal static class StoreServices
         builder.AddStore(PlaceInDataDirectory);
         services.KeepSiloName(provider => provider.GetService<ExplicitStore>() is null);
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StoreLifecycle>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, StartReport>();
         services.AddSingleton<IGrainPropertiesProvider>(new StoreManifest(services));
         services.AddSiloCheck(isProgram: false);
         services.AddSingleton<Job>(provider => ServingJob.Create(provider, "formation",

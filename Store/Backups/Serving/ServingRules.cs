@@ -13,8 +13,12 @@ internal static class ServingRules
     /// <summary>After this long without a decision, a silo acts as in an outage, although all silos are up.</summary>
     private static readonly TimeSpan LongestHold = TimeSpan.FromMinutes(2);
 
-    public static ServingState Begin(StoreSource source) => new(source, Joining,
-        source == StoreSource.Follow ? "this cluster may be a standby" : "the store may have to be restored first");
+    public static ServingState Begin(StoreSource source) => new(source, Joining, source switch
+    {
+        StoreSource.Follow => "this cluster may be a standby",
+        StoreSource.RestoreFrom => "the store may have to be restored first",
+        _ => "this silo is joining its cluster",
+    });
 
     public static ServingState Step(ServingState state, Observation seen, TimeSpan now, FaultPoints faults)
     {

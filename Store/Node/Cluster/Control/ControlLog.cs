@@ -21,10 +21,9 @@ internal static partial class ControlLog
     [LoggerMessage(93, LogLevel.Debug, "{Node}: {Order}: {Result}")]
     public static partial void Obeyed(ILogger logger, NodeName node, string order, string result);
 
-    [LoggerMessage(
-        94, LogLevel.Information, "{Node}: all nodes run version {Program} or later: the cluster's level is {Level} "
-        + "from now on, and older versions cannot take part any more")]
-    public static partial void LevelRises(ILogger logger, NodeName node, int level, string program);
+    [LoggerMessage(94, LogLevel.Information, "{Node}: all nodes run version {Program} or later, so the cluster uses "
+        + "the formats of that version from now on, and older versions cannot take part any more")]
+    public static partial void LevelRises(ILogger logger, NodeName node, string program);
 
     [LoggerMessage(500, LogLevel.Information, "{Node}: all nodes run version {Program}; {Formats}")]
     public static partial void FormatsHeld(ILogger logger, NodeName node, string program, string formats);

@@ -14,8 +14,10 @@ internal sealed class LevelKeeper(IControlNode node, ILogger logger)
 
     public void Raise(MetaRegistry registry, int wanted = FeatureLevel.Floor)
     {
-        if (registry.RaiseLevel(node.Now, wanted))
-            ControlLog.LevelRises(logger, node.Name, registry.Level, FeatureLevel.Of(registry.Level).Program);
+        // A new cluster has never run another version, so its first level is no news.
+        bool isNew = registry.Level == 0;
+        bool hasRisen = registry.RaiseLevel(node.Now, wanted);
+        if (hasRisen && !isNew) ControlLog.LevelRises(logger, node.Name, FeatureLevel.Of(registry.Level).Program);
         if (_hasLoggedHold || !registry.IsHeld(node.Now, FeatureLevel.Highest.Number)) return;
         _hasLoggedHold = true;
         string formats = registry.DescribeFormats(node.Now);
