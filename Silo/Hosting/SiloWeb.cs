@@ -46,6 +46,13 @@ internal sealed class SiloWeb(SiloSecurity security, IEnumerable<string> hosts) 
     public override string Describe(HttpContext context) =>
         $"{base.Describe(context)} with {CallerOf(context).Credentials}";
 
+    public override Task<CallerRights> FindRightsAsync(HttpContext context)
+    {
+        Access access = CallerOf(context).Access;
+        return Task.FromResult(new CallerRights(
+            MayWrite: access >= Access.Data, MayAdminister: access >= Access.Administration, MaySignOut: false));
+    }
+
     protected override bool Identify(HttpContext context, Right right)
     {
         GatewayCaller caller = CallerOf(context);

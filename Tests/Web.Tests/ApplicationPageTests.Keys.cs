@@ -65,6 +65,44 @@ public sealed partial class ApplicationPageTests
     }
 
     [ProgramFact("chromium")]
+    public async Task A_new_key_is_edited_until_it_has_expired_and_no_typed_text_is_lost()
+    {
+        const string Key = "paths/web", Path = @"C:\xampp\xdebug";
+        await OpenAsync("data?show=keys&prefix=paths/");
+        await Button("New key").ClickAsync();
+        await Field.First.FillAsync(Key);
+        await Field.Last.FillAsync(Path);
+        await Dialog.GetByRole(AriaRole.Spinbutton).FillAsync("3600");
+        await Button("Review").ClickAsync();
+        await CheckAsync("new key");
+        await ConfirmAsync("Save");
+        await CloseAsync();
+        await Expect(Page.Locator("td[data-name=Value]")).ToHaveTextAsync(Path);
+        await Link(Key).ClickAsync();
+        await Expect(Group("The value")).ToHaveTextAsync(Path);
+
+        await Button("Edit").ClickAsync();
+        await Field.FillAsync("late");
+        await CloseAsync();
+        await CloseAsync();
+        await Expect(Dialog).ToContainTextAsync("Your text is not saved.");
+        await Store.DeleteAsync(Key);
+        await SaveAsync("late", Changed);
+        await Button("Review").ClickAsync();
+        await Expect(Dialog).ToContainTextAsync("Give it a new time to live");
+        await Dialog.GetByRole(AriaRole.Spinbutton).FillAsync("7200");
+
+        await Page.RouteAsync("**/v1/kv?*ttl=*", async route =>
+        {
+            await Field.FillAsync("later");
+            await route.ContinueAsync();
+        });
+        await SaveAsync("late", "but not what you have typed since");
+        VersionedValue stored = (await Store.ReadAsync(Key))!;
+        Assert.Equal(("late", true), (stored.Text, stored.TimeLeft > TimeSpan.FromHours(1)));
+    }
+
+    [ProgramFact("chromium")]
     public async Task A_value_that_is_saved_unchanged_keeps_every_byte()
     {
         string[] texts =

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Playwright;
 using Orleans.Raft.KeyValue;
@@ -23,9 +24,19 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
         await Page.GotoAsync($"{application.Api.Address}/guarded/");
         await Expect(Page.GetByText("This needs a token or a sign-in.")).ToBeVisibleAsync();
 
+        await Expect(Link("Or sign in to the application")).ToBeVisibleAsync();
+
         await OpenAsync("data?show=keys&key=guarded", "read");
+        await Expect(Page.Locator("#caller")).ToContainTextAsync("read-user · Reader");
+        await Expect(Group("The value")).ToHaveTextAsync("before");
+        await Expect(Button("Edit")).ToHaveCountAsync(0);
+
+        await Page.SetExtraHTTPHeadersAsync([new("Role", "read write")]);
         await Button("Edit").ClickAsync();
+        await Page.SetExtraHTTPHeadersAsync([new("Role", "read")]);
         await SaveAsync("after", "lack the right");
+        await Dialog.GetByRole(AriaRole.Button, new() { Name = "Sign in" }).ClickAsync();
+        await Button("Back").ClickAsync();
         await Page.SetExtraHTTPHeadersAsync([new("Role", "read write")]);
         await Button("Review").ClickAsync();
         await ConfirmAsync("Save");
@@ -33,17 +44,27 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
         await Expect(Group("The value")).ToHaveTextAsync("after");
 
         await Link("Groups").ClickAsync();
-        await Button("Add groups").ClickAsync();
-        await Button("Review").ClickAsync();
-        await Expect(Dialog).ToContainTextAsync("lack the right");
+        await Expect(Group("Groups")).ToBeVisibleAsync();
+        await Expect(Button("Add groups")).ToHaveCountAsync(0);
         await Page.SetExtraHTTPHeadersAsync([new("Role", "read admin")]);
-        await Button("Review").ClickAsync();
-        await ConfirmAsync("Add");
+        await Button("Add groups").ClickAsync();
+        int groups = await CountGroupsAsync();
+        for (int round = 1; round <= 2; round++)
+        {
+            await Field.FillAsync("1");
+            await Button("Review").ClickAsync();
+            await ConfirmAsync("Add");
+            Assert.Equal(groups + round, await CountGroupsAsync());
+        }
 
+        await Page.SetExtraHTTPHeadersAsync([new("Role", "read write")]);
         await Page.GotoAsync($"{application.Api.Address}/read-only/#data?show=keys&key=guarded");
-        await Button("Delete").ClickAsync();
-        await ConfirmAsync("Delete", "The application has given MapOrleansRaft no WritePolicy.");
-        Assert.Equal("after", (await Store.ReadAsync("guarded"))!.Text);
+        await Expect(Group("The value")).ToHaveTextAsync("after");
+        await Expect(Button("Delete")).ToHaveCountAsync(0);
+        IResponse signedOut = await Page.RunAndWaitForResponseAsync(() => Button("Sign out").ClickAsync(), "**/sign-out");
+        Assert.Equal("ended", signedOut.Headers["session"]);
+
+        async Task<int> CountGroupsAsync() => (int)(await application.Api.GetAsync("/raft/v1/cluster"))["groups"]!;
     }
 
     [ProgramFact("chromium")]
@@ -85,6 +106,11 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
         await Expect(Link("paged/40")).ToBeVisibleAsync();
         await Expect(Link("Next page")).ToBeFocusedAsync();
         await Expect(Link("Next page")).ToBeDisabledAsync();
+        foreach (string first in (string[])["paged/20", "paged/00"])
+        {
+            await Link("Previous page").ClickAsync();
+            await Expect(Group("Keys").GetByRole(AriaRole.Link).First).ToHaveTextAsync(first);
+        }
         await Page.GetByLabel("Prefix").FillAsync("paged/1");
         await Page.Keyboard.PressAsync("Enter");
         await Expect(Link("paged/10")).ToBeVisibleAsync();
@@ -117,6 +143,12 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
         await Expect(Page.Locator("#verdict")).ToContainTextAsync("state is unknown");
         answers.SetResult();
         await Expect(Page.Locator("#verdict")).Not.ToContainTextAsync("state is unknown");
+
+        // During an outage the server answers, although a view waits for its data.
+        await Page.RouteAsync("**/v1/scan?*", _ => Task.CompletedTask);
+        await OpenAsync("data?show=keys");
+        await Expect(Page.GetByText("The store has not sent this yet.")).ToBeVisibleAsync();
+        await Expect(Page.Locator("#verdict")).ToContainTextAsync("silo");
     }
 
     [ProgramFact("chromium")]
@@ -131,6 +163,11 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
                 Store.Transaction().RequireVersion("shop/tickets", 0).Put($"shop/sold/{buyer}", "1").CommitAsync()));
             return await Group("Hottest keys").GetByText("shop/tickets").CountAsync() > 0;
         });
+        await Link("Each silo").ClickAsync();
+        await Expect(Page.Locator(".chart .silo-0")).ToHaveCountAsync(2);
+        await Expect(Page.Locator(".x.axis span").First).ToHaveTextAsync(new Regex(@"^\d\d:\d\d:\d\dZ$"));
+        await Page.Locator(".slice").Nth(59).HoverAsync();
+        await Expect(Page.Locator(".readout:visible")).ToHaveTextAsync(new Regex(@"^[\d:]+Z\S+ [\d.]+K?$"));
         await CheckAsync("hot key");
         await Link("Heat map").ClickAsync();
         await Link("Conflicts").ClickAsync();

@@ -74,8 +74,14 @@ public sealed class Application : IAsyncLifetime
 
     private sealed class RoleHeader(IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory loggers,
         UrlEncoder urls)
-        : AuthenticationHandler<AuthenticationSchemeOptions>(options, loggers, urls)
+        : SignOutAuthenticationHandler<AuthenticationSchemeOptions>(options, loggers, urls)
     {
+        protected override Task HandleSignOutAsync(AuthenticationProperties? properties)
+        {
+            Response.Headers["Session"] = "ended";
+            return Task.CompletedTask;
+        }
+
         protected override Task<AuthenticateResult> HandleAuthenticateAsync() => Task.FromResult(
             (string?)Request.Headers["Role"] is { } role
                 ? AuthenticateResult.Success(

@@ -40,7 +40,7 @@ public sealed class OutagePageTests(EmbeddedSite site) : BrowserTest, IClassFixt
 
         await Link("Overview").ClickAsync();
         foreach (string node in s_nodes[..2]) await ActAsync("Isolate", node);
-        await Expect(Verdict).ToContainTextAsync("cannot serve");
+        await Expect(Verdict).ToContainTextAsync("8 of 8 groups cannot serve");
         await CheckAsync("isolated");
         await ActAsync("Reconnect", s_nodes[0]);
         await Expect(Verdict).ToContainTextAsync("All is well");
@@ -50,6 +50,13 @@ public sealed class OutagePageTests(EmbeddedSite site) : BrowserTest, IClassFixt
             "8 of 8 groups cannot serve for lack of a leader: start node-1, node-2 and node-3");
         await Page.GotoAsync($"{site.Api.Address}/#groups?group=g8");
         await Expect(Group("Replicas").GetByText("down")).ToHaveCountAsync(3);
+        await Expect(Link("g0")).ToHaveCountAsync(0);
+        await Link("Heat map").ClickAsync();
+        await Expect(Page.GetByText("are missing, because they are down: node-1, node-2, node-3")).ToBeVisibleAsync();
+        await Link("Data").ClickAsync();
+        await Expect(Page.Locator("#connection")).Not.ToHaveTextAsync("Live");
+        await Expect(Verdict).ToContainTextAsync("8 of 8 groups cannot serve");
+        await CheckAsync("data in an outage");
         await Link("Overview").ClickAsync();
         foreach (string node in s_nodes) await ActAsync("Start", node);
         await Expect(Verdict).ToContainTextAsync("All is well: 8 groups on 3 silos");

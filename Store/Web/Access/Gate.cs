@@ -7,6 +7,10 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Web;
 
+/// <param name="MaySignOut">Whether the caller has a session that the application can end.</param>
+/// <param name="Name">The name of the application's user.</param>
+internal sealed record CallerRights(bool MayWrite, bool MayAdminister, bool MaySignOut, string? Name = null);
+
 /// <summary>Decides whether a request may be served.</summary>
 internal abstract class Gate
 {
@@ -51,6 +55,14 @@ internal abstract class Gate
             ?? "an HTTP client";
         return $"{name} at {context.Connection.RemoteIpAddress}";
     }
+
+    /// <summary>Tells a caller that may read what else it may do, so that the dashboard offers only that.</summary>
+    public virtual Task<CallerRights> FindRightsAsync(HttpContext context) =>
+        Task.FromResult(new CallerRights(MayWrite: true, MayAdminister: true, MaySignOut: false));
+
+    /// <summary>Ends the caller's session in the application.</summary>
+    /// <exception cref="Refusal">There is none that can be ended.</exception>
+    public virtual Task SignOutAsync(HttpContext context) => throw Refusal.NotFound("There is no session to end.");
 
     /// <returns>Whether the caller has shown credentials.</returns>
     /// <exception cref="Refusal">The caller lacks the right.</exception>

@@ -1,4 +1,3 @@
-using System.Text;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Core;
 using Orleans.Raft.KeyValue;
@@ -27,26 +26,31 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
 
     private static Load Add(OperationSample[] parts, double seconds)
     {
-        // Latin-1 has a character for each byte.
         IEnumerable<KeyLoad> keys =
             from part in parts
-            from key in part.Keys
-            group (double)part.Count / part.Keys.Count / seconds by Encoding.Latin1.GetString(key) into shares
-            let bytes = Encoding.Latin1.GetBytes(shares.Key)
-            select new KeyLoad(Math.Round(shares.Sum(), 4), Wire.Text(bytes), Wire.Base64(bytes));
+            from key in part.ListKeys()
+            group (double)part.Count / part.Keys.Count / seconds by key into shares
+            let key = shares.Key
+            select new KeyLoad(Math.Round(shares.Sum(), 4), Wire.Text(key.Start), Wire.Base64(key.Start),
+                key.IsCut ? key.Digest : null);
         return new Load(
             parts.Sum(part => part.Count) / seconds, OperationSample.Quantile(parts, 0.5)?.TotalMilliseconds,
             OperationSample.Quantile(parts, 0.99)?.TotalMilliseconds, [.. keys]);
     }
 
-    private static SliceRow Add(IGrouping<long, ActivitySlice> ofNodes)
+    private static SliceRow Add(IGrouping<long, (NodeName Node, ActivitySlice Slice)> ofNodes)
     {
+        ActivitySlice[] slices = [.. ofNodes.Select(one => one.Slice)];
         // The last slice of an hour or a day is still filling.
-        double seconds = ofNodes.Max(slice => slice.Milliseconds) / 1000.0;
-        return new SliceRow(ofNodes.Key, Add([.. ofNodes.Select(slice => slice.Reads)], seconds),
-            Add([.. ofNodes.Select(slice => slice.Writes)], seconds),
-            Add([.. ofNodes.Select(slice => slice.Conflicts).OfType<OperationSample>()], seconds));
+        double seconds = slices.Max(slice => slice.Milliseconds) / 1000.0;
+        return new SliceRow(ofNodes.Key, Add([.. slices.Select(slice => slice.Reads)], seconds),
+            Add([.. slices.Select(slice => slice.Writes)], seconds),
+            Add([.. slices.Select(slice => slice.Conflicts).OfType<OperationSample>()], seconds),
+            [.. ofNodes.Select(one => Describe(one.Node, [one.Slice.Reads, one.Slice.Writes], seconds))]);
     }
+
+    private static NodeLoad Describe(NodeName node, OperationSample[] parts, double seconds) => new(
+        node.Value, parts.Sum(part => part.Count) / seconds, OperationSample.Quantile(parts, 0.99)?.TotalMilliseconds);
 
     /// <summary>Any replica answers for its node. The meta group comes first, and is awake anyway.</summary>
     private static GroupId? FindGroupOn(NodeName node, ClusterStatus status) => status.Members.FirstOrDefault(group =>
@@ -63,8 +67,8 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
             select (node.Node, any.Value);
         HotKeys hot = await HotKeys.AskAsync(backend.Client, nodes, TimeProvider.System, call.Token);
         return new HotKeyList(
-            [.. hot.Keys.Select(key =>
-                new HotKeyRow(key.Reads, key.Writes, key.Conflicts, Wire.Text(key.Key), Wire.Base64(key.Key)))],
+            [.. hot.Keys.Select(key => new HotKeyRow(key.Reads, key.Writes, key.Conflicts,
+                Wire.Text(key.Key), Wire.Base64(key.Key), key.IsCut ? true : null))],
             hot.Conflicts, [.. hot.Missing.Select(node => node.Value), .. FindTooBusy(cluster)]);
     }
 
@@ -80,10 +84,11 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
         (NodeName Node, NodeActivity? Told)[] answers =
             await Task.WhenAll(up.Select(async node => (node, await AskAsync(node, status, question, call.Token))));
         NodeActivity[] told = [.. answers.Select(answer => answer.Told).OfType<NodeActivity>()];
+        IEnumerable<(NodeName Node, ActivitySlice Slice)> slices =
+            answers.SelectMany(answer => (answer.Told?.Slices ?? []).Select(slice => (answer.Node, slice)));
         long width = question.SliceMilliseconds;
         return new ActivityRow(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), width,
-            [.. told.SelectMany(node => node.Slices).GroupBy(slice => slice.Start).Select(Add)
-                .OrderBy(row => row.Start)],
+            [.. slices.GroupBy(one => one.Slice.Start).Select(Add).OrderBy(row => row.Start)],
             [.. told.SelectMany(node => node.Events).OrderBy(one => one.Time)],
             [.. answers.Where(answer => answer.Told is null).Select(answer => answer.Node.Value), .. FindTooBusy(cluster)]);
     }
@@ -112,15 +117,20 @@ internal sealed class ActivityRoute(Backend backend, ClusterWatch watch)
         long Time, long SliceMilliseconds, SliceRow[] Slices, GroupEvent[] Events, string[] Missing);
 
     /// <param name="Conflicts">The writes that a failed condition or a locked key has refused.</param>
-    private sealed record SliceRow(long Start, Load Reads, Load Writes, Load Conflicts);
+    private sealed record SliceRow(long Start, Load Reads, Load Writes, Load Conflicts, NodeLoad[] Nodes);
+
+    /// <summary>The reads and writes that one node has answered.</summary>
+    private sealed record NodeLoad(string Node, double PerSecond, double? P99Milliseconds = null);
 
     private sealed record HotKeyList(HotKeyRow[] Rows, double ConflictsPerSecond, string[] Missing);
 
+    /// <param name="Cut">Missing unless only the start of the key is given.</param>
     private sealed record HotKeyRow(double ReadsPerSecond, double WritesPerSecond, double ConflictsPerSecond,
-        string? Key = null, string? KeyBase64 = null);
+        string? Key = null, string? KeyBase64 = null, bool? Cut = null);
 
     private sealed record Load(
         double PerSecond, double? P50Milliseconds = null, double? P99Milliseconds = null, KeyLoad[]? Keys = null);
 
-    private sealed record KeyLoad(double PerSecond, string? Key = null, string? KeyBase64 = null);
+    /// <param name="Digest">Tells the keys apart that are cut to the same start. Missing for a whole key.</param>
+    private sealed record KeyLoad(double PerSecond, string? Key = null, string? KeyBase64 = null, long? Digest = null);
 }

@@ -5,7 +5,7 @@ using Orleans.Raft.KeyValue;
 namespace Orleans.Raft.Web;
 
 /// <summary>Shows the cluster's nodes and groups.</summary>
-internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
+internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch, Gate gate)
 {
     public Route[] All =>
     [
@@ -58,7 +58,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
             cluster.Groups?.Sum(group => group.Keys), cluster.Groups?.Sum(group => group.Bytes),
             SiloEvent.Of(cluster.Status.Nodes),
             cluster.Standby is { } standby ? new(standby.State, standby.Place, standby.Moment, standby.SecondsBehind(now), standby.Problem) : null,
-            cluster.Retirement?.State, backend.ClusterName);
+            cluster.Retirement?.State, backend.ClusterName, await gate.FindRightsAsync(call.Context));
     }
 
     private async Task<Paged<JobRow>> JobsAsync(Call call) => new([.. (await watch.GetAsync(call.Token)).Status.Jobs
@@ -94,7 +94,7 @@ internal sealed class ClusterRoutes(Backend backend, ClusterWatch watch)
     /// <param name="HasFaults">Whether nodes can be killed, isolated and started.</param>
     private sealed record ClusterRow(Verdict Verdict, DateTimeOffset Time, int Groups, NodeRow[] Nodes, bool HasFaults,
         BackupRow Backup, long? Keys = null, long? Bytes = null, SiloEvent[]? Events = null, StandbyRow? Standby = null,
-        string? Retired = null, string? Name = null);
+        string? Retired = null, string? Name = null, CallerRights? Caller = null);
 
     private sealed record Verdict(string Level, string Text);
 

@@ -15,7 +15,7 @@ internal static class PageFiles
 
     private static readonly Assembly Own = typeof(PageFiles).Assembly;
 
-    public static IEnumerable<Route> Routes =>
+    public static IEnumerable<Route> RoutesOf(Gate gate) =>
     [
         new("GET", "/", Right.None, "The dashboard.", ServeIndexAsync),
         new("GET", "/sign-in", Right.Read, "Lets the application ask a browser to sign in.",
@@ -23,6 +23,8 @@ internal static class PageFiles
         {
             IsHarmless = true,
         },
+        new("POST", "/sign-out", Right.Read, "Ends the session in the application.",
+            call => gate.SignOutAsync(call.Context)),
         .. Own.GetManifestResourceNames().Where(name => name != Index).Select(
             name => new Route("GET", $"/page/{name}", Right.None, "A file of the dashboard.",
                 call => ServeAsync(call, name))),

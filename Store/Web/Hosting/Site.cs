@@ -20,14 +20,14 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
         ILogger logger = endpoints.ServiceProvider.GetRequiredService<ILogger<Site>>();
         List<Route> api = ListRoutes(endpoints);
         api.Add(OpenApiDocument.RouteOf(api));
-        foreach (Route route in api.Concat(PageFiles.Routes))
+        foreach (Route route in api.Concat(PageFiles.RoutesOf(gate)))
         {
             IEndpointConventionBuilder endpoint =
                 group.MapMethods(route.Path, route.Methods, context => ServeAsync(context, route, logger));
             endpoint.WithMetadata(NoOutputCache.Metadata);
             if (gate.PolicyOf(route.Right) is { } policy) endpoint.RequireAuthorization(policy);
         }
-        MapMistakes(group, api.Concat(PageFiles.Routes));
+        MapMistakes(group, api.Concat(PageFiles.RoutesOf(gate)));
         return group;
     }
 
@@ -80,7 +80,7 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
             .. new StateRoutes(backend, names).All, .. new IndexRoutes(names).All,
             .. HistoryRoutes.All, RecordersRoute.Route, .. new ProviderRoutes(backend, names).All,
-            .. new ClusterRoutes(backend, watch).All, .. new ActivityRoute(backend, watch).All,
+            .. new ClusterRoutes(backend, watch, gate).All, .. new ActivityRoute(backend, watch).All,
             new UsageRoute(backend, lifetime.ApplicationStopping).Route,
             .. new ActionRoutes(backend, watch).All, new BackupRoute(backend).Route,
             MetricsRoute.Of(endpoints, lifetime),

@@ -1,6 +1,7 @@
 // The dialog in which an action says what it will do, and then does it.
 
 import { Problem, pause, post, send } from "./api.js";
+import { offerSignIn } from "./caller.js";
 import { byId, h, patch } from "./dom.js";
 import { button, input, notice, row, select, valuesOf } from "./parts.js";
 
@@ -12,6 +13,7 @@ import { button, input, notice, row, select, valuesOf } from "./parts.js";
  * @property {string} title
  * @property {string} verb
  * @property {boolean} [isDangerous]
+ * @property {boolean} [isEdit] Whether its fields hold a person's work, which must not be lost by accident.
  * @property {Child[]} [fields]
  * @property {(values: Values) => Promise<Child> | Child} plan
  * @property {(values: Values, report: (progress: string) => boolean) => Promise<string>} run
@@ -21,15 +23,16 @@ import { button, input, notice, row, select, valuesOf } from "./parts.js";
 const FOLLOW_MILLISECONDS = 400;
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 
+/** Whether closing the dialog would lose typed text. */
+let hasUnsavedText = () => false;
+
+addEventListener("beforeunload", (event) => dialog.open && hasUnsavedText() && event.preventDefault());
+
 /** @param {unknown} failure */
 function describe(failure) {
   if (!(failure instanceof Problem)) return notice("failure", `${failure}`);
   if ([401, 403].includes(failure.status))
-    return notice("failure", [
-      failure.message,
-      " ",
-      h("a", { href: "#sign-in", onclick: () => dialog.close() }, "Sign in"),
-    ]);
+    return notice("failure", [failure.message, " ", button("Sign in", () => offerSignIn(failure))]);
   return notice("failure", failure.isUnknown ? `${failure.message} The change may have been made.` : failure.message);
 }
 
@@ -39,7 +42,7 @@ function ignoreSecondClick(event) {
 }
 
 /** @param {Action} action */
-export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
+export function offer({ title, verb, isDangerous, isEdit, fields = [], plan, run }) {
   const message = h("div", { role: "status" });
   const buttons = row();
   const form = h("form", { class: "card" }, h("h2", { id: "dialog-title" }, title), fields, message, buttons);
@@ -47,6 +50,8 @@ export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
   let planned;
   let isBusy = false;
   let isDone = false;
+  const typed = () => JSON.stringify(Object.fromEntries(new FormData(/** @type {HTMLFormElement} */ (form))));
+  let saved = typed();
 
   /** @param {Child} said @param {string} [next] The verb of the next step, if there is one. */
   function show(said, next) {
@@ -70,11 +75,17 @@ export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
         planned = undefined;
         isDone = true;
         report("Working…");
-        show(notice("good", await run(values, report)));
+        const result = await run(values, report);
+        saved = JSON.stringify(values);
+        isDone = typed() === saved;
+        if (isDone) show(notice("good", result));
+        else show(notice("warning", "The reviewed change is made, but not what you have typed since."), "Review");
         return;
       }
-      show(notice("warning", await plan(values)), verb);
-      planned = JSON.stringify(values);
+      const said = await plan(values);
+      planned = typed() === JSON.stringify(values) ? JSON.stringify(values) : undefined;
+      if (planned === undefined) show([], "Review");
+      else show(notice("warning", said), verb);
     } catch (failure) {
       planned = undefined;
       isDone = false;
@@ -85,6 +96,19 @@ export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
     }
   }
 
+  /** @param {Event} event */
+  function askBeforeClosing(event) {
+    if (!hasUnsavedText()) return;
+    event.preventDefault();
+    if (isBusy) return;
+    planned = undefined;
+    show(notice("warning", "Your text is not saved. Cancel discards it."), "Review");
+  }
+
+  hasUnsavedText = () => Boolean(isEdit) && typed() !== saved;
+  dialog.oncancel = askBeforeClosing;
+  // A browser lets a page refuse only the first of two requests to close a dialog.
+  dialog.onkeydown = (event) => void (event.key === "Escape" && askBeforeClosing(event));
   form.onsubmit = (event) => step(valuesOf(event));
   form.oninput = () => {
     planned = undefined;
@@ -98,19 +122,25 @@ export function offer({ title, verb, isDangerous, fields = [], plan, run }) {
 }
 
 /** Offers one of /v1/actions.
- * @param {string} name @param {string} title @param {(values: Values) => object} bodyOf @param {Child[]} fields */
+ * @param {string} name @param {string} title @param {(values: Values) => object | Promise<object>} bodyOf
+ * @param {Child[]} fields */
 export function offerAction(name, title, bodyOf, ...fields) {
   const path = `actions/${name}`;
+  // The action does what its plan has said, even if the cluster has changed since.
+  let body = {};
   offer({
     title,
     verb: title.split(" ")[0],
     fields,
-    plan: async (values) => (await post(path, { dryRun: true }, bodyOf(values))).text,
-    run: async (values, report) => {
-      let outcome = await post(path, {}, bodyOf(values));
+    plan: async (values) => {
+      body = await bodyOf(values);
+      return (await post(path, { dryRun: true }, body)).text;
+    },
+    run: async (_, report) => {
+      let outcome = await post(path, {}, body);
       while (outcome.status === "under-way" && report(`${outcome.text} (It continues if you close this.)`)) {
         await pause(FOLLOW_MILLISECONDS);
-        outcome = await post(path, { repeat: true }, bodyOf(values));
+        outcome = await post(path, { repeat: true }, body);
       }
       return outcome.status === "done" ? "Done." : outcome.text;
     },

@@ -32,5 +32,27 @@ export async function readActivity(span, keys) {
   if (isWhole) kept.since = last - (span === "minutes" ? OVERLAP_SLICES : 1) * width;
   const complete = isWhole ? SLICES : starts.filter((start) => start < kept.since).length;
   known.set(`${span} ${keys}`, kept);
-  return { ...news, complete, slices: starts.map((start) => kept.slices.get(start)), events: [...events.values()] };
+  return {
+    ...news,
+    complete,
+    start: starts[0],
+    slices: starts.map((start) => kept.slices.get(start)),
+    events: [...events.values()],
+  };
+}
+
+/** Says whose figures a view lacks, or nothing. A silo keeps them only in its memory.
+ * @param {Cluster} cluster @param {number} since */
+export function lostFigures(cluster, since) {
+  const down = cluster.nodes.filter((node) => node.state === "down").map((node) => node.name);
+  const back = (cluster.events ?? [])
+    .filter((event) => event.kind === "back" && event.time >= since && !down.includes(event.node ?? ""))
+    .map((event) => event.node);
+  return [
+    down.length > 0 && `The figures of these silos are missing, because they are down: ${down.join(", ")}.`,
+    back.length > 0 &&
+      `These silos were down, and may have lost their earlier figures: ${[...new Set(back)].join(", ")}.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
 }

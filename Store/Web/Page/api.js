@@ -4,6 +4,9 @@
 
 /** The server has answered with a problem. */
 export class Problem extends Error {
+  /** Whether an application's policy has refused the caller, so that signing in there may help. */
+  isOfApplication = false;
+
   /** @param {number} status @param {string} detail @param {boolean} isUnknown Whether a change may have been made. */
   constructor(status, detail, isUnknown = false) {
     super(detail);
@@ -20,10 +23,16 @@ const LATELY_MILLISECONDS = 5000;
 const MOST_ANSWERS = 500;
 const TOKEN = `token ${location.pathname}`;
 
-/** The token lives as long as the browser's tab. @param {string} token */
+/** The token lives as long as the browser's tab. @param {string} token Empty to use none. */
 export function useToken(token) {
-  sessionStorage.setItem(TOKEN, token);
+  if (token) sessionStorage.setItem(TOKEN, token);
+  else sessionStorage.removeItem(TOKEN);
 }
+
+export const hasToken = () => sessionStorage.getItem(TOKEN) !== null;
+
+/** @param {Problem} problem */
+const ofApplication = (problem) => Object.assign(problem, { isOfApplication: true });
 
 /** @param {Query} query */
 export function queryText(query) {
@@ -55,12 +64,14 @@ export async function send(path, query = {}, options = {}) {
   if (response.ok || response.status === 304) return response;
   // An application with cookies sends a caller to its sign-in page.
   if (response.type === "opaqueredirect")
-    throw new Problem(401, "Sign in to the application, as somebody who has access to the store.");
+    throw ofApplication(new Problem(401, "Sign in to the application, as somebody who has access to the store."));
   const problem = await response.json().catch(() => ({}));
   const isRefused = response.status === 401 || response.status === 403;
+  if (isRefused && problem.detail === undefined)
+    throw ofApplication(new Problem(response.status, refusalOf(response.status, token)));
   throw new Problem(
     response.status,
-    problem.detail ?? (isRefused ? refusalOf(response.status, token) : `The server has answered ${response.status}.`),
+    problem.detail ?? `The server has answered ${response.status}.`,
     changes && !isRefused && problem.outcome !== "not-written",
   );
 }

@@ -2,16 +2,21 @@
 
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
+import { adminButton } from "./caller.js";
 import { h } from "./dom.js";
 import { date, number } from "./format.js";
-import { button, card, quiet, row, table } from "./parts.js";
+import { card, quiet, row, table } from "./parts.js";
 
 const LIMIT = 50;
 
 /** @param {DeadCall} letter @param {"Resend" | "Discard"} verb */
 function act({ service, id, method, target }, verb) {
   const body = () => ({ service, id });
-  return button(verb, () => offerAction(`${verb.toLowerCase()}-call`, `${verb} a call of ${method}`, body), target);
+  return adminButton(
+    verb,
+    () => offerAction(`${verb.toLowerCase()}-call`, `${verb} a call of ${method}`, body),
+    target,
+  );
 }
 
 export async function calls() {

@@ -2,7 +2,7 @@
 
 import { SLICES } from "./activity.js";
 import { h, svg } from "./dom.js";
-import { date, duration } from "./format.js";
+import { clock, date } from "./format.js";
 import { badge, link, row, table } from "./parts.js";
 
 /** @type {Record<string, string>} */
@@ -18,15 +18,23 @@ const LANES = {
 };
 const JOINED_MILLISECONDS = 30000;
 const KINDS = /** @type {const} */ (["reads", "writes"]);
+const SILO_TONES = 6;
+const MOST_VALUES = 8;
+const DAY_MILLISECONDS = 86400000;
 
-/** @param {number} milliseconds */
-export const timeAxis = (milliseconds) =>
-  h(
+/** @typedef {{name: string, tone: string, values: (number | undefined)[]}} Line */
+/** @typedef {(load: {perSecond: number, p99Milliseconds?: number} | undefined) => number | undefined} Measure */
+
+/** @param {number} start @param {number} end */
+export function timeAxis(start, end) {
+  const format = (/** @type {number} */ time) =>
+    end - start < DAY_MILLISECONDS ? clock(time) : date(time).replace(/^\d+-|:\d+(?=Z)/g, "");
+  return h(
     "div",
     { class: "x axis" },
-    [1, 0.5].map((share) => h("span", {}, `${duration((share * milliseconds) / 1000)} ago`)),
-    h("span", {}, "now"),
+    [start, (start + end) / 2, end].map((time) => h("span", {}, format(time))),
   );
+}
 
 /** The end of an axis: a round number whose half is round too. @param {number} peak */
 function roundUp(peak) {
@@ -38,25 +46,55 @@ function roundUp(peak) {
 export const drawing = (label, viewBox, style, content) =>
   svg("svg", { class: style, viewBox, preserveAspectRatio: "none", role: "img", "aria-label": label }, content);
 
-/** @param {string} title @param {Activity} activity @param {(load: Load) => number | undefined} measure
- * @param {(value: number) => string} format */
-export function chart(title, activity, measure, format) {
-  const series = KINDS.map((kind) => activity.slices.map((slice) => (slice && measure(slice[kind])) ?? 0));
-  const peak = Math.max(...series.flat());
+/** @param {Activity} activity @param {Measure} measure @returns {Line[]} */
+export const linesOfKinds = (activity, measure) =>
+  KINDS.map((kind) => ({ name: kind, tone: kind, values: activity.slices.map((slice) => measure(slice?.[kind])) }));
+
+/** @param {Activity} activity @param {Measure} measure @param {ClusterNode[]} silos @returns {Line[]} */
+export const linesOfSilos = (activity, measure, silos) =>
+  silos.map(({ name }, position) => ({
+    name,
+    tone: `silo-${position % SILO_TONES}`,
+    values: activity.slices.map((slice) => measure(slice?.nodes.find((load) => load.node === name))),
+  }));
+
+/** One column for each slice, which shows its values while the pointer is over it.
+ * @param {Activity} activity @param {Line[]} lines @param {(value: number | undefined) => string} format */
+const readouts = (activity, lines, format) =>
+  h(
+    "div",
+    { class: "readouts", "aria-hidden": "true" },
+    activity.slices.map((_, x) => {
+      const highest = lines.toSorted((one, other) => (other.values[x] ?? 0) - (one.values[x] ?? 0));
+      const shown = lines.length > MOST_VALUES ? highest.slice(0, MOST_VALUES) : lines;
+      const values = shown.map(({ name, tone, values }) => h("p", { class: tone }, `${name} ${format(values[x])}`));
+      const time = clock(activity.start + x * activity.sliceMilliseconds);
+      return h(
+        "div",
+        { class: "slice" },
+        h("div", { class: x < SLICES / 2 ? "readout" : "readout late" }, time, values),
+      );
+    }),
+  );
+
+/** @param {string} title @param {Activity} activity @param {Line[]} lines
+ * @param {(value: number | undefined) => string} format */
+export function chart(title, activity, lines, format) {
+  const peak = Math.max(0, ...lines.flatMap((line) => line.values.map((value) => value ?? 0)));
   const top = roundUp(peak || 1);
-  const lines = series.map((values, position) => {
-    const points = values.map((value, x) => `${x},${(100 - (100 * value) / top).toFixed(1)}`).join(" ");
+  const paths = lines.map(({ tone, values }) => {
+    const points = values.map((value, x) => `${x},${(100 - (100 * (value ?? 0)) / top).toFixed(1)}`).join(" ");
     return svg(
       "g",
-      { class: KINDS[position] },
-      svg("path", { class: "area", d: `M0,100 ${points} V100` }),
+      { class: tone },
+      lines.length <= KINDS.length && svg("path", { class: "area", d: `M0,100 ${points} V100` }),
       svg("path", { d: `M${points}` }),
     );
   });
   return h(
     "section",
     { class: "card" },
-    h("div", { class: "row apart" }, h("h2", {}, title), row(KINDS.map((kind) => badge(kind, kind)))),
+    h("div", { class: "row apart" }, h("h2", {}, title), row(lines.map((line) => badge(line.tone, line.name)))),
     h(
       "figure",
       { class: "plot" },
@@ -65,13 +103,18 @@ export function chart(title, activity, measure, format) {
         { class: "y axis" },
         [top, top / 2, 0].map((value) => h("span", {}, format(value))),
       ),
-      drawing(`${title}, at most ${format(peak)}`, `0 0 ${SLICES - 1} 100`, "chart", [
-        svg("path", { class: "grid", d: `M0,50 H${SLICES - 1} M${(SLICES - 1) / 2},0 V100` }),
-        lines,
-        activity.complete < SLICES &&
-          svg("path", { class: "unknown", d: `M${SLICES},0 V100 H${activity.complete - 1} V0` }),
-      ]),
-      timeAxis(SLICES * activity.sliceMilliseconds),
+      h(
+        "div",
+        { class: "area" },
+        drawing(`${title}, at most ${format(peak)}`, `0 0 ${SLICES - 1} 100`, "chart", [
+          svg("path", { class: "grid", d: `M0,50 H${SLICES - 1} M${(SLICES - 1) / 2},0 V100` }),
+          paths,
+          activity.complete < SLICES &&
+            svg("path", { class: "unknown", d: `M${SLICES},0 V100 H${activity.complete - 1} V0` }),
+        ]),
+        readouts(activity, lines, format),
+      ),
+      timeAxis(activity.start, activity.start + (SLICES - 1) * activity.sliceMilliseconds),
     ),
   );
 }
@@ -100,7 +143,7 @@ export function timeline(events, now) {
       Object.keys(LANES).map((name) => h("li", {}, name)),
     ),
     drawing(`A timeline of ${events.length} events`, "0 0 1000 5", "chart", marks),
-    timeAxis(span),
+    timeAxis(now - span, now),
   );
 }
 
@@ -138,7 +181,7 @@ export const latest = (events, count) =>
       Time: (event) => h("time", {}, date(event.time)),
       Kind: (event) => badge(TONES[event.kind], event.kind),
       "What happened": (event) => [
-        event.group && [link(event.group, "groups", { group: event.group }), ": "],
+        event.group && [event.group === "g0" ? "g0" : link(event.group, "groups", { group: event.group }), ": "],
         event.text,
       ],
     },

@@ -2,13 +2,14 @@
 
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
+import { adminButton } from "./caller.js";
 import { calls } from "./calls.js";
 import { h } from "./dom.js";
 import { bytesOf, date, duration, number, show, size } from "./format.js";
 import { indexes } from "./indexes.js";
 import { jobs, moves } from "./jobs.js";
 import { keys } from "./keys.js";
-import { address, button, card, pager, quiet, row, table, tabs } from "./parts.js";
+import { address, card, pager, quiet, row, table, tabs } from "./parts.js";
 import { keyOf, states } from "./states.js";
 
 const PARTS = { states, indexes, reminders, streams, calls, locks, jobs, moves, keys };
@@ -57,7 +58,11 @@ async function reminders(place) {
 /** @param {DeadLetter} letter @param {"Resend" | "Discard"} verb */
 function act({ service, provider, queue, id, stream }, verb) {
   const body = () => ({ service, provider, queue, id });
-  return button(verb, () => offerAction(`${verb.toLowerCase()}-letter`, `${verb} an event of ${stream}`, body), stream);
+  return adminButton(
+    verb,
+    () => offerAction(`${verb.toLowerCase()}-letter`, `${verb} an event of ${stream}`, body),
+    stream,
+  );
 }
 
 async function streams() {

@@ -13,8 +13,8 @@ const JOINED = [
 ]
   .map((pattern) => pattern.source)
   .join("|");
-const HIDDEN = new RegExp(`(${JOINED})|[\\p{Cc}\\p{Cf}]|\\\\(?=x)`, "gu");
-const HIDDEN_IN_LINES = new RegExp(`(${JOINED}|[\\n\\t]|\\r(?=\\n))|[\\p{Cc}\\p{Cf}]|\\\\(?=x)`, "gu");
+const HIDDEN = new RegExp(`(${JOINED})|[\\p{Cc}\\p{Cf}]|\\\\(?=x[0-9a-fA-F]{2})`, "gu");
+const HIDDEN_IN_LINES = new RegExp(`(${JOINED}|[\\n\\t]|\\r(?=\\n))|[\\p{Cc}\\p{Cf}]|\\\\(?=x[0-9a-fA-F]{2})`, "gu");
 
 /** @param {number | undefined} count */
 export const number = (count) => (count === undefined ? UNKNOWN : SHORT.format(count));
@@ -24,6 +24,9 @@ export const milliseconds = (count) => (count === undefined ? UNKNOWN : `${Numbe
 
 /** In UTC, as kv prints and reads it. @param {number | string} time */
 export const date = (time) => new Date(time).toISOString().replace(/\.\d+/, "");
+
+/** The time of day in UTC. @param {number} time */
+export const clock = (time) => date(time).slice("2000-01-01T".length);
 
 /** With all its digits, because several versions may share a second. @param {string} time */
 export const exactDate = (time) => date(time).replace("Z", `${/\.\d+/.exec(time)?.[0] ?? ".0"}Z`);
@@ -76,16 +79,24 @@ export function decode(bytes) {
   }
 }
 
-/** Writes bytes as the shell does. Invisible characters become escapes.
+/** @param {string} text @param {boolean} keepsLines */
+const escaped = (text, keepsLines) =>
+  text.replace(keepsLines ? HIDDEN_IN_LINES : HIDDEN, (hidden, kept) => kept ?? escapes(encode(hidden)));
+
+/** Writes bytes so that they can be typed. Invisible characters become escapes, and so does a backslash that would
+ * begin one.
  * @param {string} bytes @param {boolean} keepsLines Whether line breaks and tabs stay, as they do in a value. */
 export function show(bytes, keepsLines = false) {
   const text = decode(bytes);
-  return text === undefined ? bytes.replace(/[^ -~]|\\(?=x)/g, escapes) : visible(text, keepsLines);
+  return text === undefined ? bytes.replace(/[^ -~]|\\(?=x[0-9a-fA-F]{2})/g, escapes) : escaped(text, keepsLines);
 }
 
-/** Like show, for text. @param {string} text */
-export const visible = (text, keepsLines = false) =>
-  text.replace(keepsLines ? HIDDEN_IN_LINES : HIDDEN, (hidden, kept) => kept ?? escapes(encode(hidden)));
+/** Writes a text that is only read. Without invisible characters it stays as it is, with its backslashes.
+ * @param {string} text */
+export function visible(text, keepsLines = false) {
+  const withoutBackslashes = text.replaceAll("\\", "/");
+  return escaped(withoutBackslashes, keepsLines) === withoutBackslashes ? text : escaped(text, keepsLines);
+}
 
 /** Where the letter or emoji begins that covers a position. @param {string} text @param {number} position */
 export const letterAt = (text, position) => LETTERS.segment(text).containing(position)?.index ?? text.length;
@@ -97,7 +108,7 @@ export const shorten = (text, most) => (text.length > most ? `${text.slice(0, le
 export function showStart(bytes, most, keepsLines = false) {
   const text = decode(bytes);
   if (text !== undefined) return visible(shorten(text, most), keepsLines);
-  const start = bytes.slice(0, most).replace(/[^ -~]|\\(?=x)/g, escapes);
+  const start = bytes.slice(0, most).replace(/[^ -~]|\\(?=x[0-9a-fA-F]{2})/g, escapes);
   return start.length > most || bytes.length > most ? `${start.slice(0, most).replace(/\\(x.?)?$/, "")}…` : start;
 }
 

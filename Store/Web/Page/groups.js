@@ -3,13 +3,13 @@
 import { offerAction } from "./actions.js";
 import { readActivity } from "./activity.js";
 import { Problem, get } from "./api.js";
+import { adminButton } from "./caller.js";
 import { latest, timeline, withSilos } from "./charts.js";
 import { h } from "./dom.js";
 import { bytesOf, number, size, typed } from "./format.js";
 import {
   address,
   badge,
-  button,
   card,
   code,
   columns,
@@ -111,22 +111,22 @@ async function all(cluster, place) {
         pageLink("Next page", skip + PAGE_GROUPS < total && address("groups", { ...place, skip: skip + PAGE_GROUPS })),
         quiet(`${skip + 1} to ${skip + rows.length}`),
       ),
-    row(button("Add groups", () => offerGrowth(cluster))),
+    row(adminButton("Add groups", offerGrowth)),
   );
 }
 
-/** @param {Cluster} cluster */
-function offerGrowth(cluster) {
+function offerGrowth() {
   /** @param {Record<string, string>} values */
-  function bodyOf({ more }) {
+  async function bodyOf({ more }) {
     if (!/^[1-9]\d{0,5}$/.test(more.trim())) throw new Problem(400, "Write a whole number, from 1 on.");
-    return { groups: cluster.groups + Number(more) };
+    return { groups: (await get("cluster")).groups + Number(more) };
   }
-  offerAction("grow", "Add groups", bodyOf, input(`How many to add to the ${cluster.groups}`, "more", "1"));
+  offerAction("grow", "Add groups", bodyOf, input("How many to add", "more", "1"));
 }
 
 /** @param {Cluster} cluster @param {string} id */
 function explainAbsence(cluster, id) {
+  if (id === "g0") return quiet("g0 holds the cluster's own records, and no keys.");
   const text = cluster.nodes.some((node) => node.state === "down")
     ? `No silo that answers knows a group ${id}. Its replicas may be on the silos that are down. `
     : `There is no group ${id}. It may have been merged. `;
@@ -181,10 +181,10 @@ async function one(cluster, id) {
         ["Under way", group.operation],
       ]),
       row(
-        button("Split", split),
-        group.next && button("Merge", merge),
-        others.length > 0 && button("Move a replica", move),
-        group.leader && followers.length > 0 && button("Move the leader", transfer),
+        adminButton("Split", split),
+        group.next && adminButton("Merge", merge),
+        others.length > 0 && adminButton("Move a replica", move),
+        group.leader && followers.length > 0 && adminButton("Move the leader", transfer),
       ),
     ),
     card(

@@ -1,13 +1,13 @@
 // Where the load is: time runs across, and keys run down in their order.
 
-import { SLICES, readActivity } from "./activity.js";
+import { SLICES, lostFigures, readActivity } from "./activity.js";
 import { lately } from "./api.js";
 import { drawing, timeAxis } from "./charts.js";
 import { h, svg } from "./dom.js";
 import { bytesOf, decode, encode, number, show, typed, visible } from "./format.js";
-import { address, card, code, columns, link, quiet, row, table, tabs } from "./parts.js";
+import { address, card, code, columns, link, notice, quiet, row, table, tabs } from "./parts.js";
 
-/** @typedef {{key: string, column: number, perSecond: number}} Sample */
+/** @typedef {{key: string, digest?: number, column: number, perSecond: number}} Sample */
 /** @typedef {{label: string, keys: string[]}} Run */
 /** @typedef {{label: string, first: string, last: string, cells: number[]}} Band */
 
@@ -42,21 +42,22 @@ function labelOf(key) {
   );
 }
 
-/** @param {Cluster} _ @param {Place} place */
-export async function heat(_, place) {
+/** @param {Cluster} cluster @param {Place} place */
+export async function heat(cluster, place) {
   const kind = place.kind === "reads" || place.kind === "conflicts" ? place.kind : "writes";
   const span = place.span ?? "minutes";
   const activity = await readActivity(span, true);
   const samples = activity.slices.flatMap((slice, column) =>
-    (slice?.[kind].keys ?? []).map((one) => ({ key: bytesOf(one, "key"), column, perSecond: one.perSecond })),
+    (slice?.[kind].keys ?? []).map((one) => ({ ...one, key: bytesOf(one, "key"), column })),
   );
   const busySlices = Math.max(1, new Set(samples.map((sample) => sample.column)).size);
   const grains = samples.flatMap(
     (sample) =>
       STATE.exec(sample.key)
         ?.slice(0, 1)
-        .map((key) => ({ ...sample, key })) ?? [],
+        .map((key) => ({ ...sample, key, digest: key === sample.key ? sample.digest : undefined })) ?? [],
   );
+  const lost = lostFigures(cluster, activity.start);
   return [
     card(
       "Heat map",
@@ -73,9 +74,8 @@ export async function heat(_, place) {
           Object.entries(SPANS).map(([name, text]) => [text, address("heat", { kind, span: name }), name === span]),
         ),
       ),
-      samples.length === 0
-        ? quiet(`There were no ${kind} in this time.`)
-        : map(bandsOf(samples), kind, SLICES * activity.sliceMilliseconds),
+      lost && notice("warning", lost),
+      samples.length === 0 ? quiet(`The silos report no ${kind} in this time.`) : map(bandsOf(samples), kind, activity),
       row(
         quiet([
           kind === "conflicts" && "A conflict is an attempt to write that a failed condition or a lock has refused. ",
@@ -91,10 +91,10 @@ export async function heat(_, place) {
           "Hottest grains",
           hottest(grains, busySlices),
           {
-            Grain: ([key]) => grainLink(key),
+            Grain: ([sample]) => hotLink(sample.key, sample.digest !== undefined),
             "Per second": ([, load]) => number(load),
           },
-          `There were no ${kind} of grain states.`,
+          `The silos report no ${kind} of grain states.`,
         ),
       ),
       card(
@@ -103,10 +103,10 @@ export async function heat(_, place) {
           "Hottest keys",
           hottest(samples, busySlices),
           {
-            Key: ([key]) => keyLink(key),
+            Key: ([sample]) => keyLink(sample.key, sample.digest !== undefined),
             "Per second": ([, load]) => number(load),
           },
-          `There were no ${kind}.`,
+          `The silos report no ${kind}.`,
         ),
       ),
     ),
@@ -114,10 +114,14 @@ export async function heat(_, place) {
 }
 
 /** A sampled key may be cut short, so its link lists the keys that begin so. @param {string} key */
-const keyLink = (key) => link(code(key), "data", { show: "keys", prefix: show(key) });
+const keyLink = (key, isCut = false) => link([code(key), isCut && "…"], "data", { show: "keys", prefix: show(key) });
 
 /** Names a sampled key, or the grain whose state it holds. @param {string} key */
-export const hotLink = (key) => (STATE.test(key) ? grainLink(key) : keyLink(key));
+export function hotLink(key, isCut = false) {
+  const state = STATE.exec(key)?.[0];
+  const namesGrain = state !== undefined && !(isCut && state === key);
+  return namesGrain ? grainLink(key) : keyLink(key, isCut);
+}
 
 /** @param {string} rowKey */
 function grainLink(rowKey) {
@@ -132,12 +136,11 @@ function grainLink(rowKey) {
   return link(text, "data", { service, provider, name, type: show(type), key: show(key) });
 }
 
-/** @param {Sample[]} samples @param {number} slices @returns {[string, number][]} */
+/** @param {Sample[]} samples @param {number} slices @returns {[Sample, number][]} */
 function hottest(samples, slices) {
-  return [...Map.groupBy(samples, (sample) => sample.key)]
+  return [...Map.groupBy(samples, (sample) => `${sample.digest} ${sample.key}`).values()]
     .map(
-      ([key, same]) =>
-        /** @type {[string, number]} */ ([key, same.reduce((sum, one) => sum + one.perSecond, 0) / slices]),
+      (same) => /** @type {[Sample, number]} */ ([same[0], same.reduce((sum, one) => sum + one.perSecond, 0) / slices]),
     )
     .sort(([, one], [, other]) => other - one)
     .slice(0, HOTTEST);
@@ -210,8 +213,8 @@ function groupStarts() {
   return rows.map((group) => ({ id: group.id, start: bytesOf(group, "start") }));
 }
 
-/** @param {Band[][]} labels @param {string} kind @param {number} milliseconds */
-function map(labels, kind, milliseconds) {
+/** @param {Band[][]} labels @param {string} kind @param {Activity} activity */
+function map(labels, kind, activity) {
   const groups = groupStarts();
   const ownerOf = (/** @type {string} */ key) => groups.findLast((group) => group.start <= key)?.id;
   /** @type {Element[]} */
@@ -263,7 +266,7 @@ function map(labels, kind, milliseconds) {
       boundaries,
       titles,
     ]),
-    timeAxis(milliseconds),
+    timeAxis(activity.start, activity.start + SLICES * activity.sliceMilliseconds),
     h("figcaption", {}, `Full colour is ${number(top)} per second. Dashed lines divide the groups.`),
   );
 }

@@ -2,11 +2,12 @@
 
 import { offer } from "./actions.js";
 import { Problem, get, send } from "./api.js";
+import { writeButton } from "./caller.js";
 import { changesBetween } from "./diff.js";
 import { h } from "./dom.js";
 import { count, exactDate, letterAt, shorten, size, visible } from "./format.js";
 import { parse } from "./json.js";
-import { address, badge, button, card, notice, pager, quiet, revealed, row, table } from "./parts.js";
+import { address, badge, card, notice, pager, quiet, revealed, row, table } from "./parts.js";
 
 /** @typedef {import("./api.js").Query} Query */
 /** @typedef {import("./diff.js").Change} Change */
@@ -115,7 +116,7 @@ async function changesOf(subject, number) {
         : `The history has no earlier version to compare it with. Its size: ${sizeOf(chosen)}.`,
     ),
     typeof changes === "string" ? quiet(changes) : changeTable(changes),
-    row(!isPresent && button(`Restore version ${number}`, () => offerRestore(subject, chosen))),
+    row(!isPresent && writeButton(`Restore version ${number}`, () => offerRestore(subject, chosen))),
   ];
 }
 

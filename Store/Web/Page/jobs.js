@@ -2,10 +2,11 @@
 
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
+import { adminButton } from "./caller.js";
 import { h } from "./dom.js";
 import { ago, number } from "./format.js";
 import { stageOf } from "./indexes.js";
-import { badge, button, card, link, progress, quiet, table } from "./parts.js";
+import { badge, card, link, progress, quiet, table } from "./parts.js";
 
 /** @typedef {{name: string, silo: string, failing: boolean, lastSuccess?: string, lastError?: string, lastErrorAt?: string}} Job */
 /** @typedef {{storage: string, service: string, stage: string, copy: string, time?: string,
@@ -99,7 +100,8 @@ function movesCard(rows, cluster) {
             .filter(({ count }) => count > 0)
             .map(({ name, count }) => `${number(count)} ${name.replace(/[A-Z]/g, " $&").toLowerCase()}`)
             .join(", "),
-        Action: (move) => move.stage === "moving" && move.copy === "complete" && button("Finish", () => finish(move)),
+        Action: (move) =>
+          move.stage === "moving" && move.copy === "complete" && adminButton("Finish", () => finish(move)),
       },
       "No grain storage has a migration.",
     ),

@@ -2,6 +2,7 @@
 
 import { offer } from "./actions.js";
 import { Problem } from "./api.js";
+import { writeButton } from "./caller.js";
 import { h } from "./dom.js";
 import {
   arrayOf,
@@ -17,7 +18,7 @@ import {
   typed,
   visible,
 } from "./format.js";
-import { block, button, card, facts, link, notice, quiet, row, textarea } from "./parts.js";
+import { block, button, card, facts, input, link, notice, quiet, row, textarea } from "./parts.js";
 import { Edit, read } from "./versioned.js";
 
 /** How a value is written in the field for editing, and read from it.
@@ -45,7 +46,7 @@ async function describe(content) {
   if (!described.has(content)) {
     const bytes = await bytesIn(content);
     const text = decode(bytes);
-    described.set(content, text !== undefined && isJson(text) ? visible(indent(text), true) : show(bytes, true));
+    described.set(content, text === undefined ? show(bytes) : visible(isJson(text) ? indent(text) : text, true));
   }
   return described.get(content) ?? "";
 }
@@ -64,20 +65,68 @@ function spellingOf(bytes) {
   };
 }
 
+/** @param {string} label */
+const lifeField = (label) =>
+  h("label", {}, label, h("input", { name: "seconds", type: "number", min: 0, step: "any" }));
+
+/** What a write does to the time to live.
+ * @param {string} seconds As typed. @param {Edit} edit @param {boolean} expired Whether the key was meant to expire. */
+function lifeOf(seconds, { base }, expired) {
+  if (Number(seconds) > 0) return { text: `expires after ${duration(Number(seconds))}`, options: { ttl: seconds } };
+  if (seconds === "" && base?.secondsLeft !== undefined)
+    return { text: "keeps its time to live", options: { keepTtl: true } };
+  if (seconds === "" && !base && expired)
+    throw new Problem(400, "The key has expired or was deleted. Give it a new time to live, or 0 for none.");
+  // Somebody may give the key a time to live without changing its version.
+  return { text: "never expires", options: { keepTtl: seconds === "" && base !== undefined } };
+}
+
+/** @param {Edit} edit @param {string} bytes @param {ReturnType<typeof lifeOf>} life */
+const planOf = async (edit, bytes, life) => [
+  `This stores ${size(bytes.length)}, ${edit.condition}. The key ${life.text}.`,
+  await edit.warning(describe),
+];
+
 /** @param {string} title @param {Edit} edit @param {Blob} content */
 async function offerEdit(title, edit, content) {
   const { label, text, toBytes } = spellingOf(await bytesIn(content));
   const wasJson = /^\s*[[{]/.test(text) && isJson(text);
+  const expires = edit.base?.secondsLeft !== undefined;
   offer({
     title: `Edit ${title}`,
     verb: "Save",
-    fields: [textarea(label, "value", text)],
-    plan: async ({ value }) => [
-      `This stores ${size(toBytes(value).length)} and keeps the time to live, ${edit.condition}.`,
+    isEdit: true,
+    fields: [textarea(label, "value", text), lifeField("New time to live in seconds (0 for none)")],
+    plan: async ({ value, seconds }) => [
+      await planOf(edit, toBytes(value), lifeOf(seconds, edit, expires)),
       wasJson && !isJson(value) && " The value was JSON, and the new one is not.",
-      await edit.warning(describe),
     ],
-    run: ({ value }) => edit.save(new Blob([arrayOf(toBytes(value))]), { keepTtl: true }),
+    run: ({ value, seconds }) => edit.save(new Blob([arrayOf(toBytes(value))]), lifeOf(seconds, edit, expires).options),
+  });
+}
+
+/** @param {string | undefined} prefix */
+export function offerNewKey(prefix) {
+  /** One for each key that is typed, so that only a reviewed conflict is overwritten. @type {Map<string, Edit>} */
+  const edits = new Map();
+  /** @param {string} name */
+  function editOf(name) {
+    if (name === "") throw new Problem(400, "Give the key a name.");
+    const edit = edits.get(name) ?? new Edit("kv", { keyBase64: btoa(typed(name)) }, undefined);
+    edits.set(name, edit);
+    return edit;
+  }
+  offer({
+    title: "New key",
+    verb: "Save",
+    isEdit: true,
+    fields: [
+      input("Key (\\xHH is a byte)", "key", prefix),
+      textarea("Value", "value", ""),
+      lifeField("Time to live in seconds, if it expires"),
+    ],
+    plan: ({ key, value, seconds }) => planOf(editOf(key), encode(value), lifeOf(seconds, editOf(key), false)),
+    run: ({ key, value, seconds }) => editOf(key).save(new Blob([value]), lifeOf(seconds, editOf(key), false).options),
   });
 }
 
@@ -127,8 +176,8 @@ export async function key(place) {
     content.size === 0 ? quiet("The value is empty.") : block("The value", await describe(content)),
     isReserved && quiet("Keys below ~orleans/ belong to the providers, and are read-only here."),
     row(
-      !isReserved && content.size <= MOST_SHOWN_BYTES && button("Edit", () => offerEdit(title, edit(), content)),
-      !isReserved && button("Delete", () => offerDelete(title, edit())),
+      !isReserved && content.size <= MOST_SHOWN_BYTES && writeButton("Edit", () => offerEdit(title, edit(), content)),
+      !isReserved && writeButton("Delete", () => offerDelete(title, edit())),
       button("Download", () => download(content)),
       back,
     ),

@@ -1,10 +1,12 @@
 // Keys by prefix, and their changes as they happen.
 
 import { get, pause, watch } from "./api.js";
+import { writeButton } from "./caller.js";
 import { bytesOf, date, show, typed } from "./format.js";
-import { key } from "./key.js";
+import { key, offerNewKey } from "./key.js";
 import { badge, button, card, code, input, link, notice, pager, preview, row, search, table } from "./parts.js";
 
+const PAGE_KEYS = 20;
 const MOST_CHANGES = 30;
 const RETRY_MILLISECONDS = 2000;
 
@@ -54,8 +56,13 @@ async function follow(prefix) {
 export async function keys(place) {
   if (place.key !== undefined) return key(place);
   const prefix = typed(place.prefix ?? "");
-  /** @type {{rows: object[], next?: string}} */
-  const { rows, next } = await get("scan", { prefixBase64: btoa(prefix), after: place.after, limit: 20 });
+  const page = { prefixBase64: btoa(prefix), after: place.after, limit: PAGE_KEYS };
+  // The previous page ends with the key after which this one begins.
+  /** @type {[{rows: object[], next?: string}, {next?: string}]} */
+  const [{ rows, next }, before] = await Promise.all([
+    get("scan", page),
+    place.after === undefined ? {} : get("scan", { ...page, reverse: true, keysOnly: true }),
+  ]);
   const value = (/** @type {object} */ one) => preview(bytesOf(one, "value"));
   const name = (/** @type {object} */ one) =>
     bytesOf(one, "key") &&
@@ -65,7 +72,8 @@ export async function keys(place) {
       "Keys",
       search("data", { show: "keys" }, "List", input("Prefix (\\xHH is a byte)", "prefix", place.prefix)),
       table("Keys", rows, { Key: name, Value: value }, "No key begins so."),
-      pager("data", place, next),
+      pager("data", place, next, { after: before.next }),
+      row(writeButton("New key", () => offerNewKey(place.prefix))),
     ),
     card(
       "Changes",

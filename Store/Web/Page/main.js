@@ -1,20 +1,21 @@
 // Shows the view that the address names, and keeps it up to date.
 
-import { NO_ANSWER, Problem, get, useToken } from "./api.js";
+import { NO_ANSWER, Problem, get } from "./api.js";
+import { showCaller, signIn } from "./caller.js";
 import { data } from "./data.js";
 import { byId, h, patch } from "./dom.js";
 import { date } from "./format.js";
 import { groups } from "./groups.js";
 import { heat } from "./heat.js";
 import { overview } from "./overview.js";
-import { card, notice, valuesOf } from "./parts.js";
+import { notice, quiet } from "./parts.js";
 import { space } from "./space.js";
 
 const REFRESH_MILLISECONDS = 2000;
 
 /** The server gives the cluster's parts half of this time to answer. */
 const LATE_MILLISECONDS = 3000;
-const LATE_VIEW_MILLISECONDS = 5000;
+const LATE_VIEW_MILLISECONDS = 3000;
 const VIEWS = [
   { name: "overview", title: "Overview", render: overview },
   { name: "groups", title: "Groups", render: groups },
@@ -29,8 +30,11 @@ let timer = 0;
 /** Runs while an answer is awaited. @type {number | undefined} */
 let watchdog;
 
-/** Counts the refreshes, so that a slow one cannot undo a later one. */
+/** Counts the questions about the cluster, so that a slow answer cannot undo a later one. */
 let turn = 0;
+
+/** Stands for the view that waits for its data. Any other one is outdated. @type {object | undefined} */
+let awaitedView;
 
 /** @type {number | undefined} */
 let shownAt;
@@ -39,18 +43,14 @@ let shownAt;
 function showConnection(tone, text) {
   byId("connection").className = tone;
   patch(byId("connection"), text);
-  main.classList.toggle("old", tone === "failure");
+  main.classList.toggle("old", tone !== "good");
 }
 
 /** What the page shows is old, so it must no longer say that all is well. @param {string} reason */
 function showOld(reason) {
   showConnection("failure", `${reason}${shownAt ? `; this is from ${date(shownAt)}` : ""}. Trying again…`);
-  const verdict = document.getElementById("verdict");
-  if (verdict) patch(verdict, notice("warning", "The server does not answer, so the cluster's state is unknown."));
+  patch(byId("verdict"), notice("warning", "The server does not answer, so the cluster's state is unknown."));
 }
-
-/** @param {number} milliseconds */
-const expectAnswer = (milliseconds) => setTimeout(() => showOld("No answer"), milliseconds);
 
 /** Shows a view. The keyboard's focus stays in it, and the answer to a choice is scrolled into the window.
  * @param {string} identity @param {import("./dom.js").Child} content */
@@ -72,69 +72,101 @@ function present(identity, content) {
   if (chosen()?.dataset.choice !== lastChoice) chosen()?.scrollIntoView({ block: "nearest" });
 }
 
-/** @param {string} [reason] */
-function signIn(reason) {
-  const onsubmit = (/** @type {Event} */ event) => {
-    useToken(valuesOf(event).token.trim());
-    if (reason) refresh();
-    else history.back();
-  };
-  return card(
-    "Sign in",
-    reason && notice("warning", reason),
-    h(
-      "form",
-      { class: "row", onsubmit },
-      h("label", {}, "Token", h("input", { name: "token", type: "password", autocomplete: "off", pattern: "[ -~]+" })),
-      h("button", { class: "main" }, "Use token"),
-      h("a", { href: "sign-in" }, "Or sign in to the application"),
-    ),
-  );
-}
-
-async function refresh() {
-  clearTimeout(timer);
-  const own = ++turn;
+function readAddress() {
   const [, name, query] = /^#?([^?]*)(.*)$/s.exec(location.hash) ?? [];
   const view = VIEWS.find((one) => one.name === name) ?? VIEWS[0];
+  const place = Object.fromEntries(new URLSearchParams(query));
+  return { view, place, identity: [view.name, place.show, place.type, place.index, place.key, place.appKey].join() };
+}
+
+function refresh() {
+  const { view } = readAddress();
   document.title = `${view.title} · Orleans.Raft`;
   patch(
     byId("views"),
     VIEWS.map((one) => h("a", { href: `#${one.name}`, "aria-current": one === view && "page" }, one.title)),
   );
-  watchdog ??= expectAnswer(LATE_MILLISECONDS);
+  awaitedView = undefined;
+  askCluster();
+}
+
+/** Keeps the verdict up to date, also while a view waits for groups that cannot serve. */
+async function askCluster() {
+  clearTimeout(timer);
+  const own = ++turn;
+  watchdog ??= setTimeout(() => showOld("No answer"), LATE_MILLISECONDS);
   try {
+    /** @type {Cluster} */
     const cluster = await get("cluster");
     if (own !== turn) return;
-    clearTimeout(watchdog);
-    watchdog = expectAnswer(LATE_VIEW_MILLISECONDS);
-    const place = Object.fromEntries(new URLSearchParams(query));
-    const content = name === "sign-in" ? signIn() : await view.render(cluster, place);
-    if (own !== turn) return;
-    present([name, place.show, place.type, place.index, place.key, place.appKey].join(), content);
-    shownAt = Date.now();
-    showConnection("good", "Live");
+    patch(byId("verdict"), notice(cluster.verdict.level, cluster.verdict.text));
+    showCaller(cluster.caller);
+    if (byId("connection").className === "failure") showConnection("warning", "Waiting for the store…");
+    if (!awaitedView) showView(cluster);
   } catch (failure) {
-    if (own === turn) showFailure(failure);
+    if (own === turn) showFailureOfCluster(failure);
   } finally {
     if (own === turn) {
       clearTimeout(watchdog);
       watchdog = undefined;
-      if (!document.hidden) timer = setTimeout(refresh, REFRESH_MILLISECONDS);
+      if (!document.hidden) timer = setTimeout(askCluster, REFRESH_MILLISECONDS);
     }
   }
 }
 
+/** @param {Cluster} cluster */
+async function showView(cluster) {
+  const own = {};
+  awaitedView = own;
+  const { view, place, identity } = readAddress();
+  // Only the question about the cluster tells whether the server answers.
+  const say = (/** @type {string} */ tone, /** @type {string} */ text) =>
+    byId("connection").className === "failure" || showConnection(tone, text);
+  const late = setTimeout(() => {
+    if (awaitedView !== own) return;
+    say("warning", "Waiting for the store…");
+    if (main.dataset.view !== identity) present(identity, quiet("The store has not sent this yet."));
+  }, LATE_VIEW_MILLISECONDS);
+  try {
+    const content = await view.render(cluster, place);
+    if (awaitedView !== own) return;
+    present(identity, content);
+    shownAt = Date.now();
+    say("good", "Live");
+  } catch (failure) {
+    if (!(failure instanceof Problem)) reportError(failure);
+    if (awaitedView !== own) return;
+    say("warning", "Not live");
+    if (!isLost(failure)) showProblem(identity, /** @type {Problem} */ (failure));
+    else if (main.dataset.view !== identity) present(identity, quiet("The store has not sent this yet."));
+  } finally {
+    clearTimeout(late);
+    if (awaitedView === own) awaitedView = undefined;
+  }
+}
+
+/** An answer that breaks off fails in the browser, not with a problem. @param {unknown} failure */
+const isLost = (failure) => !(failure instanceof Problem) || failure.status === NO_ANSWER || failure.status === 502;
+
+/** @param {string} identity @param {Problem} problem */
+function showProblem(identity, problem) {
+  present(identity, [401, 403].includes(problem.status) ? signIn(problem) : notice("failure", problem.message));
+  main.classList.remove("old");
+}
+
 /** @param {unknown} failure */
-function showFailure(failure) {
-  // An answer that breaks off fails in the browser, not with a problem.
-  if (!(failure instanceof Problem) || failure.status === NO_ANSWER || failure.status === 502) {
+function showFailureOfCluster(failure) {
+  awaitedView = undefined;
+  if (isLost(failure)) {
     showOld("Connection lost");
     if (!(failure instanceof Problem)) reportError(failure);
     return;
   }
+  const problem = /** @type {Problem} */ (failure);
   showConnection("warning", "Not live");
-  patch(main, [401, 403].includes(failure.status) ? signIn(failure.message) : notice("failure", failure.message));
+  patch(byId("verdict"), []);
+  if ([401, 403].includes(problem.status)) showCaller(undefined);
+  showProblem(readAddress().identity, problem);
 }
 
 addEventListener("hashchange", refresh);

@@ -1,19 +1,20 @@
 // The first view: whether all is well, the load, and the silos.
 
 import { offerAction, offerBackup, offerDemotion, offerPromotion } from "./actions.js";
-import { readActivity } from "./activity.js";
+import { lostFigures, readActivity } from "./activity.js";
 import { Problem, lately } from "./api.js";
-import { chart, joinElections, latest, withSilos } from "./charts.js";
+import { adminButton } from "./caller.js";
+import { chart, joinElections, latest, linesOfKinds, linesOfSilos, withSilos } from "./charts.js";
 import { h } from "./dom.js";
 import { ago, bytesOf, date, duration, milliseconds, number, show, size } from "./format.js";
 import { hotLink } from "./heat.js";
-import { badge, button, card, columns, facts, link, notice, progress, quiet, row, table } from "./parts.js";
+import { address, badge, card, columns, facts, link, notice, progress, quiet, row, table, tabs } from "./parts.js";
 import { census, countOf, keyOf, stateLink } from "./states.js";
 
 const MOST_SQUARES = 60;
 
-/** @param {Cluster} cluster */
-export async function overview(cluster) {
+/** @param {Cluster} cluster @param {Place} place */
+export async function overview(cluster, place) {
   // The silos must show even if this fails.
   const activity = await readActivity("minutes", false).catch((failure) => {
     if (failure instanceof Problem) return failure;
@@ -21,7 +22,6 @@ export async function overview(cluster) {
   });
   const isKnown = !(activity instanceof Problem);
   return [
-    h("div", { id: "verdict", role: "status" }, notice(cluster.verdict.level, cluster.verdict.text)),
     longWork(cluster),
     tiles(cluster, isKnown && activity.missing.length === 0 ? activity : undefined),
     isKnown &&
@@ -30,12 +30,7 @@ export async function overview(cluster) {
         "warning",
         `The load in the grey part is too low, because these silos have not sent theirs: ${activity.missing.join(", ")}.`,
       ),
-    isKnown
-      ? columns(
-          chart("Requests per second", activity, (load) => load.perSecond, number),
-          chart("Latency on the leaders, p99", activity, (load) => load.p99Milliseconds, milliseconds),
-        )
-      : quiet(`The load is unknown. ${activity.message}`),
+    isKnown ? charts(cluster, activity, place.lines === "silos") : quiet(`The load is unknown. ${activity.message}`),
     h(
       "section",
       { class: "columns", "aria-label": "Silos" },
@@ -47,8 +42,37 @@ export async function overview(cluster) {
     ),
     hottest(),
     slowest(),
-    cluster.backup.continuous && !cluster.standby && !cluster.retired && demotion(cluster),
+    cluster.caller.mayAdminister &&
+      cluster.backup.continuous &&
+      !cluster.standby &&
+      !cluster.retired &&
+      demotion(cluster),
   ];
+}
+
+/** @param {Cluster} cluster @param {Activity} activity @param {boolean} isBySilo */
+function charts(cluster, activity, isBySilo) {
+  const lines = (/** @type {import("./charts.js").Measure} */ measure) =>
+    isBySilo ? linesOfSilos(activity, measure, cluster.nodes) : linesOfKinds(activity, measure);
+  const rates = lines((load) => load?.perSecond ?? 0);
+  const latencies = lines((load) => load?.p99Milliseconds);
+  return h(
+    "div",
+    { class: "charts" },
+    h(
+      "div",
+      { class: "row apart" },
+      tabs("Lines of the charts", [
+        ["All silos", address("overview"), !isBySilo],
+        ["Each silo", address("overview", { lines: "silos" }), isBySilo],
+      ]),
+      quiet(lostFigures(cluster, activity.start)),
+    ),
+    columns(
+      chart("Requests per second", activity, rates, number),
+      chart("Latency on the leaders, p99", activity, latencies, milliseconds),
+    ),
+  );
 }
 
 function hottest() {
@@ -61,7 +85,7 @@ function hottest() {
           "Hottest keys",
           answer.rows,
           {
-            Key: (one) => hotLink(bytesOf(one, "key")),
+            Key: (one) => hotLink(bytesOf(one, "key"), one.cut),
             Conflicts: (one) => number(one.conflictsPerSecond),
             Writes: (one) => number(one.writesPerSecond),
             Reads: (one) => number(one.readsPerSecond),
@@ -130,7 +154,11 @@ function silo(node, cluster) {
   const share = Math.min(1, MOST_SQUARES / Math.max(1, node.replicas));
   const limit = health?.memoryLimitBytes;
   const act = (/** @type {string} */ action, /** @type {string} */ verb) =>
-    button(verb, () => offerAction(action, `${verb} ${name}`, () => (action === "heal" ? {} : { node: name })), name);
+    adminButton(
+      verb,
+      () => offerAction(action, `${verb} ${name}`, () => (action === "heal" ? {} : { node: name })),
+      name,
+    );
   const faults = [
     state === "down" ? act("start", "Start") : act("kill", "Kill"),
     node.isolated ? act("heal", "Reconnect") : state !== "down" && act("isolate", "Isolate"),
@@ -162,7 +190,8 @@ function silo(node, cluster) {
           : `${size(limit - (health?.memoryRoomBytes ?? limit))} of ${size(limit)}`,
       ],
       ["Version", health?.version ?? "–"],
-      ["Certificate", health?.certificateEnd ? `until ${date(health.certificateEnd)}` : health ? "no TLS" : "–"],
+      ["Traffic", health?.isEncrypted === undefined ? undefined : health.isEncrypted ? "encrypted" : "may be plain"],
+      ["Certificate", health?.certificateEnd && `until ${date(health.certificateEnd)}`],
       ["Zone", node.zone],
       ["Runs on", node.silo],
     ]),
@@ -226,7 +255,7 @@ function backups(cluster) {
               ["Destination", place],
             ],
       ),
-    !cluster.retired && row(button("Back up", () => offerBackup(cluster))),
+    !cluster.retired && row(adminButton("Back up", () => offerBackup(cluster))),
   );
 }
 
@@ -237,7 +266,7 @@ function demotion(cluster) {
     { class: "card danger" },
     h("h2", {}, "End this cluster"),
     h("p", {}, "For a planned switch to the standby, demote this cluster. It then stops serving for good."),
-    row(button("Demote…", () => offerDemotion(cluster))),
+    row(adminButton("Demote…", () => offerDemotion(cluster))),
   );
 }
 
@@ -254,6 +283,6 @@ function standby({ state, follows, moment, behindSeconds, problem }) {
           ["Follows", follows],
         ])
       : quiet("It is loading its first backup."),
-    moment && row(button("Promote", offerPromotion)),
+    moment && row(adminButton("Promote", offerPromotion)),
   );
 }

@@ -153,10 +153,12 @@ export function search(view, kept, verb, ...fields) {
 export const pageLink = (text, href) =>
   h("a", { href, role: !href && "link", "aria-disabled": !href && "true", tabindex: href ? 0 : -1 }, text);
 
-/** @param {string} view @param {Place} place @param {string | undefined} next */
-export const pager = (view, place, next) =>
+/** @param {string} view @param {Place} place @param {string | undefined} next
+ * @param {{after: string | undefined}} [previous] Missing if the list cannot be read backwards. */
+export const pager = (view, place, next, previous) =>
   (place.after !== undefined || next !== undefined) &&
   row(
     pageLink("First page", place.after !== undefined && address(view, { ...place, after: undefined })),
+    previous && pageLink("Previous page", place.after !== undefined && address(view, { ...place, ...previous })),
     pageLink("Next page", next !== undefined && address(view, { ...place, after: next })),
   );

@@ -2,12 +2,13 @@
 
 import { offer } from "./actions.js";
 import { Problem, get } from "./api.js";
+import { writeButton } from "./caller.js";
 import { commands } from "./commands.js";
 import { h } from "./dom.js";
 import { indent, shorten, size, typed, visible } from "./format.js";
 import { history } from "./history.js";
 import { entriesOf, parse, textOf, voidedBy, withValue } from "./json.js";
-import { address, block, button, card, input, link, notice, quiet, row, tabs, textarea } from "./parts.js";
+import { address, block, card, input, link, notice, quiet, row, tabs, textarea } from "./parts.js";
 import { tree, unwrapped } from "./tree.js";
 import { Edit, read } from "./versioned.js";
 
@@ -65,6 +66,7 @@ function editWhole({ title, remark, edit }, text, state) {
   offer({
     title: `Edit ${title}`,
     verb: "Save",
+    isEdit: true,
     fields: [textarea("State as JSON", "json", indent(text))],
     plan: async ({ json }) => {
       requireJson(json, "");
@@ -102,6 +104,7 @@ function editValue({ title, remark, edit }, chosen, names) {
   offer({
     title: `Edit ${visible(chosen.name)} of ${title}`,
     verb: "Save",
+    isEdit: true,
     fields: [isText ? input("Text", "value", text) : input("Value as JSON", "value", chosen.value?.token)],
     plan: async ({ value }) => {
       requireJson(jsonOf(value), "Write a number, true, false, null, or text in double quotes.");
@@ -182,8 +185,8 @@ export async function state(place, cluster) {
         ? block("The state", indent(text))
         : quiet(content.type === JSON_TYPE ? "It is too large to show; use kv state get." : "It is not JSON."),
     row(
-      isShown(content) && button("Edit JSON", () => editWhole(target(), text, parsed)),
-      button("Delete", () => offerDelete(target())),
+      isShown(content) && writeButton("Edit JSON", () => editWhole(target(), text, parsed)),
+      writeButton("Delete", () => offerDelete(target())),
       back,
     ),
     forKv,

@@ -1,5 +1,6 @@
 // Shows the values of a state: in a few words for a table, or whole as a tree.
 
+import { mayWrite } from "./caller.js";
 import { h } from "./dom.js";
 import { count, shorten, size, visible } from "./format.js";
 import { entriesOf, headOf, isInsideExact, itemsOf, pairsOf, textOf, wrappedIn } from "./json.js";
@@ -67,7 +68,7 @@ export function tree(state, edit) {
       const open = names.length <= OPEN_DEPTH && entriesOf(value).length <= OPEN_ENTRIES;
       return h("details", { open }, h("summary", {}, name, summary(state, entry, 60)), branch(value, names));
     }
-    const isEditable = (!entry.value || entry.value.kind === "leaf") && !isInsideExact(state, entry);
+    const isEditable = mayWrite() && (!entry.value || entry.value.kind === "leaf") && !isInsideExact(state, entry);
     const change = h(
       "button",
       { type: "button", onclick: () => edit(entry, names), "aria-label": `Edit ${entry.name}` },

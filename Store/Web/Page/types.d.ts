@@ -20,6 +20,14 @@ interface Cluster {
   };
   standby?: { state: string; follows?: string; moment?: string; behindSeconds?: number; problem?: string };
   retired?: string;
+  caller: Caller;
+}
+
+interface Caller {
+  mayWrite: boolean;
+  mayAdminister: boolean;
+  maySignOut: boolean;
+  name?: string;
 }
 
 interface ClusterNode {
@@ -41,6 +49,7 @@ interface ClusterNode {
     memoryLimitBytes?: number;
     memoryRoomBytes?: number;
     certificateEnd?: string;
+    isEncrypted?: boolean;
     notice?: string;
     whyOverloaded?: string;
     whySlow?: string;
@@ -64,7 +73,7 @@ interface Load {
   perSecond: number;
   p50Milliseconds?: number;
   p99Milliseconds?: number;
-  keys: { perSecond: number }[];
+  keys: { perSecond: number; digest?: number }[];
 }
 
 interface Slice {
@@ -72,10 +81,11 @@ interface Slice {
   reads: Load;
   writes: Load;
   conflicts: Load;
+  nodes: { node: string; perSecond: number; p99Milliseconds?: number }[];
 }
 
 interface HotKeys {
-  rows: { readsPerSecond: number; writesPerSecond: number; conflictsPerSecond: number }[];
+  rows: { readsPerSecond: number; writesPerSecond: number; conflictsPerSecond: number; cut?: boolean }[];
   conflictsPerSecond: number;
   missing: string[];
 }
@@ -102,12 +112,15 @@ interface GroupEvent {
   kind: string;
   /** Missing for the event of a silo. */
   group?: string;
+  node?: string;
   text: string;
 }
 
 interface Activity {
   time: number;
   sliceMilliseconds: number;
+  /** When the first slice begins. */
+  start: number;
   /** Sixty, the oldest first. A slice without requests is missing. */
   slices: (Slice | undefined)[];
   /** How many of them all silos have reported. The load of the later ones is unknown. */

@@ -39,13 +39,13 @@ export class Edit {
   }
 
   get condition() {
-    return this.base ? `unless it has changed since version ${this.base.version}` : "unless it exists again";
+    return this.base ? `unless it has changed since version ${this.base.version}` : "unless it exists";
   }
 
   /** Shows what the next change would overwrite. @param {(content: Blob) => Promise<string>} describe */
   async warning(describe) {
     if (!this.isRebased) return undefined;
-    if (!this.base) return " Somebody else has deleted it.";
+    if (!this.base) return " It has expired, or somebody else has deleted it.";
     const text = await describe(this.base.content);
     return [" Somebody else has changed it to:", h("code", { class: "present", tabindex: 0 }, text)];
   }
@@ -57,17 +57,19 @@ export class Edit {
     const request = { method: content ? "PUT" : "DELETE", body: content, headers };
     try {
       const response = await send(this.path, { ...this.query, ...options }, request);
-      this.base = content && { version: versionOf(response), content };
+      const secondsLeft = options.keepTtl ? this.base?.secondsLeft : Number(options.ttl) || undefined;
+      this.base = content && { version: versionOf(response), content, secondsLeft };
       this.isRebased = false;
       return "Done.";
     } catch (failure) {
       if (!(failure instanceof Problem) || failure.status !== 412) throw failure;
+      const what = this.base || this.isRebased ? "It has changed meanwhile" : "It exists already";
       this.base = await read(this.path, this.query).catch((missing) => {
         if (missing instanceof Problem && missing.status === 404) return undefined;
         throw missing;
       });
       this.isRebased = true;
-      throw new Problem(412, "It has changed meanwhile, so nothing was written. Review to see the change, and go on.");
+      throw new Problem(412, `${what}, so nothing was written. Review to see the change, and go on.`);
     }
   }
 }
