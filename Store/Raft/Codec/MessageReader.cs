@@ -60,6 +60,15 @@ internal static class MessageReader
             _ => null,
         };
 
+    /// <summary>Unlike <c>ToArray</c>, this does not first fill a large array with zeros.</summary>
+    private static ReadOnlyMemory<byte> CopyOf(ReadOnlySpan<byte> payload)
+    {
+        if (payload.IsEmpty) return default;
+        byte[] copy = GC.AllocateUninitializedArray<byte>(payload.Length);
+        payload.CopyTo(copy);
+        return copy;
+    }
+
     private static AppendEntries? ReadAppend(ref FieldReader reader, byte version, Term term)
     {
         bool hasConfiguration = false;
@@ -75,8 +84,7 @@ internal static class MessageReader
             ReadOnlySpan<byte> payload = reader.ReadBytes();
             bool isKind = kind is >= EntryKind.NoOp and <= EntryKind.Level;
             if (!reader.IsSound || entryTerm < last.Term || !isKind) return null;
-            entries[i] =
-                new LogEntry(entryTerm, last.Index.Next(), kind, payload.IsEmpty ? default : payload.ToArray());
+            entries[i] = new LogEntry(entryTerm, last.Index.Next(), kind, CopyOf(payload));
             hasConfiguration |= kind == EntryKind.Configuration;
             last = entries[i].Id;
         }

@@ -68,12 +68,13 @@ internal sealed class ChangeRing : IDisposable
     /// <summary>Adds an entry's changes, and drops the oldest ones beyond <paramref name="mostBytes"/>.</summary>
     public void Add(IReadOnlyList<RowChange> changes, long mostBytes)
     {
+        byte[]? shared = FindSharedEntry(changes);
         lock (_lock)
         {
             for (int i = 0; i < changes.Count; i++)
             {
                 if (changes[i].Family == ColumnFamily.Default) _command.Add(changes[i]);
-                if (i + 1 == changes.Count || changes[i + 1].Version != changes[i].Version) AddCommand();
+                if (i + 1 == changes.Count || changes[i + 1].Version != changes[i].Version) AddCommand(shared);
             }
             while (_bytes > mostBytes) ForgetOldest();
         }
@@ -247,7 +248,7 @@ internal sealed class ChangeRing : IDisposable
     /// Adds the changes of one command. If it changed a key several times, only the last change is kept, since no
     /// reader can see the others.
     /// </summary>
-    private void AddCommand()
+    private void AddCommand(byte[]? shared)
     {
         if (_command.Count > 1)
         {
@@ -258,8 +259,8 @@ internal sealed class ChangeRing : IDisposable
         }
         foreach (RowChange change in _command)
         {
-            RowChange own = change with { Key = Own(change.Key) };
-            if (change.Value is { } value) own = own with { Value = Own(value) };
+            RowChange own = change with { Key = Own(change.Key, shared) };
+            if (change.Value is { } value) own = own with { Value = Own(value, shared) };
             _changes.Add(new Kept(own, _budget.NextNumber()));
             Count(SizeOf(change));
         }
@@ -267,11 +268,27 @@ internal sealed class ChangeRing : IDisposable
         if (_command.Capacity > MaxCommandCapacity) _command.Capacity = 0;
     }
 
-    /// <summary>A slice would keep its whole log entry in memory, which can be thousands of times as large.</summary>
-    private static ReadOnlyMemory<byte> Own(ReadOnlyMemory<byte> bytes) =>
-        MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> part) && part.Array!.Length == part.Count
-            ? bytes
-            : bytes.ToArray();
+    /// <summary>The bytes of the changes' log entry, if these changes nearly fill them; otherwise null.</summary>
+    private static byte[]? FindSharedEntry(IReadOnlyList<RowChange> changes)
+    {
+        byte[]? entry = null;
+        long bytes = 0;
+        for (int i = 0; i < changes.Count; i++)
+        {
+            if (changes[i] is not { Family: ColumnFamily.Default, Value: { } value }) continue;
+            entry ??= ArrayOf(value);
+            if (ArrayOf(value) == entry) bytes += value.Length;
+        }
+        return bytes >= 0.9 * entry?.Length ? entry : null;
+    }
+
+    /// <summary>A slice keeps its whole log entry in memory, which can be thousands of times as large.</summary>
+    /// <param name="shared">An entry that is worth keeping; null if there is none.</param>
+    private static ReadOnlyMemory<byte> Own(ReadOnlyMemory<byte> bytes, byte[]? shared) =>
+        ArrayOf(bytes) is { } array && (array.Length == bytes.Length || array == shared) ? bytes : bytes.ToArray();
+
+    private static byte[]? ArrayOf(ReadOnlyMemory<byte> bytes) =>
+        MemoryMarshal.TryGetArray(bytes, out ArraySegment<byte> part) ? part.Array : null;
 
     private static bool Overlaps(Reach reach, ReadOnlySpan<byte> start, ReadOnlySpan<byte> end) =>
         (end.IsEmpty || Compare(reach.Start, end) < 0) && (reach.End.Length == 0 || Compare(start, reach.End) < 0);
