@@ -52,7 +52,7 @@ internal sealed class RemoteStore : IHostedLifecycleService, IDisposable, IAsync
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <remarks>An Orleans client throws if its stop is cancelled. Disposing of it closes its connections too.</remarks>
+    /// <remarks>An Orleans client throws if its stop is cancelled. Disposal closes its connections too.</remarks>
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         _isStarted && !cancellationToken.IsCancellationRequested
             ? _host.StopAsync(cancellationToken)

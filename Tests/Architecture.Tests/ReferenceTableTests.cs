@@ -46,7 +46,8 @@ public class ReferenceTableTests
         ["Aspire.Library"] = [],
         ["Client"] = ["Client.Library", "Shell", "Backups.S3", "Backups.Azure", "CommandLine",
             "Microsoft.Orleans.Clustering.AdoNet", "Npgsql"],
-        ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Common", "Extensions", "Microsoft.Orleans.Client"],
+        ["Client.Library"] = ["Grains.Interfaces", "KeyValue", "Common", "Extensions", "Microsoft.Orleans.Client",
+            "Microsoft.Extensions.Diagnostics.HealthChecks"],
     };
 
     /// <summary>What each package brings to all its users, besides Orleans and Microsoft.Extensions.</summary>

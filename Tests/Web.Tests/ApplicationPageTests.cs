@@ -61,7 +61,8 @@ public sealed partial class ApplicationPageTests(Application application) : Brow
         await Page.GotoAsync($"{application.Api.Address}/read-only/#data?show=keys&key=guarded");
         await Expect(Group("The value")).ToHaveTextAsync("after");
         await Expect(Button("Delete")).ToHaveCountAsync(0);
-        IResponse signedOut = await Page.RunAndWaitForResponseAsync(() => Button("Sign out").ClickAsync(), "**/sign-out");
+        IResponse signedOut =
+            await Page.RunAndWaitForResponseAsync(() => Button("Sign out").ClickAsync(), "**/sign-out");
         Assert.Equal("ended", signedOut.Headers["session"]);
 
         async Task<int> CountGroupsAsync() => (int)(await application.Api.GetAsync("/raft/v1/cluster"))["groups"]!;

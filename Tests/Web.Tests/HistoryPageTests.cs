@@ -50,7 +50,8 @@ public sealed class HistoryPageTests(Application application) : BrowserTest, ICl
     {
         await Page.SetExtraHTTPHeadersAsync([new("Role", "read")]);
         await OpenAsync("guarded", $"type=draft&key=ada&version={version}");
-        await RestoreAsync(version, "lack the right");
+        await Expect(Changes.First).ToBeVisibleAsync();
+        await Expect(Button($"Restore version {version}")).ToHaveCountAsync(0);
 
         await OpenAsync("raft", $"type=draft&key=ada&version={version}");
         await RestoreAsync(version, "Done.");

@@ -52,7 +52,8 @@ public sealed class ClosedClusterUserTests(ClosedCluster cluster)
         await silo.Services.GetRequiredKeyedService<IKeyValueStore>("shop").PutAsync("remote", "written");
         Assert.Equal("written", await cluster.Silos[0].Get<IKeyValueStore>().GetTextAsync("remote"));
         Assert.Null(await silo.Get<IKeyValueStore>().GetTextAsync("remote"));
-        await RaftTestCluster.WaitAsync("it is healthy", async () => (await CheckAsync()).Status == HealthStatus.Healthy);
+        await RaftTestCluster.WaitAsync("it is healthy", async () =>
+            (await CheckAsync()).Status == HealthStatus.Healthy);
 
         await cluster.Administration.RevokeTokenAsync(new SecretText(token).Id);
         await RaftTestCluster.WaitAsync("its health names the token", async () =>

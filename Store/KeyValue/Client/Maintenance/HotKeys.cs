@@ -63,8 +63,8 @@ internal sealed record HotKeys(IReadOnlyList<HotKey> Keys, double Conflicts, IRe
         Dictionary<SampledKey, double> conflicts = RatesOf(refused);
         IEnumerable<HotKey> keys =
             from key in conflicts.Keys.Concat(writes.Keys).Concat(reads.Keys).Distinct()
-            let hot = new HotKey(key.Start,
-                reads.GetValueOrDefault(key), writes.GetValueOrDefault(key), conflicts.GetValueOrDefault(key), key.IsCut)
+            let hot = new HotKey(key.Start, reads.GetValueOrDefault(key), writes.GetValueOrDefault(key),
+                conflicts.GetValueOrDefault(key), key.IsCut)
             where hot.Conflicts > 0 || hot.Reads + hot.Writes >= (IsPolled(key.Start) ? MinPolledRate : 1)
             orderby hot.Conflicts descending, hot.Reads + hot.Writes descending
             select hot;

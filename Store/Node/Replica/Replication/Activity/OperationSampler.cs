@@ -61,8 +61,8 @@ internal sealed class OperationSampler(ulong seed)
 
     public OperationSample Describe(int mostKeys)
     {
-        SampledKey[] keys =
-            [.. _keys.UnorderedItems.OrderByDescending(item => item.Priority).Take(mostKeys).Select(one => one.Element)];
+        SampledKey[] keys = [.. _keys.UnorderedItems.OrderByDescending(item => item.Priority).Take(mostKeys)
+            .Select(item => item.Element)];
         bool hasLongKey = keys.Any(key => key.Start.Length >= OperationSample.ShortestCutBytes);
         return new OperationSample(Count, _latencies[..(_latencies.LastIndexOfAnyExcept(0) + 1)],
             [.. keys.Select(key => key.Start)], hasLongKey ? [.. keys.Select(key => key.Digest)] : null);
