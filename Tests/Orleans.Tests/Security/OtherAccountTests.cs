@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Node;
+using Orleans.Raft.Processes;
 using Orleans.Raft.Storage;
 using Orleans.Raft.Testing;
 
@@ -59,6 +60,22 @@ public sealed class OtherAccountTests
             await other.WaitForExitAsync();
         }
         await host.StopAsync();
+    }
+
+    [RootFact, Trait(Tier.Name, Tier.Thorough)]
+    public async Task A_silo_warns_if_the_system_hides_the_accounts_of_its_callers()
+    {
+        await using var folders = new ApplicationSilos();
+        ProcessStartInfo silo = ProgramFiles.Command(ProgramFiles.Find("Silo"),
+        [
+            "--name", "a", "--nodes", "a", "--groups", "1", "--data", folders.DirectoryOf("a"),
+            "--silo-port", $"{ReservedPorts.Next()}", "--gateway-port", $"{ReservedPorts.Next()}",
+        ]);
+        const string HideTables = "mount -t tmpfs none /proc/$$/net && exec \"$@\"";
+        using ProgramProcess hidden = ProgramProcess.Start(new ProcessStartInfo("unshare",
+            ["--mount", "sh", "-c", HideTables, "sh", silo.FileName, .. silo.ArgumentList]));
+        Assert.Equal("ready a", await hidden.ReadLineAsync());
+        await RaftTestCluster.WaitAsync("the silo has warned", () => hidden.Errors.Contains("[311] Every account"));
     }
 
     /// <summary>The process ends when the other end closes the connection.</summary>
