@@ -2,7 +2,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Backups;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.Grains;
 
 namespace Orleans.Raft.Server;
 
