@@ -4,6 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Client;
+using Orleans.Raft.Common;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
 
@@ -41,7 +42,7 @@ public static class OrleansRaftClientServiceExtensions
         });
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<RemoteStore>(own));
         return name is null
-            ? services.AddSingleton(StoreOf)
+            ? services.AddSingleton(StoreOf).AddSingleton<StoreElsewhere>()
             : services.AddKeyedSingleton(name, (provider, _) => StoreOf(provider));
 
         IKeyValueStore StoreOf(IServiceProvider provider) => provider.GetRequiredKeyedService<RemoteStore>(own).Store;
@@ -72,7 +73,9 @@ public static class OrleansRaftClientServiceExtensions
     {
         int stores = services.Count(
             service => service.ServiceType == typeof(IKeyValueStore) && Equals(service.ServiceKey, name));
-        if (stores > 1)
+        // A silo adds its own IKeyValueStore only if the host has none, but it always adds the administration.
+        bool hasOwnStore = services.Any(service => service.ServiceType == typeof(IClusterAdministration));
+        if (stores > 1 || (name is null && hasOwnStore))
             throw Refuse("This host has two stores under one name. Give AddOrleansRaftRemoteStore a name of its own, "
                 + "and inject that store with [FromKeyedServices].");
     }

@@ -30,12 +30,12 @@ internal static class SecuritySettings
         new("TlsOptionalClientCert", "Clients may connect without a certificate. Silos always need one.")
             { IsFlag = true },
         new("AdminToken") { IsSecret = true },
-        new("AdminTokenFile", "The file with the administrators' tokens, one on each line. OrleansRaft__AdminToken "
-            + "may hold them instead."),
+        new("AdminTokenFile", "The file with the administrators' tokens, separated by commas or lines. "
+            + "OrleansRaft__AdminToken may hold them instead."),
         new("AdminNames", "The names in the administrators' certificates, comma-separated."),
         new("DataToken") { IsSecret = true },
-        new("DataTokenFile", "The file with the applications' tokens, one on each line. OrleansRaft__DataToken "
-            + "may hold them instead."),
+        new("DataTokenFile", "The file with the applications' tokens, separated by commas or lines. "
+            + "OrleansRaft__DataToken may hold them instead."),
         new("DataNames", "The names in the applications' certificates, comma-separated."),
     ];
 

@@ -49,7 +49,8 @@ public static class OrleansRaftDataProtectionExtensions
             services.Remove(reader);
             services.Add(reader);
         }
-        bool startsBeforeStore = !services.Any(service => service.ServiceType == typeof(IKeyValueStore));
+        bool startsBeforeStore = !services.Any(
+            service => service.ServiceType == typeof(IKeyValueStore) && !service.IsKeyedService);
         ProviderRuntime runtime = ProviderRuntime.System;
         services.AddSingleton(provider => new KeyRingLifetime(provider, startsBeforeStore));
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredService<KeyRingLifetime>());

@@ -30,7 +30,8 @@ internal static class TokenList
     {
         string[] parts = line.Split(',', Trimmed);
         if (!IsToken(line) || parts.Any(SecretText.IsToken)) return parts;
-        return parts.Length > 1 && parts.All(IsToken) ? [line, .. parts] : [line];
+        bool isList = line.Contains(',') && parts.All(IsToken);
+        return isList ? [line, .. parts] : [line];
     }
 
     private static bool IsToken(string text) => text.Length is >= MinLength and <= MaxLength && text[0] != '#'

@@ -9,7 +9,7 @@ namespace Orleans.Raft.Server;
 internal static class OptionServices
 {
     public static bool Has<T>(this IServiceCollection services) =>
-        services.Any(service => service.ServiceType == typeof(T));
+        services.Any(service => service.ServiceType == typeof(T) && !service.IsKeyedService);
 
     /// <summary>Reads <see cref="OrleansRaftSiloOptions"/> and the security settings from the configuration when they
     /// are first needed.</summary>

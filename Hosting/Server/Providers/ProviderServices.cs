@@ -45,8 +45,8 @@ internal static class ProviderServices
 
     private static IServiceCollection AddShared(ISiloBuilder builder)
     {
-        if (builder.Services.Has<ExplicitStore>() || !builder.Services.Has<IKeyValueStore>())
-            builder.AddApplicationStore();
+        bool hasOwnStore = builder.Services.Has<IKeyValueStore>() && !builder.Services.Has<StoreElsewhere>();
+        if (builder.Services.Has<ExplicitStore>() || !hasOwnStore) builder.AddApplicationStore();
         // Otherwise a grain's caller would get a serialization error instead of the store's exception.
         builder.Configure<ExceptionSerializationOptions>(
             options => options.SupportedNamespacePrefixes.Add(typeof(KeyValueException).Namespace!));

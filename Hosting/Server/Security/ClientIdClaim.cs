@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
@@ -5,8 +7,8 @@ namespace Orleans.Raft.Server;
 /// <summary>One connection's use of a client id. See <see cref="ClientIds"/>.</summary>
 /// <param name="others">Returns the other silos that must agree.</param>
 /// <param name="end">Ends the connection, if a caller with more rights is found after the id was admitted.</param>
-internal sealed class ClientIdClaim(
-    ClientIds ids, GatewayCaller caller, Func<IEnumerable<IClientIdPeer>> others, Action end) : IDisposable
+internal sealed partial class ClientIdClaim(ClientIds ids, GatewayCaller caller,
+    Func<IEnumerable<IClientIdPeer>> others, ILogger logger, Action end) : IDisposable
 {
     public const string Refusal = "it uses the id of a client that has more rights";
 
@@ -45,10 +47,15 @@ internal sealed class ClientIdClaim(
 
     private async Task AskAsync(IClientIdPeer silo, GrainId client)
     {
-        Task<bool> answer = silo.TryClaim(client, caller.Identity, (byte)caller.Access);
-        // The call fails if that silo is gone, or runs 0.8.0 and has not sent its manifest yet.
-        await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (answer.IsCompletedSuccessfully && !await answer) Refuse();
+        try
+        {
+            if (!await silo.TryClaim(client, caller.Identity, (byte)caller.Access)) Refuse();
+        }
+        catch (Exception failure)
+        {
+            // A silo that is gone, or that runs 0.8.0 and has not sent its manifest yet, must not keep clients out.
+            LogNoAnswer(logger, Outages.IsKnown(failure) ? LogLevel.Debug : LogLevel.Warning, caller, failure.Message);
+        }
     }
 
     private void Refuse()
@@ -61,4 +68,7 @@ internal sealed class ClientIdClaim(
         }
         end();
     }
+
+    [LoggerMessage(EventId = 312, Message = "Another silo could not say who uses the id of the client {Caller}: {Reason}")]
+    private static partial void LogNoAnswer(ILogger logger, LogLevel level, GatewayCaller caller, string reason);
 }

@@ -27,7 +27,7 @@ internal sealed class ClientIdPeer(GrainId id, Runtime.Silo silo, ILoggerFactory
         Task.FromResult(ids.TryClaim(client, identity, (Access)access));
 }
 
-/// <summary>Finds the <see cref="ClientIdPeer"/> of every other active silo that has one.</summary>
+/// <summary>Finds the <see cref="ClientIdPeer"/> of every other running silo that has one.</summary>
 internal sealed class ClientIdPeers(IServiceProvider services, IClusterMembershipService membership,
     IClusterManifestProvider manifests, GrainInterfaceTypeResolver interfaces, ILocalSiloDetails self)
     : GrainServiceClient<IClientIdPeer>(services)
@@ -36,7 +36,8 @@ internal sealed class ClientIdPeers(IServiceProvider services, IClusterMembershi
 
     public IEnumerable<IClientIdPeer> Others =>
         from silo in membership.CurrentSnapshot.Members.Values
-        where silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(self.SiloAddress)
+        where silo.Status is SiloStatus.Active or SiloStatus.ShuttingDown
+        where !silo.SiloAddress.Equals(self.SiloAddress)
         where !IsOlder(silo.SiloAddress)
         select GetGrainService(silo.SiloAddress);
 

@@ -40,8 +40,8 @@ internal sealed class ClientIds(TimeSpan dropTimeout, TimeProvider time)
             ForgetOld();
             others = [.. _users.GetValueOrDefault(client, []).Where(user => user.Caller.Identity != identity)];
         }
-        foreach (User weaker in others.Where(user => user.Caller.Access < access)) weaker.End?.Invoke();
-        return others.All(user => user.Caller.Access <= access);
+        foreach (User weaker in others.Where(user => user.Access < access)) weaker.End?.Invoke();
+        return others.All(user => user.Access <= access);
     }
 
     /// <summary>Call this when a connection has ended, whatever <see cref="TryAdd"/> has returned for it.</summary>
@@ -52,7 +52,7 @@ internal sealed class ClientIds(TimeSpan dropTimeout, TimeProvider time)
             User user = _users[client].First(user => user.Caller == caller);
             user.End = null;
             // Nobody has fewer rights than a reader.
-            if (caller.Access > Access.Read) _left.Enqueue((client, user, time.GetTimestamp()));
+            if (user.Access > Access.Read) _left.Enqueue((client, user, time.GetTimestamp()));
             else Remove(client, user);
         }
     }
@@ -75,8 +75,10 @@ internal sealed class ClientIds(TimeSpan dropTimeout, TimeProvider time)
 
     private sealed class User(GatewayCaller caller)
     {
-        /// <summary>Its rights end with its token, and the id is free then.</summary>
         public GatewayCaller Caller => caller;
+
+        /// <summary>The rights at its admission, because replies can still wait after its token is revoked.</summary>
+        public Access Access { get; } = caller.Access;
 
         /// <summary>Null once the connection has ended.</summary>
         public Action? End { get; set; }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 
@@ -20,8 +21,11 @@ internal sealed class GatewayCaller(
     /// <summary>The secret or token that the caller has proven.</summary>
     public SharedKey? Key => _key;
 
-    /// <summary>Is the same on all silos for callers with the same credentials, and reveals no token.</summary>
-    public string Identity => field ??= $"{_key?.Id ?? _hash} {(tls is { Peer: not null } ? tls.Caller : "")}";
+    /// <summary>
+    /// Is the same for callers with the same credentials, also on a silo that does not know their token yet. It reveals
+    /// no token.
+    /// </summary>
+    public string Identity => field ??= Identify();
 
     /// <summary>The access of the caller's token or secret. It changes when a token is added or revoked.</summary>
     public Access OfToken => _key is null ? rules.OfToken(_hash) : rules.OfKey(_key);
@@ -42,6 +46,19 @@ internal sealed class GatewayCaller(
     } + (_key is { IsSecret: false } ? $" ({_key.Id})" : "");
 
     public override string ToString() => $"{address} with {Credentials}";
+
+    private string Identify()
+    {
+        string certificate = tls is { Peer: not null } ? tls.Caller : "";
+        SharedKey? key = _key;
+        if (key is null && token is not null && SecretText.IsToken(token))
+            key = SharedKey.Of(new SecretText(token), isSecret: false);
+        if (key is null) return $"{_hash} {certificate}";
+
+        // A client shows its certificate only to a silo that lacks its token, unless its name gives it more rights.
+        string name = _named > OfToken ? certificate : "";
+        return $"{Convert.ToHexString(SHA256.HashData(key.ProofHash))} {name}";
+    }
 
     private static Access Max(Access left, Access right) => left > right ? left : right;
 }

@@ -115,7 +115,8 @@ internal sealed class SiloPorts(SiloSecurity security, GatewayLoad load, IOption
     private async Task GuardAsync(IPeerConnection connection, GatewayCaller caller, Func<Task> next)
     {
         // Without credentials and rules, all callers have the same rights.
-        using var claim = new ClientIdClaim(ids, caller, () => security.IsOpen ? [] : peers.Value.Others, end: () =>
+        IEnumerable<IClientIdPeer> Others() => security.IsOpen ? [] : peers.Value.Others;
+        using var claim = new ClientIdClaim(ids, caller, Others, security.Logger, end: () =>
         {
             _log.RefusedConnection(caller.Address, Gateway, $"{ClientIdClaim.Refusal}; it has {caller.Credentials}");
             connection.Abort("A client with more rights uses the same id.");

@@ -37,7 +37,8 @@ public static class OrleansRaftViewServiceExtensions
             && Equals(service.ServiceKey, serviceKey)))
             throw new InvalidOperationException(
                 $"A view of {typeof(T).Name} is registered already. Give each of them a serviceKey of its own.");
-        bool followsStore = services.Any(service => service.ServiceType == typeof(IKeyValueStore));
+        bool followsStore = services.Any(
+            service => service.ServiceType == typeof(IKeyValueStore) && !service.IsKeyedService);
         services.AddKeyedSingleton(serviceKey, (provider, _) => new StoreView<T>(
             new ViewSource(provider.GetApplicationStore(),
                 range, maxBytes, provider.GetService<ILogger<StoreView<T>>>()), parse));

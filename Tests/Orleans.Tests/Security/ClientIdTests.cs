@@ -38,6 +38,16 @@ public sealed class ClientIdTests(ClosedCluster cluster)
     }
 
     [Fact]
+    public void A_caller_has_one_identity_on_silos_that_know_its_token_and_on_those_that_do_not_yet()
+    {
+        string token = SecretText.MakeToken();
+        AccessRules before = new(new()), after = new(new() { AdminToken = SecuredCluster.AdminToken, DataToken = token });
+        string known = new GatewayCaller(after, null, null, token).Identity;
+        Assert.Equal(known, new GatewayCaller(before, null, null, token).Identity);
+        Assert.NotEqual(known, new GatewayCaller(before, null, null, SecretText.MakeToken()).Identity);
+    }
+
+    [Fact]
     public void An_id_stays_taken_while_Orleans_keeps_its_replies_and_its_owner_ends_a_weaker_connection()
     {
         var rules = new AccessRules(new() { AdminToken = SecuredCluster.AdminToken });

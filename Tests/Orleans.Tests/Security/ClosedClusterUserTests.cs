@@ -80,6 +80,30 @@ public sealed class ClosedClusterUserTests(ClosedCluster cluster)
         Assert.Contains("two stores", refusal.Message);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_remote_store_never_takes_the_place_of_a_silos_own_store(bool hasOnlyStorage)
+    {
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() =>
+            cluster.Hosts.StartAsync($"own-{hasOnlyStorage}", parts: builder =>
+            {
+                builder.Services.AddOrleansRaftRemoteStore(SettingsOf(cluster.Tokens[Access.Data]));
+                if (hasOnlyStorage) builder.UseOrleansRaftClustering().AddOrleansRaftGrainStorageAsDefault();
+                else builder.UseOrleansRaft();
+            }));
+        Assert.Contains("two stores", refusal.Message);
+    }
+
+    [Fact]
+    public void A_remote_store_needs_its_seeds()
+    {
+        IConfiguration settings = new ConfigurationBuilder().Build().GetSection("Shop");
+        var refusal = Assert.Throws<OrleansConfigurationException>(
+            () => new ServiceCollection().AddOrleansRaftRemoteStore(settings));
+        Assert.Contains("Shop:Seeds is missing", refusal.Message);
+    }
+
     [Fact, Trait(Tier.Name, Tier.All)]
     public async Task Kv_finds_the_silos_through_the_seeds_in_its_environment()
     {

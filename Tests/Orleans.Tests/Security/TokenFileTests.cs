@@ -60,6 +60,7 @@ public sealed class TokenFileTests : IDisposable
 
     [Theory]
     [InlineData("a-password,with-a-comma", "a-password,with-a-comma")]
+    [InlineData("the-first-of-two,", "the-first-of-two, the-first-of-two")]
     [InlineData("the-first-of-two,the-other-of-two",
         "the-first-of-two,the-other-of-two the-first-of-two the-other-of-two")]
     [InlineData($"{New},{Old}", $"{New} {Old}")]

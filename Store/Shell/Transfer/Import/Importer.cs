@@ -53,7 +53,7 @@ internal sealed class Importer(
                     + "columns; add --format csv if it is a header, or --format tsv if it is a row"));
             if (format is null && found == ImportFormat.Tsv && CsvHeader.FindQuotedRow(source.Head) is { } line)
                 throw Refusal(line, new BadLineException("the fields are in quotes; add --format csv to remove the "
-                    + "quotes, or --format tsv to store them"));
+                    + "quotes, or --format tsv to store them. This line is then a row, so delete it if it is a header"));
             long rows = await CheckAsync(source, found, progress, cancellationToken);
             if (found == ImportFormat.Csv && CsvHeader.Find(source.Head) is { Titles: > 0 } header)
                 await log.WriteLineAsync($"Note: line {header.LinesAbove + 1} of '{path}' names the columns. The text "
