@@ -56,13 +56,18 @@ internal static class RealSizeCommand
             foreach (int rate in parsed.GetValue(rates)!)
                 await comparison.AddAsync(steady with { Rate = rate }, parsed.GetValue(runs), token);
             comparison.Write(Console.Out);
-            Dictionary<string, double>[] counts = await cluster.CountAsync(token);
-            Console.WriteLine("A silo's peak memory, with the grains of all storages: "
-                + $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0} MB. "
-                + $"Elections since the start: {counts.Sum(silo => silo["raft.timeout_elections"])}.");
+            await PrintCountsAsync(cluster, token);
             await MeasureRestartAsync(cluster, token);
         });
         return command;
+    }
+
+    private static async Task PrintCountsAsync(CartCluster cluster, CancellationToken token)
+    {
+        Dictionary<string, double>[] counts = await cluster.CountAsync(token);
+        Console.WriteLine("A silo's peak memory, with the grains of all storages: "
+            + $"{counts.Max(silo => silo[SiloCounts.PeakBytes]) / 1e6:N0} MB. "
+            + $"Elections since the start: {counts.Sum(silo => silo["raft.timeout_elections"])}.");
     }
 
     private static async Task MeasureRestartAsync(CartCluster cluster, CancellationToken token)
