@@ -164,6 +164,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         if (!IsRunning) return;
         if (!IsCalledByRunningMethod) throw Interleaves("Another call has not read the state");
+        _call!.RequireOwnCommit();
         if (Find(holder)?.IsWritten == true || HasStaged())
         {
             throw new InvalidOperationException("An atomic method cannot read a state after it has written that state, "

@@ -30,6 +30,9 @@ internal abstract class AtomicState
     /// <summary>Lets the grain see the effect of a write or a clear that the commit will store.</summary>
     public abstract void Defer(bool clears);
 
+    /// <summary>Whether the state has changed while its grain sees that it has no record.</summary>
+    public abstract bool IsCreatedByCommit();
+
     /// <summary>Serializes the state after the method has returned.</summary>
     /// <returns>Whether it must be stored, which it also must for the unsaved changes of earlier calls.</returns>
     public abstract bool Finish();
@@ -82,6 +85,13 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
         if (clears) holder.State = storage.CreateFor(holder);
         (IsWritten, holder.RecordExists) = (true, !clears);
         _cleared = clears ? Serialize() : default(ReadOnlyMemory<byte>?);
+    }
+
+    public override bool IsCreatedByCommit()
+    {
+        if (holder.RecordExists) return false;
+        ReadOnlySpan<byte> now = Serialize().Span;
+        return _cleared is { } empty ? !now.SequenceEqual(empty.Span) : XxHash128.HashToUInt128(now) != _storedHash;
     }
 
     public override bool Finish()

@@ -8,8 +8,12 @@ namespace Orleans.Raft.Server;
 /// <summary>Connects the protocol of a delivery to a grain's methods and its states.</summary>
 internal sealed class CalledGrain(OpenCall open, SiloCalls silo) : ICalledGrain
 {
-    /// <summary>A later method would read those keys from the store, which does not have their changes yet.</summary>
-    public bool CanRunMore => !open.Grain.Writes.HasStagedKeys;
+    /// <summary>
+    /// A later method would read staged keys from the store, which does not have their changes yet. And it would take a
+    /// state for missing that only the commit creates.
+    /// </summary>
+    public bool CanRunMore =>
+        !open.Grain.Writes.HasStagedKeys && !open.Grain.States.Exists(state => state.IsCreatedByCommit());
 
     public async ValueTask<Func<Task>> ReadAsync(StagedCall staged)
     {
@@ -21,6 +25,8 @@ internal sealed class CalledGrain(OpenCall open, SiloCalls silo) : ICalledGrain
         {
             open.Begin(staged);
             using (request) (await request.RunAsync()).Dispose();
+            // The method may have caught that exception.
+            if (open.NeedsOwnCommit) open.RequireOwnCommit();
         };
     }
 

@@ -1,6 +1,7 @@
 using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 using Orleans.Serialization.Invocation;
 using Orleans.Storage;
 
@@ -62,7 +63,9 @@ internal sealed class GrainAttempt(
     protected override Response Decode(byte[] outcome) =>
         outcome is [] ? Response.Completed : open.Grain.Replies.Deserialize(outcome)!;
 
-    protected override bool IsOutage(Exception failure) => Outages.IsKnown(failure);
+    /// <summary>A name must not keep a refusal that ends with the upgrade.</summary>
+    protected override bool IsOutage(Exception failure) =>
+        failure is UpgradeNeededException || Outages.IsKnown(failure);
 
     protected override bool IsUnsettled(Exception failure) => MayPassLater(failure);
 }

@@ -18,6 +18,9 @@ internal sealed class OpenCall(AtomicGrain grain, string? id) : AtomicCall.IRunn
 
     private string? _id = id;
 
+    /// <summary>How many methods of staged calls have begun.</summary>
+    private int _methods;
+
     public string CallId =>
         ProviderKeys.Part($"{grain.Context.GrainId}/{_id ??= grain.Silo.Runtime.NewId().ToString("N")}");
 
@@ -36,11 +39,25 @@ internal sealed class OpenCall(AtomicGrain grain, string? id) : AtomicCall.IRunn
 
     public bool HasChanges => _changed.Count > 0 || grain.Writes.HasStaged;
 
+    /// <summary>Whether the running method has tried something that would drop the changes of earlier methods.
+    /// </summary>
+    public bool NeedsOwnCommit { get; private set; }
+
     /// <summary>Tells the method that runs next which staged call it serves.</summary>
     public void Begin(StagedCall staged)
     {
-        _id = staged.Id;
+        _methods++;
+        // A restore or a promotion can take a sender's counter back, so that another call gets the same number.
+        _id = $"{staged.Id}-{staged.StagedAt.ToUnixTimeMilliseconds()}";
         Refusal = staged.Refusal is { } failure ? new CallRefusal(failure.ExceptionType, failure.Message) : null;
+    }
+
+    /// <summary>Ends a method that shares its commit with earlier ones. It then runs again, alone.</summary>
+    public void RequireOwnCommit()
+    {
+        if (_methods <= 1) return;
+        NeedsOwnCommit = true;
+        throw new InvalidOperationException("This staged call needs a commit of its own, and will run again.");
     }
 
     public async Task<Response> RunAsync(Func<ValueTask<Response>> method)

@@ -103,6 +103,58 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         Assert.InRange(versions.Distinct().Count(), 1, 29);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_method_that_reads_its_state_again_loses_no_earlier_call(bool catches)
+    {
+        await _target.Add(100);
+        Guid deposit = WalletScripts.Add(async own =>
+        {
+            if (catches) await Record.ExceptionAsync(own.Cash.ReadStateAsync);
+            else await own.Cash.ReadStateAsync();
+            own.Cash.State.Balance++;
+        });
+        await _sender.DoAsync(own =>
+        {
+            for (int call = 0; call < 3; call++) own.StageCall(_target, other => other.Run(deposit));
+        });
+        await SettleAsync();
+        Assert.Equal((103, 0), await cluster.ReadStoredAsync(_target));
+        Assert.Empty(await ListLettersAsync());
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_method_sees_the_record_that_an_earlier_call_has_created(bool isCleared)
+    {
+        Guid clear = WalletScripts.Add(own => own.Cash.ClearStateAsync());
+        Guid deposit = WalletScripts.Add(own =>
+        {
+            if (!own.Cash.RecordExists) own.Cash.State = new Wallet { Balance = 100 };
+            own.Cash.State.Balance++;
+            return Task.CompletedTask;
+        });
+        if (isCleared) await _target.Add(7);
+        await _sender.DoAsync(own =>
+        {
+            if (isCleared) own.StageCall(_target, other => other.Run(clear));
+            for (int call = 0; call < 3; call++) own.StageCall(_target, other => other.Run(deposit));
+        });
+        await SettleAsync();
+        Assert.Equal((103, 0), await cluster.ReadStoredAsync(_target));
+    }
+
+    [Fact]
+    public async Task A_name_stays_open_after_a_call_that_needed_the_upgrade()
+    {
+        int runs = 0;
+        Guid script = WalletScripts.Add(
+            own => ++runs == 1 ? throw new UpgradeNeededException("An older silo runs.") : own.Add(5));
+        await Assert.ThrowsAsync<UpgradeNeededException>(CallAsync);
+        await CallAsync();
+        Assert.Equal((5, 0), await cluster.ReadStoredAsync(_sender));
+
+        Task CallAsync() => AtomicCall.Named("name", () => _sender.Run(script).AsTask());
+    }
+
     [Fact]
     public async Task A_refusal_is_reported_once_and_the_calls_beside_it_take_effect()
     {
