@@ -16,8 +16,13 @@ internal delegate Task<DeliveryAnswer> DeliverCalls(GrainName target, byte[][] r
 /// </remarks>
 internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
 {
-    private const long MaxBytes = 64 << 20, MaxLaneBytes = 8 << 20;
-    private const int BusyLanes = 1024, MaxEarlierCalls = 256;
+    /// <summary>Between the two limits, each target can still have one call.</summary>
+    private const long FullBytes = 64 << 20, MaxBytes = 2 * FullBytes;
+
+    private const int BusyLanes = 1024, MaxEarlierCalls = 256, MaxEarlierBytes = 1 << 20;
+
+    /// <summary>A sweep does not wait for a target that has not answered for so long.</summary>
+    private static readonly TimeSpan s_stallTime = TimeSpan.FromSeconds(1);
 
     /// <summary>An older call that fails is left to the sweeps, so that failing targets take no memory.</summary>
     private static readonly TimeSpan s_retryAge = TimeSpan.FromSeconds(10);
@@ -26,6 +31,9 @@ internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
     private readonly Dictionary<GrainName, CallLane> _lanes = [];
     private long _bytes;
     private int _left;
+
+    /// <summary>The stalled lanes as they were last counted, and the timestamp of that count.</summary>
+    private (int Lanes, long Bytes, long CountedAt) _stalled;
 
     public RecordStore Records => records;
 
@@ -40,7 +48,12 @@ internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
     {
         get
         {
-            lock (_lock) return _lanes.Count >= BusyLanes || _bytes >= MaxBytes / 2;
+            lock (_lock)
+            {
+                if (_lanes.Count < BusyLanes && _bytes < FullBytes / 2) return false;
+                if (Runtime.Time.GetElapsedTime(_stalled.CountedAt) > s_stallTime / 10) CountStalled();
+                return _lanes.Count - _stalled.Lanes >= BusyLanes || _bytes - _stalled.Bytes >= FullBytes / 2;
+            }
         }
     }
 
@@ -58,16 +71,25 @@ internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
         {
             foreach (WaitingCall call in calls)
             {
-                CallLane? lane = _lanes.GetValueOrDefault(call.Call.Target);
-                if (_bytes >= MaxBytes || lane?.Bytes >= MaxLaneBytes)
+                bool isTaken = false;
+                if (_bytes < MaxBytes)
                 {
-                    _ = Interlocked.CompareExchange(ref _left, 1, 0);
-                    continue;
+                    GrainName target = call.Call.Target;
+                    CallLane lane = _lanes.GetValueOrDefault(target) ?? (_lanes[target] = new CallLane(target));
+                    bool hasRoom = _bytes < FullBytes;
+                    Change(lane, () => isTaken = lane.Offer(call, hasRoom));
                 }
-                lane ??= _lanes[call.Call.Target] = new CallLane(call.Call.Target);
-                Change(lane, () => lane.Add(call));
+                if (!isTaken) _ = Interlocked.CompareExchange(ref _left, 1, 0);
             }
         }
+    }
+
+    /// <summary>Needs the lock.</summary>
+    private void CountStalled()
+    {
+        CallLane[] stalled =
+            [.. _lanes.Values.Where(lane => lane.SentAt is { } at && Runtime.Time.GetElapsedTime(at) > s_stallTime)];
+        _stalled = (stalled.Length, stalled.Sum(lane => lane.Bytes), Runtime.Time.GetTimestamp());
     }
 
     /// <summary>Keeps the count of bytes, the lane's loop and its entry in step with a change. Needs the lock.
@@ -106,6 +128,7 @@ internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
         lock (_lock)
         {
             List<WaitingCall> taken = lane.Take();
+            lane.SentAt = taken is [] ? null : Runtime.Time.GetTimestamp();
             if (taken is []) Change(lane, () => lane.IsRunning = false);
             return taken;
         }
@@ -181,7 +204,7 @@ internal sealed class CallCourier(RecordStore records, DeliverCalls deliver)
         {
             earlier.Add(new(row.Key.ToArray(), StagedCall.Decode(row.Key, row.Value), row.Value.ToArray()));
             bytes += CallLine.SizeOf(earlier[^1]);
-            if (bytes >= MaxLaneBytes) break;
+            if (bytes >= MaxEarlierBytes) break;
         }
         lock (_lock)
         {

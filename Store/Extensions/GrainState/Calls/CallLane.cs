@@ -9,11 +9,17 @@ internal sealed class CallLane(GrainName target)
 {
     private const int MaxCalls = 256, MaxDeliveryBytes = 1 << 20;
 
+    /// <summary>A line cannot fill its lane, and a target that has settled nothing takes little of the courier's room.
+    /// </summary>
+    private const int MaxLineBytes = 1 << 20, MaxBytes = 8 << 20, MaxUnprovenBytes = 512 << 10;
+
     private readonly Dictionary<Guid, CallLine> _lines = [];
     private readonly Queue<CallLine> _ready = new();
 
     /// <summary>Shrinks while the target serves only a part of each delivery.</summary>
     private int _limit = MaxCalls;
+
+    private bool _hasSettled;
 
     public GrainName Target => target;
 
@@ -25,6 +31,22 @@ internal sealed class CallLane(GrainName target)
 
     /// <summary>Whether a loop takes this lane's deliveries.</summary>
     public bool IsRunning { get; set; }
+
+    /// <summary>The timestamp at which the open delivery began; null while none is open.</summary>
+    public long? SentAt { get; set; }
+
+    /// <summary>Adds a call if there is room. An empty lane always has room for one.</summary>
+    /// <returns>False if only a sweep will find the call again.</returns>
+    public bool Offer(WaitingCall call, bool hasCourierRoom)
+    {
+        CallLine? line = _lines.GetValueOrDefault(call.Call.Incarnation);
+        bool hasLaneRoom = Bytes < (_hasSettled ? MaxBytes : MaxUnprovenBytes);
+        bool hasLineRoom = line is null || line.Bytes < MaxLineBytes;
+        if (IsEmpty || (hasCourierRoom && hasLaneRoom && hasLineRoom)) Add(call);
+        else if (line is not null) Change(line, static (line, call) => line.Postpone(call), call);
+        else return false;
+        return true;
+    }
 
     public void Add(WaitingCall call)
     {
@@ -73,11 +95,13 @@ internal sealed class CallLane(GrainName target)
                 StoppedLine? found = Apply(line, sent[next], verdicts[next]);
                 stop ??= found;
             }
+            line.Refill();
             if (stop is not null) stopped.Add(stop.Value);
             else if (line.Calls.Count == 0) _lines.Remove(line.Incarnation);
             else _ready.Enqueue(line);
         }
         int settled = verdicts.Count(verdict => verdict == CallVerdict.Settled);
+        _hasSettled |= settled > 0;
         _limit = Math.Clamp(2 * (verdicts.Contains(CallVerdict.Untried) ? settled : _limit), 8, MaxCalls);
         return stopped;
     }

@@ -11,6 +11,9 @@ internal sealed class CallLine(Guid incarnation)
     /// <summary>The numbers of the calls that need a delivery of their own; null while there is none.</summary>
     private HashSet<long>? _alone;
 
+    /// <summary>The last of the calls for which there was no room; null if there is none.</summary>
+    private WaitingCall? _postponed;
+
     public Guid Incarnation => incarnation;
 
     public IReadOnlyList<WaitingCall> Calls => _calls;
@@ -38,6 +41,26 @@ internal sealed class CallLine(Guid incarnation)
         Bytes -= SizeOf(_calls[place]);
         _calls.RemoveAt(place);
         _alone?.Remove(call.Call.Number);
+    }
+
+    /// <summary>
+    /// Keeps only the last call that has found no room. Its target will answer that it is early, and the courier then
+    /// reads the others from the store.
+    /// </summary>
+    public void Postpone(WaitingCall call)
+    {
+        if (call.Call.Number <= Math.Max(_postponed?.Call.Number ?? 0, _calls is [.., var last] ? last.Call.Number : 0))
+            return;
+        Bytes += SizeOf(call) - (_postponed is null ? 0 : SizeOf(_postponed));
+        _postponed = call;
+    }
+
+    /// <summary>Gives a line without calls the one that it has postponed, if there is one.</summary>
+    public void Refill()
+    {
+        if (_calls.Count > 0 || _postponed is null) return;
+        _calls.Add(_postponed);
+        _postponed = null;
     }
 
     public bool IsAlone(WaitingCall call) => _alone?.Contains(call.Call.Number) == true;
