@@ -11,13 +11,14 @@ public sealed class FrozenRowTests
     [Fact]
     public void The_receipt_of_a_named_call_has_its_hash_behind_the_outcome()
     {
-        byte[] row = Convert.FromHexString("0102AABB19010203000102030405060708090A0B0C0D0E0F016E616D6531");
+        byte[] row = Convert.FromHexString(
+            "0102AABB21010203000102030405060708090A0B0C0D0E0F0900000000000000016E616D6532");
 
         CallReceipt receipt = CallReceipt.Decode("receipt"u8.ToArray(), row);
 
         Assert.Equal([0xAA, 0xBB], receipt.Fingerprint);
         Assert.Equal([1, 2, 3], receipt.Outcome);
-        Assert.Equal(new NameUse(new UInt128(0x0F0E0D0C0B0A0908, 0x0706050403020100), IsOpen: true), receipt.Name);
+        Assert.Equal(new NameUse(new UInt128(0x0F0E0D0C0B0A0908, 0x0706050403020100), IsOpen: true, 9), receipt.Name);
         Assert.Equal(row, receipt.Encode());
     }
 

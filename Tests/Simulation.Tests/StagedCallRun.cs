@@ -184,7 +184,7 @@ internal sealed class StagedCallRun
         var letters = new DeadCalls(_operator, s_keys, _runtime);
         if (await letters.ListAsync(default).FirstOrDefaultAsync() is not { } letter) return;
         _repeated.Add(BitConverter.ToInt32(letter.Call.Body.Request));
-        await letters.RepeatAsync(letter.Call.Id, default);
+        await letters.ResendAsync(letter.Call.Id, default);
     }
 
     private int CountWaiting() => _cluster.Run(

@@ -112,7 +112,8 @@ public sealed partial class PageTests(EmbeddedSite site) : BrowserTest, IClassFi
             ("overview", "Latest events"), ("groups", "5 groups"), ("heat", "Hottest keys"),
                 ("groups?group=g2", "Replicas"),
             ("data", "Grain types"), ("data?type=account", "States of account"), ("data?show=jobs", "Background jobs"),
-            ("data?show=streams", "Dead letters"), ("data?show=calls", "Refused calls"), ("space", "Store directories"),
+            ("data?show=streams", "Dead letters"), ("data?show=calls", "Dead letters of calls"),
+            ("space", "Store directories"),
         ];
         foreach ((string place, string heading) in views)
         {

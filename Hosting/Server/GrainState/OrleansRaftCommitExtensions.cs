@@ -64,8 +64,8 @@ public static class OrleansRaftCommitExtensions
     /// <summary>
     /// Reads a counter, and stages an increment as <see cref="StageKeys"/> does if the sum lies within the bounds.
     /// Otherwise it stages nothing, so that the grain can do something else. If others use up the room before the
-    /// commit, an atomic method runs again, and a plain write throws
-    /// <see cref="Raft.Grains.Interfaces.StagedConditionException"/>.
+    /// commit, an atomic method runs again, <c>RunAtomicAsync</c> throws as after any conflict, and a plain write
+    /// throws <see cref="Raft.Grains.Interfaces.StagedConditionException"/>.
     /// </summary>
     /// <param name="min">The least sum that is allowed; null for no such bound.</param>
     /// <param name="max">The greatest sum that is allowed; null for no such bound.</param>

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Server;
 /// <summary>
 /// Sweeps the staged calls that no courier holds. It fails while a call waits for long, or dead letters exist.
 /// </summary>
-/// <remarks>Most runs ask the store nothing. They only decide whether a sweep is due.</remarks>
+/// <remarks>Until the first call is staged, nine of ten runs ask the store nothing.</remarks>
 internal sealed class StagedCallJob(SiloStates states, SiloCalls calls, IOptions<GrainTypeOptions> grains,
     Late<IClusterMembershipService> membership) : StateJob("calls", states)
 {
@@ -28,7 +28,7 @@ internal sealed class StagedCallJob(SiloStates states, SiloCalls calls, IOptions
 
     private string? _problem;
 
-    /// <summary>Every call has its target in a silo with atomic methods.</summary>
+    /// <summary>Only silos with atomic classes can be targets, so only they sweep.</summary>
     public override bool IsNeeded => grains.Value.Classes.Any(AtomicClasses.IsAtomic);
 
     private TimeSpan Now => States.Runtime.Time.GetElapsedTime(_start);

@@ -2,7 +2,7 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>The extension through which a grain gets its staged calls. No client with a token may call it.</summary>
+/// <summary>The extension through which a grain gets its staged calls. Only silos and administrators may call it.</summary>
 [Alias("Orleans.Raft.IStagedCallTarget")]
 internal interface IStagedCallTarget : IGrainExtension
 {

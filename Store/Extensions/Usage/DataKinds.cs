@@ -20,7 +20,6 @@ internal static class DataKinds
         return Array.IndexOf(Names, ProviderKeys.Describe(prefix.ToArray()).Split('/')[1] switch
         {
             _ when HistoryKey.IsOfHistory(family, prefix) => "histories",
-            "grains" when family == CallKeys.Family => "queues",
             "grains" when family == CallReceipt.Family => "replies and timers",
             "grains" or "state" or "transactional" or "deadlines" => "states",
             "indexes" => "indexes",

@@ -60,7 +60,7 @@ internal sealed class ProviderRoutes(Backend backend, StateNames names)
 
     private async Task<Paged<RefusedCall>> DeadCallsAsync(Call call) => new(await new CallInspector(backend.Store)
         .ListDeadAsync(call.Token).Take(call.Limit)
-        .Select(one => new RefusedCall(one.Service, one.Letter.Call.Id, one.Letter.RefusedAt,
+        .Select(one => new RefusedCall(one.Service, one.Letter.Id, one.Letter.RefusedAt,
             one.Letter.Call.Body.Method, $"{one.Letter.Call.Sender}", $"{one.Letter.Call.Target}",
             $"{one.Letter.Failure}"))
         .ToListAsync(call.Token));

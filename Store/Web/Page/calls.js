@@ -34,9 +34,9 @@ export async function calls() {
       waiting.rows.length === LIMIT && quiet(`These are the first ${LIMIT}. kv calls lists all.`),
     ),
     card(
-      "Refused calls",
+      "Dead letters of calls",
       table(
-        "Refused calls",
+        "Dead letters of calls",
         letters.rows,
         {
           Time: (letter) => date(letter.time),

@@ -136,7 +136,7 @@ public sealed class AtomicBuildTests(AtomicCluster cluster)
         var receipt = CallReceipt.Decode(default, Convert.FromBase64String("AQEHAggJ"));
         Assert.Equal([[7], [8, 9]], [receipt.Fingerprint, receipt.Outcome]);
         var named =
-            CallReceipt.Decode(default, Convert.FromHexString($"010107180809{"05".PadRight(32, '0')}016E616D6531"));
+            CallReceipt.Decode(default, Convert.FromHexString($"010107200809{"05".PadRight(48, '0')}016E616D6532"));
         Assert.Equal((new NameUse(5, IsOpen: true), "0809"), (named.Name, Convert.ToHexString(named.Outcome)));
         Assert.Equal("~orleans/grains/s/p/t/n/4f7/k/named/a%2fb",
             ProviderKeys.Describe(

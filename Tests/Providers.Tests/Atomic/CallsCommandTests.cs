@@ -1,4 +1,8 @@
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
+using Orleans.Raft.KeyValue;
+using Orleans.Raft.Server;
 
 namespace Orleans.Raft.Providers.Tests;
 
@@ -45,6 +49,33 @@ public sealed class CallsCommandTests(AtomicCluster cluster)
         Assert.Equal("(0 waiting calls deleted)", await RunAsync("calls give-up removed/8"));
         Assert.Equal("(2 waiting calls deleted)", await RunAsync("calls give-up removed"));
         Assert.DoesNotContain("removed/7", await RunAsync("calls"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_damaged_letter_stops_no_start_and_can_be_discarded()
+    {
+        string letters = cluster.Silo.GetRequiredService<SiloCalls>().Keys.DeadLetters;
+        await cluster.Store.ForProviders().PutAsync(ProviderKeys.Encode(letters + "damaged"), new byte[] { 9 });
+
+        await cluster.Silo.GetRequiredService<CallCheck>().CheckStartAsync(default);
+        Assert.Matches("id=damaged .* reason=System.IO.InvalidDataException", await RunAsync("calls dead"));
+        Assert.Equal("(0 dead letters sent again)", await RunAsync("calls resend all"));
+        Assert.Equal("(1 dead letters deleted)", await RunAsync("calls discard damaged"));
+    }
+
+    [Fact]
+    public async Task An_export_has_no_counter_that_an_import_could_take_back()
+    {
+        await _sender.DoAsync(own => own.StageCall(_target, other => other.Add(1)));
+        await Wait.UntilAsync(async () => (await _target.View()).Cash == 1);
+        string file = Path.Combine(Directory.CreateTempSubdirectory("calls-").FullName, "rows.jsonl");
+
+        await RunAsync($"export '{file}'");
+
+        string rows = await File.ReadAllTextAsync(file);
+        Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
+        Assert.Contains($"{_target.GetPrimaryKeyString()}/heard/", rows, StringComparison.Ordinal);
+        Assert.DoesNotContain($"{_sender.GetPrimaryKeyString()}/sent", rows, StringComparison.Ordinal);
     }
 
     private Task<string> RunAsync(string line) => SharedCluster.RunAsync(cluster.Client.ServiceProvider, line);

@@ -202,7 +202,7 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         Assert.Equal((4, "xxx"), ((await _target.View()).Cash, await cluster.Store.GetTextAsync(count)));
         DeadCall letter = Assert.Single(await ListLettersAsync());
         Assert.Equal(typeof(StagedConditionException).FullName, letter.Failure.ExceptionType);
-        Assert.True(await Letters.DropAsync(letter.Call.Id, default));
+        Assert.True(await Letters.DiscardAsync(letter.Call.Id, default));
     }
 
     [Fact]
@@ -220,8 +220,8 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         JobBoard jobs = cluster.Silo.GetRequiredService<JobBoard>();
         await Wait.UntilAsync(() => jobs.Problem?.Contains("dead letters", StringComparison.Ordinal) == true);
 
-        Assert.True(await Letters.RepeatAsync(letter.Call.Id, default));
-        Assert.False(await Letters.RepeatAsync(letter.Call.Id, default));
+        Assert.True(await Letters.ResendAsync(letter.Call.Id, default));
+        Assert.False(await Letters.ResendAsync(letter.Call.Id, default));
         await SettleAsync();
         Assert.Equal(2, (await _target.View()).Cash);
         await Wait.UntilAsync(() => jobs.Problem is null);

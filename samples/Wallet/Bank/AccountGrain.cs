@@ -34,7 +34,7 @@ public sealed class AccountGrain([PersistentState("account")] IPersistentState<A
 
     public Task Refund(decimal amount)
     {
-        // Only the store's report of a refusal has one, so no client can refund itself.
+        // Only the report of a refusal has one, so a direct call of this method refunds nothing.
         CallRefusal refusal = AtomicCall.Refusal ?? throw new InvalidOperationException("No transfer was refused.");
         State.Balance += amount;
         State.LastRefusal = refusal.Message;

@@ -31,9 +31,6 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     /// </summary>
     private static ReadOnlySpan<byte> NameEnd => "name2"u8;
 
-    /// <summary>The end of the version that has no hash of the invocation.</summary>
-    private static ReadOnlySpan<byte> FormerNameEnd => "name1"u8;
-
     /// <summary>Whether a row is a receipt, or says where those of a grain type lie.</summary>
     public static bool IsOfReceipts(ColumnFamily family, ReadOnlySpan<byte> key) => key.StartsWith("~orleans/"u8)
         && ProviderKeys.Describe(key.ToArray()).Split('/') switch
@@ -46,15 +43,13 @@ internal sealed record CallReceipt(byte[] Fingerprint, byte[] Outcome)
     public static CallReceipt Decode(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> row)
     {
         CallReceipt whole = RowFormat.Read(key, row, reader => new CallReceipt(reader.ReadRun(), reader.ReadRun()));
-        bool isFormer = whole.Outcome.AsSpan().EndsWith(FormerNameEnd);
-        if (!isFormer && !whole.Outcome.AsSpan().EndsWith(NameEnd)) return whole;
-        int hashBytes = isFormer ? ArgumentHashBytes : HashBytes;
-        int start = whole.Outcome.Length - hashBytes - 1 - NameEnd.Length;
-        if (start < 0 || whole.Outcome[start + hashBytes] > 1) throw RowFormat.Unreadable(key);
-        ReadOnlySpan<byte> hashes = whole.Outcome.AsSpan(start, hashBytes);
+        if (!whole.Outcome.AsSpan().EndsWith(NameEnd)) return whole;
+        int start = whole.Outcome.Length - HashBytes - 1 - NameEnd.Length;
+        if (start < 0 || whole.Outcome[start + HashBytes] > 1) throw RowFormat.Unreadable(key);
+        ReadOnlySpan<byte> hashes = whole.Outcome.AsSpan(start, HashBytes);
         UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(hashes);
-        ulong invocation = isFormer ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(hashes[ArgumentHashBytes..]);
-        bool isOpen = whole.Outcome[start + hashBytes] == 1;
+        ulong invocation = BinaryPrimitives.ReadUInt64LittleEndian(hashes[ArgumentHashBytes..]);
+        bool isOpen = whole.Outcome[start + HashBytes] == 1;
         return whole with { Outcome = whole.Outcome[..start], Name = new NameUse(hash, isOpen, invocation) };
     }
 

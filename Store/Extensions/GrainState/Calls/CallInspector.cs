@@ -30,13 +30,13 @@ internal sealed class CallInspector(IKeyValueStore store)
         ListServicesAsync(token)
             .SelectMany(keys => LettersOf(keys).ListAsync(token).Select(letter => (NameOf(keys), letter)));
 
-    /// <inheritdoc cref="DeadCalls.RepeatAsync"/>
+    /// <inheritdoc cref="DeadCalls.ResendAsync"/>
     public Task<bool> ResendAsync(string service, string id, CancellationToken token) =>
-        LettersOf(new(ProviderKeys.PartOrSelf(service))).RepeatAsync(id, token);
+        LettersOf(new(ProviderKeys.PartOrSelf(service))).ResendAsync(id, token);
 
-    /// <inheritdoc cref="DeadCalls.DropAsync"/>
+    /// <inheritdoc cref="DeadCalls.DiscardAsync"/>
     public Task<bool> DiscardAsync(string service, string id, CancellationToken token) =>
-        LettersOf(new(ProviderKeys.PartOrSelf(service))).DropAsync(id, token);
+        LettersOf(new(ProviderKeys.PartOrSelf(service))).DiscardAsync(id, token);
 
     /// <summary>Deletes the calls that wait for a target. A call that a silo is delivering may still take effect.
     /// </summary>

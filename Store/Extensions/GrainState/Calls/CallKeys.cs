@@ -22,12 +22,12 @@ internal readonly record struct CallKeys(string Service)
 
     private const int NumberLength = 16;
 
-    /// <summary>Begins the rows that say beside which kind of states the calls of each grain type lie.</summary>
+    /// <summary>The prefix of the rows that name the state beside which a grain type's calls are stored.</summary>
     public string Places => $"{Root}{Service}/places/";
 
     public string DeadLetters => $"{Root}{Service}/dead/";
 
-    /// <summary>The outbox of the dead letters that an operator has repeated.</summary>
+    /// <summary>The outbox of the dead letters that an operator has sent again.</summary>
     public string Repeated => $"{Root}{Service}/repeated/{HistoryKey.CallsPart}/";
 
     public static byte[] PlaceOf(StateKind kind) =>
@@ -38,6 +38,13 @@ internal readonly record struct CallKeys(string Service)
         $"{place.Kind.Prefix}{place.Bucket:x3}/{HistoryKey.CallsPart}/";
 
     public static byte[] CounterOf(StateAddress place) => ProviderKeys.Encode($"{place.Path}/sent");
+
+    /// <summary>
+    /// Whether a row is a sender's counter. An import must not take one back, because the targets would take the next
+    /// calls for duplicates. A sender without a counter begins a new incarnation.
+    /// </summary>
+    public static bool IsCounter(ColumnFamily family, ReadOnlySpan<byte> key) => family == CounterFamily
+        && key.StartsWith("~orleans/grains/"u8) && key.EndsWith("/sent"u8) && key.Count((byte)'/') == 8;
 
     public static byte[] MarkOf(StateAddress place, Guid incarnation) =>
         ProviderKeys.Encode($"{place.Path}/heard/{incarnation:N}");

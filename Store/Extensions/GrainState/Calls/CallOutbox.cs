@@ -36,7 +36,7 @@ internal sealed class CallOutbox(CallCourier courier, StateAddress place)
     private readonly string _outbox = CallKeys.OutboxOf(place);
     private readonly byte[] _counterKey = CallKeys.CounterOf(place);
 
-    /// <summary>For each line that may have waiting calls: its last number, and at least how many of them wait.
+    /// <summary>For each line that may have waiting calls: its last number, and at most how many of them wait.
     /// </summary>
     private readonly Dictionary<string, (long Last, long Count)> _lines = [];
 

@@ -2,13 +2,13 @@ using Orleans.Raft.KeyValue;
 
 namespace Orleans.Raft.Extensions;
 
-/// <summary>Lists, repeats and drops the dead letters of one service's staged calls. It needs no silo.</summary>
+/// <summary>Lists, resends and discards the dead letters of one service's staged calls. It needs no silo.</summary>
 internal sealed class DeadCalls(IKeyValueStore store, CallKeys keys, ProviderRuntime runtime)
 {
     private KeyRange All => KeyRange.Prefix(keys.DeadLetters);
 
     public IAsyncEnumerable<DeadCall> ListAsync(CancellationToken token) =>
-        store.ScanAsync(All, default, token).Select(row => DeadCall.Decode(row.Key, row.Value));
+        store.ScanAsync(All, default, token).Select(Read);
 
     public Task<long> CountAsync(Consistency consistency, CancellationToken token) =>
         store.CountAsync(All, new ReadOptions(Consistency: consistency), token);
@@ -18,7 +18,7 @@ internal sealed class DeadCalls(IKeyValueStore store, CallKeys keys, ProviderRun
     /// of its own.
     /// </summary>
     /// <returns>False if there is no such letter.</returns>
-    public Task<bool> RepeatAsync(string id, CancellationToken token) => RemoveAsync(id, (plan, letter) =>
+    public Task<bool> ResendAsync(string id, CancellationToken token) => RemoveAsync(id, (plan, letter) =>
     {
         StagedCall call = DeadCall.Decode(KeyOf(id), letter).Call
             with { Incarnation = runtime.NewId(), Number = 1, After = 0, StagedAt = runtime.Now };
@@ -27,7 +27,7 @@ internal sealed class DeadCalls(IKeyValueStore store, CallKeys keys, ProviderRun
     }, token);
 
     /// <returns>False if there is no such letter.</returns>
-    public Task<bool> DropAsync(string id, CancellationToken token) => RemoveAsync(id, also: null, token);
+    public Task<bool> DiscardAsync(string id, CancellationToken token) => RemoveAsync(id, also: null, token);
 
     private async Task<bool> RemoveAsync(
         string id, Action<WritePlan, ReadOnlyMemory<byte>>? also, CancellationToken token)
@@ -38,6 +38,19 @@ internal sealed class DeadCalls(IKeyValueStore store, CallKeys keys, ProviderRun
             .RequireVersion(key, letter.Version, Reason.Call).Delete(key, Reason.Call);
         also?.Invoke(plan, letter.Value);
         return await plan.CommitAsync(store, token) is null;
+    }
+
+    private DeadCall Read(KeyValueEntry row)
+    {
+        try
+        {
+            return DeadCall.Decode(row.Key, row.Value);
+        }
+        catch (InvalidDataException damage)
+        {
+            string part = ProviderKeys.Describe(row.Key[keys.DeadLetters.Length..]);
+            return DeadCall.OfDamaged(ProviderKeys.TextOf(part) ?? part, damage);
+        }
     }
 
     private byte[] KeyOf(string id) => ProviderKeys.Encode(keys.DeadLetters + ProviderKeys.Part(id));

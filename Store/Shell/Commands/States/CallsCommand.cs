@@ -76,15 +76,15 @@ internal sealed class CallsCommand : ShellCommand
             (string sender, string target, string reason) = ($"{call.Sender}", $"{call.Target}", $"{letter.Failure}");
             if (json is not null)
             {
-                json.BeginItem().Text("service", service).Text("id", call.Id).Time("time", letter.RefusedAt)
+                json.BeginItem().Text("service", service).Text("id", letter.Id).Time("time", letter.RefusedAt)
                     .Text("method", call.Body.Method).Text("sender", sender).Text("target", target)
                     .Text("reason", reason).End();
             }
             else
             {
-                output.Line($"dead service={Fields.Of(service)} id={call.Id} time={letter.RefusedAt.UtcDateTime:s}Z "
-                    + $"method={Fields.Of(call.Body.Method)} sender={Fields.Of(sender)} target={Fields.Of(target)} "
-                    + $"reason={Fields.Of(reason)}");
+                output.Line($"dead service={Fields.Of(service)} id={Fields.Of(letter.Id)} "
+                    + $"time={letter.RefusedAt.UtcDateTime:s}Z method={Fields.Of(call.Body.Method)} "
+                    + $"sender={Fields.Of(sender)} target={Fields.Of(target)} reason={Fields.Of(reason)}");
             }
             await output.FlushIfFullAsync();
         }
@@ -99,7 +99,8 @@ internal sealed class CallsCommand : ShellCommand
         if (resends) context.Audited.Outcome = AuditedAction.Requested;
         // A letter that is sent again may come back while this runs, so the list is read first.
         List<(string Service, string Id)> letters = await calls.ListDeadAsync(token)
-            .Select(one => (one.Service, one.Letter.Call.Id)).Where(one => wanted == "all" || one.Id == wanted)
+            .Where(one => !resends || one.Letter.DamagedId is null)
+            .Select(one => (one.Service, one.Letter.Id)).Where(one => wanted == "all" || one.Id == wanted)
             .ToListAsync(token);
         long count = 0;
         foreach ((string service, string id) in letters)

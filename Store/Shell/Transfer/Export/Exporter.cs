@@ -64,7 +64,7 @@ internal sealed class Exporter(IKeyValueStore store, string path, ITransferForma
         await foreach (KeyValueEntry row in store.ScanAsync(default, default, new ScanOptions(family), token))
         {
             if (family == ColumnFamily.Default && !IsExported(row.Key.Span)) continue;
-            if (CallReceipt.IsOfReceipts(family, row.Key.Span)) continue;
+            if (CallReceipt.IsOfReceipts(family, row.Key.Span) || CallKeys.IsCounter(family, row.Key.Span)) continue;
             keys.Add(row.Key);
             bytes += row.Key.Length + row.Value.Length;
             if (keys.Count < PageRows && bytes < PageBytes) continue;
